@@ -25,7 +25,7 @@ struct registry_record {
 struct registry_state *registry_state_new(void);
 void registry_state_free(struct registry_state *state);
 
-/* false: the record cannot be read and was skipped, and `why` has the reason. */
+/* false: the record cannot be read, and `why` has the reason. If its key can, it counts as a tombstone. */
 bool registry_state_apply(struct registry_state *state, int64_t offset, const struct registry_record *record,
                           struct buf *why);
 
@@ -62,6 +62,7 @@ struct registry_schema {
     const struct registry_reference *references;
     size_t reference_count;
     uint8_t guid[SCHEMA_GUID_SIZE];
+    bool has_stored_guid; /* Its record has a GUID that is not the MD5 of the above. */
 };
 
 struct registry_version {

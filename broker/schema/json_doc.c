@@ -282,7 +282,7 @@ void doc_print_string(struct str text, struct buf *out)
 
         const char *found = c ? strchr(PLAIN, c) : NULL;
         if (found)
-            buf_printf(out, "\\%c", ESCAPED[found - PLAIN]);
+            buf_put_u16(out, (uint16_t)('\\' << 8 | ESCAPED[found - PLAIN]));
         else
             buf_printf(out, "\\u%04X", c);
     }

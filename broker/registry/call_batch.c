@@ -1,0 +1,163 @@
+/* call_batch.c - when a call may change the state, and the records by which it does. See call_parts.h. */
+#include "broker/registry/call_parts.h"
+
+/* What a record with a schema leaves free for those that go with it, which have at most a subject's size. */
+enum { BATCH_RESERVE = 10000 };
+
+void call_free_batch(struct call_batch *batch)
+{
+    vec_free(&batch->records);
+    arena_free(&batch->arena);
+    *batch = (struct call_batch){0};
+}
+
+static bool add_record(struct call_batch *batch, struct registry_record record)
+{
+    size_t size = text_size(record.key) + text_size(record.value);
+    if (batch->has_change &&
+        (batch->records.count == REGISTRY_BATCH_RECORDS_MAX || batch->size + size > REGISTRY_BATCH_SIZE_MAX))
+        return false;
+
+    record.key = arena_str(&batch->arena, record.key);
+    record.value = arena_str(&batch->arena, record.value);
+    vec_push(&batch->records, record);
+    batch->size += size;
+    batch->has_change = true;
+    return true;
+}
+
+static bool add_spelling(void *batch, struct str key)
+{
+    return add_record(batch, (struct registry_record){key, STR_NULL});
+}
+
+bool call_add_entry(struct registry_call *call, const struct entry *entry)
+{
+    struct buf key = {0}, value = {0};
+    entry_put_key(&key, &entry->key);
+    entry_put_value(&value, entry);
+
+    bool fits = add_record(&call->batch, (struct registry_record){text_of_buf(&key), text_of_buf(&value)});
+    buf_free(&key);
+    buf_free(&value);
+    return fits;
+}
+
+bool call_add_tombstone(struct registry_call *call, struct entry_key key)
+{
+    if (!state_has(call->state, &key))
+        return true;
+
+    struct call_batch *batch = &call->batch;
+    struct buf text = {0};
+    size_t before = batch->records.count;
+    entry_put_key(&text, &key);
+    if (!spellings_each(&call->state->spellings, text_of_buf(&text), add_spelling, batch))
+        batch->leaves_spellings |= batch->records.count > before;
+
+    buf_free(&text);
+    return batch->records.count > before;
+}
+
+static bool add_highest_id(struct registry_call *call, const struct stored_context *context)
+{
+    return call_add_entry(call, &(struct entry){.key = {ENTRY_HIGHEST_ID, {context->name, STR("")}, 0},
+                                                .id = context->highest_id});
+}
+
+void call_keep_highest_id(struct registry_call *call)
+{
+    const struct stored_context *context = state_context(call->state, call->subject.context);
+    verify(!call->batch.records.count);
+    if (context && context->recorded_id < context->highest_id)
+        add_highest_id(call, context);
+    call->batch.has_change = false;
+}
+
+/* Another registry's records may depend on ones that compaction removes. These make the state last. */
+static void add_repairs(struct registry_call *call)
+{
+    for (const struct stored_context *context = state_context_after(call->state, STR_NULL); context;
+         context = state_context_after(call->state, context->name)) {
+        bool is_kept =
+            context->recorded_id == context->highest_id || map_get_int(&context->ids, context->highest_id);
+        if (!is_kept && !add_highest_id(call, context))
+            return;
+    }
+    spellings_each_stale(&call->state->spellings, add_spelling, &call->batch);
+}
+
+bool call_may_change(struct registry_call *call)
+{
+    if (call->moment->why_read_only)
+        return call_fail(call, CALL_NOT_PERMITTED, "%s", call->moment->why_read_only);
+    if (!call->moment->may_decide) {
+        call->next = REGISTRY_DECIDE;
+        return false;
+    }
+
+    add_repairs(call);
+    if (call->batch.records.count)
+        call->next = REGISTRY_APPEND_PART;
+    return !call->batch.records.count;
+}
+
+bool call_check_writable(struct registry_call *call)
+{
+    enum subject_mode mode = state_mode_in_scope(call->state, call->subject);
+    if (mode != SUBJECT_READONLY && mode != SUBJECT_READONLY_OVERRIDE)
+        return true;
+
+    if (!call->subject.context.size && !call->subject.name.size)
+        return call_fail(call, CALL_NOT_PERMITTED, "The registry is in read-only mode");
+    return call_fail(call, CALL_NOT_PERMITTED, "Subject " SUBJECT_FORMAT " is in read-only mode",
+                     SUBJECT_ARG(call->subject));
+}
+
+bool call_check_room(struct registry_call *call)
+{
+    if (registry_state_counts(call->state).bytes < CALL_STATE_BYTES_MAX)
+        return true;
+
+    return call_fail(call, CALL_TOO_LARGE,
+                     "The registry has reached its limit of %d MiB of memory. Delete subjects or versions "
+                     "permanently to make room.",
+                     CALL_STATE_BYTES_MAX / (1024 * 1024));
+}
+
+bool call_check_size(struct registry_call *call, const struct entry *entry)
+{
+    struct buf text = {0};
+    entry_put_key(&text, &entry->key);
+    entry_put_value(&text, entry);
+    size_t size = text.size;
+    buf_free(&text);
+
+    return size <= REGISTRY_BATCH_SIZE_MAX - BATCH_RESERVE ||
+           call_fail(call, CALL_TOO_LARGE,
+                     "Schema is too large: its record in " REGISTRY_TOPIC
+                     " would have %zu bytes, and the limit is %d. Split it by references.",
+                     size, REGISTRY_BATCH_SIZE_MAX - BATCH_RESERVE);
+}
+
+/* The change is done, and the tombstones that did not fit are written as repairs. */
+static void finish_change(struct registry_call *call)
+{
+    call_may_change(call);
+}
+
+void call_append(struct registry_call *call)
+{
+    if (call->batch.leaves_spellings) {
+        call->handler = finish_change;
+        call->next = REGISTRY_APPEND_PART;
+    } else if (call->batch.records.count) {
+        call->next = REGISTRY_APPEND;
+    }
+}
+
+void call_append_part(struct registry_call *call)
+{
+    call->is_continued = true;
+    call->next = REGISTRY_APPEND_PART;
+}
