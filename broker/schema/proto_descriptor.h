@@ -1,0 +1,59 @@
+/* proto_descriptor.h - the numbers of the fields in descriptor.proto, for its reader and its writer. */
+#ifndef BROKER_SCHEMA_PROTO_DESCRIPTOR_H
+#define BROKER_SCHEMA_PROTO_DESCRIPTOR_H
+
+enum { DESCRIPTOR_NAME = 1 }; /* In each of the messages below, except in a range. */
+
+enum {
+    FILE_PACKAGE = 2,
+    FILE_DEPENDENCY = 3,
+    FILE_MESSAGE = 4,
+    FILE_ENUM = 5,
+    FILE_SERVICE = 6,
+    FILE_EXTENSION = 7,
+    FILE_OPTIONS = 8,
+    FILE_PUBLIC_DEPENDENCY = 10,
+    FILE_WEAK_DEPENDENCY = 11,
+    FILE_SYNTAX = 12,
+};
+
+enum {
+    MESSAGE_FIELD = 2,
+    MESSAGE_NESTED = 3,
+    MESSAGE_ENUM = 4,
+    MESSAGE_EXTENSION_RANGE = 5,
+    MESSAGE_EXTENSION = 6,
+    MESSAGE_OPTIONS = 7,
+    MESSAGE_ONEOF = 8,
+    MESSAGE_RESERVED_RANGE = 9,
+    MESSAGE_RESERVED_NAME = 10,
+};
+
+enum {
+    FIELD_EXTENDEE = 2,
+    FIELD_NUMBER = 3,
+    FIELD_LABEL = 4,
+    FIELD_TYPE = 5,
+    FIELD_TYPE_NAME = 6,
+    FIELD_DEFAULT = 7,
+    FIELD_OPTIONS = 8,
+    FIELD_ONEOF_INDEX = 9,
+    FIELD_JSON_NAME = 10,
+    FIELD_PROTO3_OPTIONAL = 17,
+};
+
+enum { RANGE_START = 1, RANGE_END = 2, RANGE_OPTIONS = 3 };
+enum { ONEOF_OPTIONS = 2 };
+enum { ENUM_VALUE = 2, ENUM_OPTIONS = 3, ENUM_RESERVED_RANGE = 4, ENUM_RESERVED_NAME = 5 };
+enum { CONSTANT_NUMBER = 2, CONSTANT_OPTIONS = 3 };
+enum { SERVICE_METHOD = 2, SERVICE_OPTIONS = 3 };
+enum {
+    METHOD_INPUT = 2,
+    METHOD_OUTPUT = 3,
+    METHOD_OPTIONS = 4,
+    METHOD_CLIENT_STREAM = 5,
+    METHOD_SERVER_STREAM = 6
+};
+enum { OPTION_PACKED = 2, OPTION_MAP_ENTRY = 7 };
+
+#endif
