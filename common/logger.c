@@ -13,9 +13,9 @@ enum { FIELDS_SIZE_MAX = 1024, LIMITED_FIELDS_SIZE_MAX = 2048 };
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
 
-const char *const log_parts[] = {"acl",        "api",         "broker",  "compaction", "config",
-                                 "controller", "coordinator", "group",   "mirror",     "net",
-                                 "raft",       "replica",     "storage", "tier",       "txn"};
+const char *const log_parts[] = {"acl",         "api",     "broker", "compaction", "config", "controller",
+                                 "coordinator", "group",   "mirror", "net",        "raft",   "registry",
+                                 "replica",     "storage", "tier",   "txn"};
 const size_t log_part_count = countof(log_parts);
 _Static_assert(countof(log_parts) <= LOG_PARTS_MAX, "room for a level of each");
 

@@ -65,6 +65,10 @@ static bool is_of_broker(const struct request *request)
         if (request->version < 4)
             return false;
         break;
+    case API_SCHEMA_REGISTRY:
+        if (!((const struct schema_registry_request *)request->body)->forwarded)
+            return false;
+        break;
     case API_FETCH:
         if (fetch_replica(request) < 0)
             return false;

@@ -80,6 +80,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .telemetry = parts->telemetry,
                                     .tiers = parts->tiers,
                                     .mirrors = parts->mirrors,
+                                    .registry = parts->registry,
                                     .describer = parts->describer};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};

@@ -22,6 +22,12 @@ static bool sets_configs(const struct create_topics_request *asked)
     return false;
 }
 
+/* The broker that has forwarded a change logs it. */
+static bool may_change_schemas(const struct schema_registry_request *asked)
+{
+    return !asked->forwarded && !str_is(asked->method, "GET");
+}
+
 /* AUDIT_KINDS: it never waits. That includes what an outage may call for, such as elections and voter
  * changes. */
 static enum audit_kind kind_of(const struct request *request)
@@ -46,6 +52,7 @@ static enum audit_kind kind_of(const struct request *request)
     case API_UNREGISTER_BROKER:
     case API_ALTER_MIRROR: return AUDIT_CHANGE;
     case API_CREATE_TOPICS: return sets_configs(request->body) ? AUDIT_CHANGE : AUDIT_KINDS;
+    case API_SCHEMA_REGISTRY: return may_change_schemas(request->body) ? AUDIT_CHANGE : AUDIT_KINDS;
     default: return AUDIT_KINDS;
     }
 }

@@ -113,6 +113,7 @@
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \
     ROW(API_DESCRIBE_MIRRORS, 0, 0, 0, ON_BROKER, handle_describe_mirrors, &all->admin)                      \
     ROW(API_DESCRIBE_NODE, 0, 0, 0, ON_BROKER, handle_describe_node, &all->admin)                            \
+    ROW(API_SCHEMA_REGISTRY, 0, 0, 0, ON_BROKER, handle_schema_registry, &all->admin)                        \
     ROW(API_VERIFY_MIRROR, 0, 0, 0, ON_BROKER, handle_verify_mirror, &all->admin)                            \
     ROW(API_UPDATE_MIRROR, 0, 0, 0, ON_CONTROLLER, handle_update_mirror, &all->controller)
 

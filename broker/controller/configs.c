@@ -7,8 +7,8 @@
 #include "broker/config/dynamic_review.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
+#include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
-#include "broker/controller/tiers.h"
 
 static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
@@ -389,6 +389,10 @@ static int16_t check_other(const struct controller *controller, const struct alt
     struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
     if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_tiering(controller, &altered.configs, why);
+    const struct topic *topic =
+        !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
+    if (topic)
+        error = controller_check_registry(controller, &altered.configs, topic->partition_count, why);
     return error ? error : check_exists(controller, asked->type, asked->name, why);
 }
 
@@ -396,8 +400,10 @@ static void apply(struct controller *controller, const struct alteration *asked)
 {
     struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
     bool was_tiered = asked->type == RESOURCE_TOPIC && controller_is_tiered(controller, asked->name);
-    if (asked->type == RESOURCE_TOPIC)
+    if (asked->type == RESOURCE_TOPIC) {
         controller_prepare_tiering(controller, &altered.configs);
+        controller_prepare_registry(controller, &altered.configs);
+    }
     for (int32_t i = 0; i < asked->count; i++) {
         const struct change *change = &asked->changes[i];
         if (asked->type == RESOURCE_TOPIC && change->operation != OP_DELETE)
@@ -406,6 +412,7 @@ static void apply(struct controller *controller, const struct alteration *asked)
             continue;
         controller_set_config(controller, asked->type, asked->name, change->key, change->value);
         controller->review_due |= str_is(change->key, "min.insync.replicas") ||
+                                  str_is(change->key, REGISTRY_MANAGED) ||
                                   str_is(change->key, "unclean.leader.election.enable");
     }
     if (was_tiered && !controller_is_tiered(controller, asked->name))

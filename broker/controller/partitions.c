@@ -8,6 +8,7 @@
  * lets another replica lead, which may lose records, or one that is damaged where no other has any.
  */
 #include "broker/controller/controller.h"
+#include "broker/controller/registry_topic.h"
 
 #include "common/bugs.h"
 
@@ -200,7 +201,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     struct str name = str_of(topic->name);
     const struct meta_partition old = topic->partitions[next->index];
     int32_t min_isr = (int32_t)topic_setting_int(&controller->settings, name, "min.insync.replicas");
-    bool unclean_ok = topic_setting_bool(&controller->settings, name, "unclean.leader.election.enable");
+    bool unclean_ok = topic_setting_bool(&controller->settings, name, "unclean.leader.election.enable") &&
+                      !topic_is_registry_managed(controller->image, name);
     if (has_bug(BUG_UNCLEAN_IF_SET))
         unclean_ok = image_config(controller->image, RESOURCE_TOPIC, name, "unclean.leader.election.enable");
     end_move(next, min_isr);
@@ -475,6 +477,10 @@ static int16_t elect_one(struct controller *controller, struct str name, int32_t
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0]) {
         *why = "Leader election not needed for topic partition.";
         return KE_ELECTION_NOT_NEEDED;
+    }
+    if (unclean && topic_is_registry_managed(controller->image, name)) {
+        *why = REGISTRY_MANAGED_REFUSAL;
+        return KE_POLICY_VIOLATION;
     }
     controller_settle(controller, topic, &next, unclean ? ELECT_UNCLEAN : ELECT_PREFERRED);
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0])

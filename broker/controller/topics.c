@@ -1,6 +1,6 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
 #include "broker/controller/controller.h"
-#include "broker/controller/tiers.h"
+#include "broker/controller/registry_topic.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,14 +106,22 @@ static int16_t plan_manual(const struct controller *controller,
     return KE_NONE;
 }
 
+static int32_t partitions_of(const struct controller *controller,
+                             const struct create_topics_request_topic *asked)
+{
+    if (asked->assignments.count > 0)
+        return asked->assignments.count;
+    return asked->num_partitions == -1 ? (int32_t)broker_setting_int(&controller->settings, "num.partitions")
+                                       : asked->num_partitions;
+}
+
 static int16_t plan_topic(struct controller *controller, const struct create_topics_request_topic *asked,
                           struct arena *arena, struct plan *plan, struct str *message)
 {
     if (asked->assignments.count > 0)
         return plan_manual(controller, asked, arena, plan, message);
     const struct settings *settings = &controller->settings;
-    plan->partitions = asked->num_partitions == -1 ? (int32_t)broker_setting_int(settings, "num.partitions")
-                                                   : asked->num_partitions;
+    plan->partitions = partitions_of(controller, asked);
     plan->replicas = asked->replication_factor == -1
                          ? (int32_t)broker_setting_int(settings, "default.replication.factor")
                          : asked->replication_factor;
@@ -221,6 +229,8 @@ static int16_t check_configs(const struct controller *controller,
     struct asked_configs own = {{asked->name, asked_value}, asked};
     if (!error)
         error = controller_check_tiering(controller, &own.configs, &why);
+    if (!error)
+        error = controller_check_registry(controller, &own.configs, partitions_of(controller, asked), &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
@@ -232,6 +242,7 @@ static void create(struct controller *controller, const struct create_topics_req
 {
     struct asked_configs own = {{asked->name, asked_value}, asked};
     controller_prepare_tiering(controller, &own.configs);
+    controller_prepare_registry(controller, &own.configs);
     struct meta_record record = {.type = META_TOPIC};
     record.topic.id = result->topic_id = controller_new_id(controller);
     record.topic.name = asked->name;
@@ -439,6 +450,8 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
     if (!config_bool(controller->settings.config, "delete.topic.enable"))
         return refuse(&result->error_message, KE_TOPIC_DELETION_DISABLED,
                       STR("Topic deletion is disabled (delete.topic.enable)."));
+    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
+        return refuse(&result->error_message, KE_POLICY_VIOLATION, STR(REGISTRY_MANAGED_REFUSAL));
     error = controller_spend(controller, topic->partition_count, &result->error_message);
     if (error)
         return error;
@@ -494,6 +507,9 @@ int16_t controller_add_partitions(struct controller *controller,
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("Cannot add partitions to an internal topic: groups and transactions are mapped to "
                           "coordinators by its partition count, so most of their state would be lost."));
+    if (topic_is_registry_managed(controller->image, asked->name))
+        return refuse(message, KE_INVALID_PARTITIONS,
+                      STR("The schema registry needs exactly one partition."));
     if (arena_printf(arena, "%s-%d", topic->name, asked->count - 1).size > FILE_NAME_MAX)
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("The topic name is too long for this many partitions: the directory name of the "

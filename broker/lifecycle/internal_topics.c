@@ -2,6 +2,7 @@
 #include "broker/lifecycle/internal_topics.h"
 
 #include "broker/controller/decommission.h"
+#include "broker/metadata/registry_topic.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
 #include "messages.h"
@@ -10,7 +11,7 @@ enum { CHECK_MS = 1000, RETRY_MS = 60000, TIMEOUT_MS = 10000 };
 
 typedef struct alter_partition_reassignments_request_topic topic_moves;
 
-static const struct internal_topic topics[INTERNAL_TOPICS] = {
+static const struct internal_topic topics[GROWING_TOPICS] = {
     {"__consumer_offsets", "compact", "offsets.topic.replication.factor", "offsets.topic.num.partitions",
      "offsets.topic.segment.bytes", NULL},
     {"__transaction_state", "compact", "transaction.state.log.replication.factor",
@@ -19,7 +20,9 @@ static const struct internal_topic topics[INTERNAL_TOPICS] = {
     /* The coordinator deletes what is out of date: one key has many records that count. */
     {"__share_group_state", "delete", "share.coordinator.state.topic.replication.factor",
      "share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.segment.bytes",
-     "share.coordinator.state.topic.min.isr"}};
+     "share.coordinator.state.topic.min.isr"},
+    /* registry/create.c creates it. */
+    {.name = REGISTRY_TOPIC, .replicas = "offsets.topic.replication.factor"}};
 
 const struct internal_topic *internal_topic_at(int index)
 {
@@ -78,6 +81,8 @@ static void plan_topic(struct internal_growth *growth, int index, struct arena *
     int32_t *reached = &growth->reached[index];
     int32_t factor = (int32_t)config_int(growth->runtime->config, own->replicas);
     if (!topic || config_given(growth->runtime->config, own->replicas) || *reached >= factor)
+        return;
+    if (index >= INTERNAL_TOPICS && !topic_is_registry_managed(growth->view->image, str_of(own->name)))
         return;
     struct candidates candidates = find_candidates(growth->view->image, arena);
     int32_t wanted = candidates.count < factor ? candidates.count : factor, fewest = INT32_MAX, count = 0;
@@ -139,12 +144,12 @@ static void check_topics(struct timer *timer)
 {
     struct internal_growth *growth = container_of(timer, struct internal_growth, timer);
     struct arena arena = {0};
-    topic_moves moves[INTERNAL_TOPICS] = {0};
+    topic_moves moves[GROWING_TOPICS] = {0};
     struct alter_partition_reassignments_request request = {
         .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = {moves, 0}};
     verify(!growth->is_calling);
     for (int i = 0;
-         i < INTERNAL_TOPICS && growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum);
+         i < GROWING_TOPICS && growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum);
          i++) {
         plan_topic(growth, i, &arena, &moves[request.topics.count]);
         request.topics.count += moves[request.topics.count].partitions.count > 0;

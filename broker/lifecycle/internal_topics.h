@@ -17,7 +17,7 @@
 
 #include "broker/cluster/view.h"
 
-enum { INTERNAL_TOPICS = 3 };
+enum { INTERNAL_TOPICS = 3, GROWING_TOPICS = INTERNAL_TOPICS + 1 }; /* The last is a managed _schemas. */
 
 /* The names of the configs that an internal topic is created by. */
 struct internal_topic {
@@ -32,8 +32,8 @@ struct internal_growth {
     struct cluster_view *view;
     struct quorum *quorum;
     struct timer timer;
-    int32_t reached[INTERNAL_TOPICS]; /* Replicas that all partitions of each have been seen with. */
-    bool is_calling;                  /* A request to the controller is in flight; the timer is not set. */
+    int32_t reached[GROWING_TOPICS]; /* Replicas that all partitions of each have been seen with. */
+    bool is_calling;                 /* A request to the controller is in flight; the timer is not set. */
 };
 
 void internal_growth_start(

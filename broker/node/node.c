@@ -17,6 +17,7 @@
 #include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
 #include "broker/quorum/watchman.h"
+#include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"
@@ -238,6 +239,17 @@ static void init_coordinators(struct node *node)
     node->coordinators.kinds[COORDINATOR_SHARE] = &share_kind;
 }
 
+static struct registry *new_registry(struct node *node)
+{
+    return registry_new(&(struct registry_parts){.runtime = &node->runtime,
+                                                 .view = &node->view,
+                                                 .peers = &node->peers,
+                                                 .replicas = &node->replicas,
+                                                 .quorum = &node->quorum,
+                                                 .mirrors = &node->mirrors,
+                                                 .creation_refusal = mirror_names_refusal});
+}
+
 static struct apis *new_apis(struct node *node)
 {
     return api_new(&(struct api_parts){.runtime = &node->runtime,
@@ -253,6 +265,7 @@ static struct apis *new_apis(struct node *node)
                                        .telemetry = &node->telemetry,
                                        .tiers = &node->tiers,
                                        .mirrors = &node->mirrors,
+                                       .registry = node->registry,
                                        .describer = {node->admin, node_report_describe}});
 }
 
@@ -340,6 +353,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         snprintf(path, sizeof path, "%s/%s-0", node->log_dirs.metadata_dir->path, METADATA_TOPIC);
         limits_apply(&node->view, &node->server);
         channel_init(&node->quorum);
+        node->registry = new_registry(node);
         node->admin = new_admin(node);
         err = init_replicas(node, &trusted, why);
         if (!err)
@@ -390,6 +404,7 @@ void node_destroy(struct node *node)
     node->runtime.closing = true;
     data_loops_close_conns(node);
     server_close_all(&node->server);
+    registry_close(node->registry);
     admin_free(node->admin);
     api_close(node->apis);
     mirrors_close(&node->mirrors);
@@ -413,6 +428,7 @@ void node_destroy(struct node *node)
     mender_free(&node->replication);
     lifecycle_free(&node->registration);
     api_free(node->apis);
+    registry_free(node->registry);
     runtime_free(&node->runtime);
     mem_free(node);
 }
@@ -426,6 +442,7 @@ static void settle_parts(struct node *node)
         replicas_settle(&node->replicas);
         api_settle(node->apis);
         quorum_settle(&node->quorum);
+        registry_settle(node->registry);
     } while (
         (node->loops.started ? replicas_have_work(&node->replicas) : !list_empty(&node->replicas.touched)) &&
         !node->runtime.failed);

@@ -6,6 +6,7 @@
 #include "broker/http/admin.h"
 #include "broker/net/migration.h"
 #include "broker/node/node.h"
+#include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/txn/txn_check.h"
 
@@ -32,6 +33,7 @@ void node_check(const struct node *node)
     txns_check(&node->coordinators);
     mirrors_check(&node->mirrors);
     tiers_check(&node->tiers);
+    registry_check(node->registry);
     api_check(node->apis);
     admin_check(node->admin);
 }

@@ -133,6 +133,10 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
         return refuse(result, KE_POLICY_VIOLATION,
                       "the topic is mirrored from another cluster and is read-only until `cairn mirror "
                       "promote`");
+    if (partition->registry_managed && !how->internal)
+        return refuse(result, KE_POLICY_VIOLATION,
+                      "only the built-in schema registry writes this topic while it has "
+                      "schema.registry.managed=true");
     if (how->all && !how->internal && partition->stuck)
         return refuse(result, KE_NOT_LEADER_OR_FOLLOWER,
                       "this broker has lost contact with the cluster and may no longer be the leader");

@@ -2,6 +2,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/registry_topic.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "broker/replica/tiered.h"
@@ -21,7 +22,8 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
     struct partition *partition = mem_zalloc(sizeof *partition);
     replicas_pause_all(replicas);
     partition->replicas = replicas;
-    partition->internal = topic_is_internal(topic);
+    /* The schema registry reads and appends on the control loop, as the coordinators do. */
+    partition->internal = topic_is_internal(topic) || str_is(topic, REGISTRY_TOPIC);
     partition->dir = dir;
     partition->topic = mem_copy_text(topic.data, (size_t)topic.size);
     partition->topic_id = topic_id;

@@ -1,6 +1,7 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/registry_topic.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
@@ -345,6 +346,7 @@ void partition_configure(struct partition *partition)
     struct str topic = str_of(partition->topic);
     char number[NUMBER_TEXT];
     mirrored_take_phase(partition);
+    partition->registry_managed = topic_is_registry_managed(settings->image, topic);
     partition->max_message_bytes = (int32_t)topic_setting_int(settings, topic, "max.message.bytes");
     partition->keys_required = topic_setting_has(settings, topic, "cleanup.policy", "compact");
     partition->append_time =

@@ -56,6 +56,8 @@ void fuzz_login(const uint8_t *data, size_t size);
 void fuzz_origin(const uint8_t *data, size_t size);
 void fuzz_admin(const uint8_t *data, size_t size);
 void fuzz_startup(const uint8_t *data, size_t size);
+/* registry_log.c */
+void fuzz_registry_log(const uint8_t *data, size_t size);
 /* mirror.c */
 void fuzz_mirror(const uint8_t *data, size_t size);
 void fuzz_stale_note(const uint8_t *data, size_t size);

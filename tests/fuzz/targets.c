@@ -58,6 +58,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"records_cursor", fuzz_records_cursor}, /* The parameters `from` and `cursor` of the HTTP API. */
     {"search", fuzz_search},                 /* Batches that are searched and shown as JSON. */
     {"group_record", fuzz_group_record},     /* Records of __consumer_offsets, decoded and exported. */
+    {"registry_log", fuzz_registry_log},     /* Batches of _schemas. */
     {"restore_tail", fuzz_restore_tail},
     {"dlq", fuzz_dlq},     /* Batches that are copied to a dead-letter topic. */
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */

@@ -56,7 +56,7 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     written = cluster.write("t")
     cluster.wait_offloaded("t")
     released_objects = set(cluster.objects("t"))
-    has_claims = "SupportedMaxVersion: 4" in re.search(r"cairn.version.*", cluster.cairn("kafka-features", "describe"))[0]
+    has_claims = int(re.search(r"cairn.version.*MaxVersion: (\d+)", cluster.cairn("kafka-features", "describe"))[1]) >= 4
 
     for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
         assert cluster.level() == (4 if has_claims else 2)

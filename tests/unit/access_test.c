@@ -174,6 +174,8 @@ static const struct demand {
     {API_ALTER_MIRROR, ANY_VERSION, CLUSTER(ACL_ALTER), {0}},
     {API_DESCRIBE_MIRRORS, ANY_VERSION, CLUSTER(ACL_DESCRIBE), {0}},
     {API_DESCRIBE_NODE, ANY_VERSION, CLUSTER(ACL_DESCRIBE), {0}},
+    /* A forwarded one. The ACLs of other calls are in test_registry_requests.py. */
+    {API_SCHEMA_REGISTRY, ANY_VERSION, CLUSTER(ACL_CLUSTER_ACTION), {0}},
     {API_COMMIT_MIRROR_OFFSETS, ANY_VERSION, CLUSTER(ACL_CLUSTER_ACTION), {0}},
     {API_VERIFY_MIRROR, ANY_VERSION, CLUSTER(ACL_ALTER), {0}},
     {API_UPDATE_MIRROR, ANY_VERSION, CLUSTER(ACL_CLUSTER_ACTION), {0}},
@@ -229,6 +231,8 @@ static int16_t ask(const struct demand *demand)
     fill(message->fields, version, body);
     if (demand->key == API_PRODUCE)
         ((struct produce_request *)body)->acks = 1;
+    if (demand->key == API_SCHEMA_REGISTRY)
+        ((struct schema_registry_request *)body)->forwarded = true;
     if (demand->key == API_DESCRIBE_CONFIGS)
         ((struct describe_configs_request *)body)->resources.items[0].resource_type = RESOURCE_BROKER;
     if (demand->key == API_ALTER_CONFIGS) /* An unknown type is rejected before authorization. */

@@ -10,6 +10,8 @@
  */
 #include "broker/api/common/access.h"
 
+#include "broker/metadata/registry_topic.h"
+
 static const struct rule {
     int16_t key;
     int8_t operation, resource;
@@ -88,7 +90,7 @@ static const int16_t checked_by_handlers[] = {
     API_DESCRIBE_DELEGATION_TOKEN,
     API_CREATE_ACLS, API_DELETE_ACLS, API_ALTER_REPLICA_LOG_DIRS,
     API_API_VERSIONS, API_SASL_HANDSHAKE, API_SASL_AUTHENTICATE, API_DESCRIBE_CLUSTER,
-    API_GET_TELEMETRY_SUBSCRIPTIONS, API_PUSH_TELEMETRY,
+    API_GET_TELEMETRY_SUBSCRIPTIONS, API_PUSH_TELEMETRY, API_SCHEMA_REGISTRY,
 };
 /* clang-format on */
 
@@ -111,6 +113,14 @@ struct acl_who request_who(const struct request *request)
                             request_host(request)};
 }
 
+/* Each broker reads _schemas for its registry, and a broker may have no right but ClusterAction. */
+static bool is_registry_read(const struct request *request, const struct acl_who *who,
+                             enum acl_resource resource, struct str name)
+{
+    return (request->key == API_FETCH || request->key == API_LIST_OFFSETS) && resource == ACL_TOPIC &&
+           str_is(name, REGISTRY_TOPIC) && acl_may(who, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
 bool may_by_acls(const struct request *request, enum acl_operation operation, enum acl_resource resource,
                  struct str name, bool quiet)
 {
@@ -119,7 +129,7 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
     if (!request->conn &&
         !request->envelope) /* He has gone while this waited, and nobody knows who he was. */
         return false;
-    if (acl_may(&who, operation, resource, name))
+    if (acl_may(&who, operation, resource, name) || is_registry_read(request, &who, resource, name))
         return true;
     if (quiet)
         return false;
@@ -207,8 +217,10 @@ static bool obeys(struct request *request, const struct rule *rule)
                    : &ACL_CLUSTER_NAME;
     verify(name != NULL);
     /* Brokers send these to each other, and a broker may have no other right. */
-    if ((request->key == API_DESCRIBE_MIRRORS || request->key == API_DESCRIBE_NODE) &&
-        may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, *name))
+    bool is_between_nodes = request->key == API_DESCRIBE_MIRRORS || request->key == API_DESCRIBE_NODE ||
+                            (request->key == API_DESCRIBE_QUORUM && request->conn &&
+                             request->conn->controller && !request->envelope);
+    if (is_between_nodes && may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, *name))
         return true;
     if (name->size < 0 ||
         may(request, (enum acl_operation)rule->operation, (enum acl_resource)rule->resource, *name))

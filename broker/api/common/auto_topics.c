@@ -5,6 +5,7 @@
 #include "broker/api/common/first_topics.h"
 #include "broker/controller/decommission.h"
 #include "broker/lifecycle/internal_topics.h"
+#include "broker/metadata/registry_topic.h"
 #include "broker/mirror/names.h"
 #include "broker/quorum/channel.h"
 
@@ -51,12 +52,21 @@ bool auto_topic_is_decided(struct api_common *common, struct str name)
     return !common->view->image->mirror_count || mirror_names_know(common->mirrors, name);
 }
 
-static void leave_out_mirrored(struct api_common *common, struct create_topics_request *request)
+static const char *why_reserved(struct api_common *common, struct str name, bool for_client)
+{
+    if (for_client && str_is(name, REGISTRY_TOPIC) &&
+        *config_text(common->runtime->config, "schema.registry.listeners"))
+        return "the schema registry creates this topic at its first change";
+    return common->view->image->mirror_count ? mirror_names_refusal(common->mirrors, name) : NULL;
+}
+
+static void leave_out_reserved(struct api_common *common, struct create_topics_request *request,
+                               bool for_client)
 {
     int32_t count = 0;
 
     for (int32_t i = 0; i < request->topics.count; i++) {
-        const char *why = mirror_names_refusal(common->mirrors, request->topics.items[i].name);
+        const char *why = why_reserved(common, request->topics.items[i].name, for_client);
         if (why)
             note_unmade(common, request->topics.items[i].name, KE_POLICY_VIOLATION, str_of(why));
         else
@@ -108,8 +118,7 @@ void create_topics_for(struct api_common *common, const struct request *client,
 {
     const struct call call = {on_created, common, API_CREATE_TOPICS, 7, CREATE_MS};
     request->timeout_ms = CREATE_MS;
-    if (common->view->image->mirror_count)
-        leave_out_mirrored(common, request);
+    leave_out_reserved(common, request, client != NULL);
     if (request->topics.count > 0 && client)
         call_controller_for(client, &call, request);
     else if (request->topics.count > 0)

@@ -1,0 +1,160 @@
+/*
+ * replay.c - applies fetched batches to the state; see parts.h.
+ *
+ * Another registry may have written the topic, so batches may be compressed or transactional. A batch with a
+ * wrong checksum is never skipped, because its ids would be given again.
+ *
+ * GAPS. Compaction removes a record for a later one with the same key. So after a gap the state is complete
+ * only at the end of the log. And a broker that was away for long may have missed a tombstone in the gap.
+ */
+#include "broker/registry/parts.h"
+
+#include "common/sort.h"
+
+enum { UNPACKED_BYTES_PER_STEP = 2 * 1024 * 1024, SKIPPED_LOGGED_MAX = 10, LOADING_AWAY_MS = 10000 };
+
+struct aborted_filter {
+    const aborted_list *listed; /* By their first offsets. */
+    size_t next;
+    struct map open; /* The producers whose present transaction is aborted. */
+};
+
+static int by_first_offset(const void *a, const void *b)
+{
+    return compare_ints(((const struct aborted_txn *)a)->first_offset,
+                        ((const struct aborted_txn *)b)->first_offset);
+}
+
+/* It has to see each batch, in order. */
+static bool has_visible_records(struct aborted_filter *filter, const struct record_batch *batch)
+{
+    const aborted_list *listed = filter->listed;
+
+    while (filter->next < listed->count &&
+           listed->items[filter->next].first_offset <= batch_last_offset(batch))
+        map_put_int(&filter->open, listed->items[filter->next++].producer_id, filter);
+
+    if (batch->attributes & BATCH_CONTROL) {
+        map_remove_int(&filter->open, batch->producer_id);
+        return false;
+    }
+    return !(batch->attributes & BATCH_TRANSACTIONAL) || !map_get_int(&filter->open, batch->producer_id);
+}
+
+static void skip(struct registry *registry, int64_t offset, struct str why)
+{
+    if (registry->follower.skipped_records++ < SKIPPED_LOGGED_MAX)
+        log_event(&registry->parts.runtime->logger, LOG_WARN, "registry",
+                  "the schema registry skipped a record that it cannot read",
+                  "topic=" REGISTRY_TOPIC " offset=%lld reason=\"%.*s\"", (long long)offset, STR_ARG(why));
+}
+
+static struct str text_of(struct bytes bytes)
+{
+    return (struct str){(const char *)bytes.data, bytes.size};
+}
+
+/* Returns how many bytes it had to decompress. */
+static size_t apply_records(struct registry *registry, const struct record_batch *batch)
+{
+    const struct registry_follower *follower = &registry->follower;
+    struct record_iter iter = {0};
+    struct record record;
+    struct buf why = {0};
+
+    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    while (!err && record_next(&iter, &record)) {
+        const struct registry_record texts = {text_of(record.key), text_of(record.value)};
+        why.size = 0;
+        if (record.offset >= follower->next_offset &&
+            !registry_state_apply(follower->state, record.offset, &texts, &why))
+            skip(registry, record.offset, (struct str){(const char *)why.data, (int32_t)why.size});
+    }
+    if (err || iter.in.bad)
+        skip(registry, batch->base_offset, STR("its batch cannot be decompressed or parsed"));
+
+    size_t unpacked = err ? UNPACKED_BYTES_PER_STEP : iter.unpacked.size;
+    record_iter_free(&iter);
+    buf_free(&why);
+    return unpacked;
+}
+
+static bool has_gap(const struct registry_follower *follower, const struct record_batch *batch)
+{
+    return batch->base_offset > follower->next_offset || batch->count <= batch->last_offset_delta;
+}
+
+/* Half of delete.retention.ms allows for the leader's clock. A load must be able to end whatever that is. */
+static bool may_have_missed_tombstones(const struct registry *registry)
+{
+    const struct registry_follower *follower = &registry->follower;
+    int64_t safe_ms =
+        topic_setting_int(&registry->parts.view->settings, STR(REGISTRY_TOPIC), "delete.retention.ms") / 2;
+
+    if (!follower->is_loaded && safe_ms < LOADING_AWAY_MS)
+        safe_ms = LOADING_AWAY_MS;
+    return follower->last_epoch >= 0 && registry_now(registry) - follower->synced_ms >= safe_ms;
+}
+
+/* false: the state was replaced. */
+static bool pass_gap(struct registry *registry, const struct fetched *fetched)
+{
+    struct registry_follower *follower = &registry->follower;
+
+    if (may_have_missed_tombstones(registry)) {
+        follow_reload(registry, "compaction may have removed tombstones that this broker has not read");
+        return false;
+    }
+    if (fetched->stable_offset > follower->complete_offset)
+        follower->complete_offset = fetched->stable_offset;
+    return true;
+}
+
+static enum err replay_batches(struct registry *registry, const struct fetched *fetched,
+                               struct aborted_filter *filter)
+{
+    struct registry_follower *follower = &registry->follower;
+    struct record_batch batch;
+    size_t unpacked = 0;
+
+    for (size_t at = 0; at < fetched->size && unpacked < UNPACKED_BYTES_PER_STEP; at += (size_t)batch.size) {
+        enum err err = batch_view(fetched->data + at, fetched->size - at, &batch);
+        if (err == ERR_RANGE && at > 0)
+            return OK;
+        if (err || !batch_crc_ok(&batch))
+            return ERR_CORRUPT;
+        if (batch_last_offset(&batch) >= fetched->stable_offset)
+            return OK;
+
+        bool is_visible = has_visible_records(filter, &batch);
+        if (batch_last_offset(&batch) < follower->next_offset)
+            continue;
+        if (has_gap(follower, &batch) && !pass_gap(registry, fetched))
+            return OK;
+
+        if (is_visible)
+            unpacked += apply_records(registry, &batch);
+        follower->next_offset = batch_next_offset(&batch);
+        follower->last_epoch = batch.leader_epoch;
+        if (!follower->is_loaded)
+            follower->synced_ms = registry_now(registry);
+    }
+    return OK;
+}
+
+enum err replay_fetched(struct registry *registry, const struct fetched *fetched)
+{
+    struct registry_follower *follower = &registry->follower;
+    struct aborted_filter filter = {.listed = fetched->aborted};
+    uint64_t generation = follower->generation;
+
+    sort_array(fetched->aborted, by_first_offset);
+    enum err err = replay_batches(registry, fetched, &filter);
+    map_free(&filter.open);
+
+    if (follower->generation == generation && follower->next_offset >= fetched->stable_offset) {
+        follower->is_loaded = true;
+        follower->synced_ms = fetched->asked_ms;
+    }
+    return err;
+}
