@@ -54,13 +54,22 @@ static bool items_fit(struct default_check *check, const struct avro_type *type,
     return true;
 }
 
+/* The parser has read the string of a float or a double as a number. Only NaN and Infinity are left. */
+static bool default_fits(struct default_check *check, const struct avro_field *field, int depth)
+{
+    bool is_floating = field->type->kind == AVRO_FLOAT || field->type->kind == AVRO_DOUBLE;
+    if (is_floating && doc_is(field->default_value, DOC_STRING))
+        return ++check->steps <= SCHEMA_STEPS_MAX;
+    return fits(check, field->type, field->default_value, depth);
+}
+
 static bool fields_fit(struct default_check *check, const struct avro_type *type, const struct doc *value,
                        int depth)
 {
     for (int32_t i = 0; i < type->members.count; i++) {
         const struct avro_field *field = &type->fields[i];
         const struct doc *given = doc_find(value, type->members.items[i]);
-        if (!fits(check, field->type, given ? given : field->default_value, depth + 1))
+        if (!(given ? fits(check, field->type, given, depth + 1) : default_fits(check, field, depth + 1)))
             return false;
     }
     return true;
@@ -103,14 +112,12 @@ static bool fits(struct default_check *check, const struct avro_type *type, cons
 bool avro_check_default(const struct avro_field *field, const struct avro_path *path, size_t *steps,
                         struct avro_error *error)
 {
-    /* The parser has read such a field's string as a number, and only NaN and Infinity are still strings. */
     const struct doc *value = field->default_value;
-    bool is_floating = field->type->kind == AVRO_FLOAT || field->type->kind == AVRO_DOUBLE;
-    if (!value || (is_floating && value->kind == DOC_STRING))
+    if (!value)
         return true;
 
     struct default_check check = {.steps = *steps};
-    bool is_valid = fits(&check, field->type, value, 0);
+    bool is_valid = default_fits(&check, field, 0);
     *steps = check.steps;
 
     if (check.is_too_deep)

@@ -59,9 +59,24 @@ static struct digits shortest_digits(double value, enum precision precision, int
     if (magnitude < (is_float ? (double)FLT_MIN : DBL_MIN))
         count = count_min;
 
-    struct digits digits;
-    while (!try_digits(magnitude, precision, count, &digits))
-        verify(++count <= DBL_DECIMAL_DIG);
+    struct digits digits, shorter;
+    if (try_digits(magnitude, precision, count, &digits))
+        return digits;
+
+    /* `count` digits are too few and `enough` suffice, so the search halves the distance between them. */
+    int most = is_float ? FLT_DECIMAL_DIG : DBL_DECIMAL_DIG, enough = most;
+    while (enough - count > 1) {
+        int middle = (count + enough) / 2;
+        if (try_digits(magnitude, precision, middle, &shorter)) {
+            digits = shorter;
+            enough = middle;
+        } else {
+            count = middle;
+        }
+    }
+
+    if (enough == most)
+        verify(try_digits(magnitude, precision, most, &digits));
     return digits;
 }
 

@@ -37,6 +37,9 @@ void fuzz_quorum_state(const uint8_t *data, size_t size);
 void fuzz_coordinator(const uint8_t *data, size_t size);
 void fuzz_pattern(const uint8_t *data, size_t size);
 void fuzz_properties(const uint8_t *data, size_t size);
+/* avro.c */
+void fuzz_avro_schema(const uint8_t *data, size_t size);
+void fuzz_avro_record(const uint8_t *data, size_t size);
 /* variables.c */
 void fuzz_variables(const uint8_t *data, size_t size);
 /* input.c */

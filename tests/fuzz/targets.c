@@ -32,6 +32,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"node", fuzz_node},       /* Requests of all kinds to a living node, one after the other. */
     {"answers", fuzz_answers}, /* A broker whose controller and colleagues say anything. */
     {"mirror", fuzz_mirror},   /* A mirror whose source cluster says anything. */
+    {"avro_schema", fuzz_avro_schema},
+    {"avro_record", fuzz_avro_record},
     {"date", fuzz_date},
     {"encoding", fuzz_encoding},
     {"json_line", fuzz_json_line},

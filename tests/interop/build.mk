@@ -17,6 +17,16 @@ $(I)/classes/done: $(wildcard $(S)/java/*.java) $(I)/jars/done
 	javac -Xlint:all,-serial,-try,-processing -Werror -d $(@D) -cp '$(I)/jars/*' $(filter %.java,$^)
 	@touch $@
 
+$(I)/avro/done: $(S)/avro/pom.xml | $(I)/jars/done
+	@rm -rf $(@D) && mkdir -p $(@D)
+	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
+	@touch $@
+
+$(I)/avro-classes/done: $(S)/avro/AvroReferee.java $(I)/avro/done
+	@rm -rf $(@D) && mkdir -p $(@D)
+	javac -Xlint:all -Werror -d $(@D) -cp '$(I)/avro/*' $<
+	@touch $@
+
 # Clients of other languages.
 $(I)/python/done: $(S)/members/requirements.txt
 	@rm -rf $(@D)
@@ -66,8 +76,8 @@ $(B)/schema_probe: $(B)/tests/interop/schema_probe.o $(B)/libschema.a
 -include $(B)/tests/interop/schema_probe.d
 
 .PHONY: interop interop-fetched interop-built
-interop-fetched: $(I)/jars/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
-interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/franz/done
+interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
+interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/avro-classes/done $(I)/franz/done
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
 	@if $(S)/fetch.sh; then \
