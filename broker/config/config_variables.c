@@ -177,8 +177,8 @@ static bool may_be_empty(const struct draft *draft, struct str name)
         return false;
     if (str_is(name, "controller.quorum.voters"))
         return has_value(draft, "controller.quorum.bootstrap.servers");
-    if (str_is(name, "admin.listeners") || str_is(name, "cordoned.log.dirs") ||
-        str_is(name, "log.cleanup.policy") ||
+    if (str_is(name, "admin.listeners") || str_is(name, "schema.registry.listeners") ||
+        str_is(name, "cordoned.log.dirs") || str_is(name, "log.cleanup.policy") ||
         strcmp(option->name, "ssl.endpoint.identification.algorithm") == 0)
         return true;
     for (size_t i = 0; i < countof(never); i++)

@@ -14,7 +14,7 @@ struct setup {
     struct config config; /* The values that are in force, or will be when a listener opens. */
     struct listeners
         fixed; /* The listeners that read no dynamic config under their prefix but their stores. */
-    bool has_admin_tls;
+    bool has_admin_tls, has_registry_tls;
 };
 
 static const char *value_in(const struct map *set, struct str key)
@@ -61,6 +61,8 @@ static void read_file(struct setup *setup, const struct config *file, const stru
 
     const char *admin = config_given(file, "admin.listeners");
     setup->has_admin_tls = admin && strstr(admin, "https:");
+    const char *registry = config_given(file, "schema.registry.listeners");
+    setup->has_registry_tls = registry && strstr(registry, "https:");
 
     if (registered)
         read_registration(setup, registered);
@@ -74,6 +76,7 @@ static const struct listener *find_fixed(const struct setup *setup, struct str k
 {
     /* It may take a password in spite of the general ssl.client.auth, as a SASL_SSL listener does. */
     static const struct listener admin = {.name = "ADMIN", .security = SECURITY_SASL_SSL};
+    static const struct listener registry = {.name = "REGISTRY", .security = SECURITY_SASL_SSL};
     const char *wanted = listener_marked_value(setup->own, "listeners");
 
     if (option_is_key(key) || (wanted && listener_key_is_of_added(setup->own, key)))
@@ -84,6 +87,8 @@ static const struct listener *find_fixed(const struct setup *setup, struct str k
         if (listener_key_is_of(listener->name, key))
             return !wanted || listener_is_listed(wanted, listener->name) ? listener : NULL;
     }
+    if (setup->has_registry_tls && listener_key_is_of(registry.name, key))
+        return &registry;
     return setup->has_admin_tls && listener_key_is_of(admin.name, key) ? &admin : NULL;
 }
 

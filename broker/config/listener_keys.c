@@ -257,6 +257,7 @@ static struct listener_key match_own_listeners(const struct config *config, cons
     match_listeners(config_text(config, "listeners"), text, &parts);
     match_listeners(config_text(config, "controller.listener.names"), text, &parts);
     match_listeners(config_given(config, "admin.listeners") ? "admin" : "", text, &parts);
+    match_listeners(config_given(config, "schema.registry.listeners") ? "registry" : "", text, &parts);
     return parts;
 }
 

@@ -10,10 +10,17 @@ bool access_has_metadata(const struct admin *admin)
                                  : admin->view->acl_rules.known;
 }
 
+static bool has_logins(const struct admin *admin)
+{
+    return admin->full || admin->has_registry_listener;
+}
+
 void access_init(struct admin *admin)
 {
     admin->configured_offset = -1;
-    if (admin->full)
+    admin->has_registry_listener =
+        admin->runtime->roles.broker && *config_text(admin->runtime->config, "schema.registry.listeners");
+    if (has_logins(admin))
         admin->configured = configured_auth_read(admin->view);
 }
 
@@ -21,7 +28,7 @@ void access_refresh(struct admin *admin)
 {
     struct configured_auth *kept = &admin->configured;
     int64_t offset = admin->view->image->next_offset;
-    if (!admin->full || !access_has_metadata(admin) || admin->configured_offset == offset)
+    if (!has_logins(admin) || !access_has_metadata(admin) || admin->configured_offset == offset)
         return;
 
     struct configured_auth current = configured_auth_read(admin->view);
@@ -42,25 +49,47 @@ void access_refresh(struct admin *admin)
     admin->configured_offset = offset;
 }
 
-bool access_has_authentication(const struct admin *admin)
+bool access_has_authentication(const struct admin *admin, enum http_listener http)
 {
     return admin->configured.in_cluster || admin->configured.is_uncertain ||
-           (access_has_https(admin) && configured_admin_client_auth(admin->view));
+           (access_has_https(admin, http) &&
+            configured_https_client_auth(admin->view, access_listener_name(http)));
 }
 
 bool access_requires_login(const struct admin *admin)
 {
-    return admin->full && (!access_has_metadata(admin) || access_has_authentication(admin));
+    return admin->full && (!access_has_metadata(admin) || access_has_authentication(admin, ADMIN_LISTENER));
 }
 
 /* ---- the start ---- */
+
+enum err access_parse_addresses(const struct config *config, enum http_listener listener,
+                                struct admin_listeners *addresses, struct buf *why)
+{
+    enum err err = http_listeners_parse(config, access_addresses_config(listener), addresses, why);
+    if (listener == REGISTRY_LISTENER && !roles_parse(config).broker)
+        addresses->count = 0;
+    return err;
+}
+
+static enum err check_hosts(const struct config *config, const char *name, struct buf *why)
+{
+    struct authority authority;
+    struct str item;
+
+    for (const char *at = config_text(config, name); list_next(&at, &item);)
+        if (!authority_parse(item, &authority) || authority.port) {
+            buf_printf(why, "%s: '%.*s' is not a host name; leave out the scheme, the port and wildcards",
+                       name, STR_ARG(item));
+            return ERR_INVALID;
+        }
+    return OK;
+}
 
 enum err access_check_config(const struct config *config, struct buf *why)
 {
     const char *url = config_text(config, "admin.advertised.url");
     struct origin origin;
-    struct authority authority;
-    struct str item;
     struct str path;
     if (*url && !origin_parse_url(str_of(url), &origin, &path)) {
         buf_printf(why,
@@ -69,29 +98,24 @@ enum err access_check_config(const struct config *config, struct buf *why)
                    url, ORIGIN_PATH_MAX);
         return ERR_INVALID;
     }
-    for (const char *at = config_text(config, "admin.allowed.hosts"); list_next(&at, &item);)
-        if (!authority_parse(item, &authority) || authority.port) {
-            buf_printf(why,
-                       "admin.allowed.hosts: '%.*s' is not a host name; leave out the scheme, the port and "
-                       "wildcards",
-                       STR_ARG(item));
-            return ERR_INVALID;
-        }
-    return OK;
+
+    enum err err = check_hosts(config, "admin.allowed.hosts", why);
+    return err ? err : check_hosts(config, "schema.registry.allowed.hosts", why);
 }
 
 static void warn_of_password_alone(const struct admin *admin)
 {
     const struct config *config = admin->runtime->config;
     const char *general = config_given(config, "ssl.client.auth");
-    if (!access_has_https(admin) || !general || !str_is_any_case(str_of(general), "required") ||
+    if (!access_has_https(admin, ADMIN_LISTENER) || !general ||
+        !str_is_any_case(str_of(general), "required") ||
         config_given(config, "listener.name.admin.ssl.client.auth"))
         return;
 
     for (int i = 0; i < admin->view->listeners.count; i++)
         for (int mechanism = 0; mechanism < SASL_MECHANISMS; mechanism++)
             if (access_listener(admin, i, (enum sasl_mechanism)mechanism) &&
-                !access_uses_truststore(admin, i)) {
+                !access_uses_truststore(admin, ADMIN_LISTENER, i)) {
                 log_event(&admin->runtime->logger, LOG_WARN, "config",
                           "the HTTP API takes a listener's logins without a client certificate, in spite of "
                           "ssl.client.auth; "
@@ -107,15 +131,17 @@ static void warn_of_certificates(const struct admin *admin, const struct admin_l
 
     warn_of_password_alone(admin);
 
-    if (access_has_client_auth(admin) && !access_takes_certificates(admin))
+    if (access_has_client_auth(admin, ADMIN_LISTENER) && !access_takes_certificates(admin, ADMIN_LISTENER))
         log_event(logger, LOG_WARN, "config",
                   "a client certificate is no login to the HTTP API, because no SSL listener for clients "
                   "takes one; "
                   "to accept them, set listener.name.admin.ssl.client.auth",
                   "name=%s", "ssl.client.auth");
 
-    for (int i = 0; listeners->count > 0 && !access_has_https(admin) && i < admin->view->listeners.count; i++)
-        if (access_uses_truststore(admin, i))
+    for (int i = 0;
+         listeners->count > 0 && !access_has_https(admin, ADMIN_LISTENER) && i < admin->view->listeners.count;
+         i++)
+        if (access_uses_truststore(admin, ADMIN_LISTENER, i))
             log_event(
                 logger, LOG_WARN, "config",
                 "the users of a listener that requires client certificates cannot log in to the HTTP API "
@@ -136,7 +162,7 @@ void access_log_warnings(const struct admin *admin, const struct admin_listeners
         warn_of_certificates(admin, listeners);
     for (int i = 0; admin->full && i < listeners->count; i++) {
         const char *host = listeners->list[i].host, *problem = NULL;
-        if (!access_has_authentication(admin))
+        if (!access_has_authentication(admin, ADMIN_LISTENER))
             problem = "admin.access=full without authentication: any client that reaches this port can read "
                       "records "
                       "and make changes; bind it to 127.0.0.1, or add SASL or client certificates";
@@ -170,6 +196,11 @@ bool access_may_describe(const struct http_conn *conn, enum acl_resource resourc
 
 void access_fail(struct http_conn *conn, int status, const char *code, const char *message)
 {
+    if (conn->http->reject) {
+        conn->http->reject(conn, status, message);
+        return;
+    }
+
     struct buf body = {0};
     rest_put_error(&body, code, str_of(message));
     buf_put_u8(&body, '\n');

@@ -5,6 +5,9 @@
  * (which principal sends it?). The probes and /metrics pass neither. Without admin.access=full, nobody logs
  * in and nothing is guarded.
  *
+ * The schema registry's listener (registry/listener.h) takes the same logins, whatever admin.access says. Its
+ * connections also have the struct admin as their owner. Only its TLS configs are its own.
+ *
  * OWNER: struct admin. SPEC: docs/security.md.
  */
 #ifndef BROKER_HTTP_ACCESS_H
@@ -15,6 +18,26 @@
 
 /* ---- access.c ---- */
 
+static inline enum http_listener access_listener_of(const struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    return conn->http == &admin->http ? ADMIN_LISTENER : REGISTRY_LISTENER;
+}
+
+/* As in listener.name.NAME.ssl.* and in the audit log. */
+static inline const char *access_listener_name(enum http_listener listener)
+{
+    return listener == ADMIN_LISTENER ? "ADMIN" : "REGISTRY";
+}
+
+static inline const char *access_addresses_config(enum http_listener listener)
+{
+    return listener == ADMIN_LISTENER ? "admin.listeners" : "schema.registry.listeners";
+}
+
+/* Where it listens. A node that is no broker has no registry listener. */
+NODISCARD enum err access_parse_addresses(const struct config *config, enum http_listener listener,
+                                          struct admin_listeners *addresses, struct buf *why);
 NODISCARD enum err access_check_config(const struct config *config, struct buf *why);
 void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners);
 void access_init(struct admin *admin);
@@ -24,12 +47,13 @@ void access_init(struct admin *admin);
  */
 void access_refresh(struct admin *admin);
 bool access_has_metadata(const struct admin *admin); /* Has the node caught up with the dynamic configs? */
-bool access_has_authentication(const struct admin *admin); /* As far as it knows. */
+bool access_has_authentication(const struct admin *admin, enum http_listener http); /* As far as it knows. */
 /* Is admin.access full, and does the cluster have authentication, or is that not known yet? */
 bool access_requires_login(const struct admin *admin);
 bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
 bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
-void access_fail(struct http_conn *conn, int status, const char *code, const char *message); /* In JSON. */
+/* In the JSON of the connection's listener. */
+void access_fail(struct http_conn *conn, int status, const char *code, const char *message);
 
 /* ---- access_listeners.c ---- */
 
@@ -45,14 +69,14 @@ bool access_takes_passwords(const struct admin *admin);
 /* Why no password can be valid on this node, and what to do. NULL: one can. */
 const char *access_password_problem(const struct admin *admin);
 
-bool access_has_https(const struct admin *admin);
-bool access_has_client_auth(
-    const struct admin *admin); /* HTTPS, with its own or the general ssl.client.auth. */
-bool access_takes_certificates(const struct admin *admin); /* As a login by themselves. */
+bool access_has_https(const struct admin *admin, enum http_listener http);
+/* HTTPS, with its own or the general ssl.client.auth. */
+bool access_has_client_auth(const struct admin *admin, enum http_listener http);
+bool access_takes_certificates(const struct admin *admin, enum http_listener http); /* As a login alone. */
 /* Over HTTPS, ssl.client.auth=required guards /metrics also where a certificate is no login. */
 bool access_admits_scraper(const struct http_conn *conn);
-/* Does any request check certificates by this listener's truststore? It may be ADMIN_LISTENER. */
-bool access_uses_truststore(const struct admin *admin, int listener);
+/* Does any request to `http` check certificates by this listener's truststore? It may be `http` itself. */
+bool access_uses_truststore(const struct admin *admin, enum http_listener http, int listener);
 /* Appends the principal that the client's certificate logs in as. false: it is no login. */
 bool access_put_certificate_user(const struct http_conn *conn, struct buf *user);
 
@@ -65,6 +89,12 @@ bool access_admits_session(const struct http_conn *conn, const struct session *s
 bool guards_admit_host(struct http_conn *conn);
 bool guards_admit_site(struct http_conn *conn);          /* It also answers a CORS preflight. */
 bool guards_need_consoles(const struct http_conn *conn); /* Is its Origin unknown so far? */
+
+/* These do not respond. The first takes a host without its port. */
+bool guards_is_node_host(const struct admin *admin, struct str host);
+bool guards_is_listed(const char *list, struct str host); /* In a list of names or URLs. */
+bool guards_is_same_site(const struct http_conn *conn);   /* Also if no browser has sent it. */
+bool guards_is_of_type(const struct http_request *request, const char *content_type);
 
 /* ---- session_route.c ---- */
 

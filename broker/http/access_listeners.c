@@ -4,8 +4,6 @@
 
 #include "broker/metadata/dynamic_configs.h"
 
-#define ADMIN_PREFIX "listener.name.admin."
-
 /* ---- listeners ---- */
 
 /* The nodes' own listeners are for clients only if none with authentication is configured for those. */
@@ -103,9 +101,17 @@ bool access_lacks_certificate(const struct http_conn *conn)
 
 /* ---- a certificate alone ---- */
 
-bool access_has_https(const struct admin *admin)
+/* Does the node's file have this config with the HTTP listener's prefix? */
+static bool has_own_config(const struct admin *admin, enum http_listener http, const char *name)
 {
-    const char *at = config_text(admin->runtime->config, "admin.listeners");
+    char key[OPTION_NAME_MAX];
+    listener_option_name(access_listener_name(http), name, key);
+    return config_given(admin->runtime->config, key) != NULL;
+}
+
+bool access_has_https(const struct admin *admin, enum http_listener http)
+{
+    const char *at = config_text(admin->runtime->config, access_addresses_config(http));
     struct str item;
     while (at && list_next(&at, &item))
         if (item.size > 6 && str_is_any_case((struct str){item.data, 6}, "https:"))
@@ -113,31 +119,32 @@ bool access_has_https(const struct admin *admin)
     return false;
 }
 
-bool access_has_client_auth(const struct admin *admin)
+bool access_has_client_auth(const struct admin *admin, enum http_listener http)
 {
-    return access_has_https(admin) && configured_is_client_auth(config_listener_text(
-                                          admin->runtime->config, "ADMIN", "ssl.client.auth"));
+    return access_has_https(admin, http) &&
+           configured_is_client_auth(
+               config_listener_text(admin->runtime->config, access_listener_name(http), "ssl.client.auth"));
 }
 
-/* The general ssl.client.auth can be meant for the admin listener only if nothing else authenticates. */
-static bool takes_certificate_alone(const struct admin *admin, int listener)
+/* The general ssl.client.auth can be meant for an HTTP listener only if nothing else authenticates. */
+static bool takes_certificate_alone(const struct admin *admin, enum http_listener http, int listener)
 {
-    if (!access_has_client_auth(admin))
+    if (!access_has_client_auth(admin, http))
         return false;
 
-    bool admin_decides = config_given(admin->runtime->config, ADMIN_PREFIX "ssl.client.auth") ||
-                         (!admin->configured.in_cluster && !admin->configured.is_uncertain);
-    if (listener == ADMIN_LISTENER)
-        return admin_decides;
+    bool http_decides = has_own_config(admin, http, "ssl.client.auth") ||
+                        (!admin->configured.in_cluster && !admin->configured.is_uncertain);
+    if (listener < 0)
+        return listener == http && http_decides;
 
-    return !admin_decides && admin->view->listeners.list[listener].security == SECURITY_SSL &&
+    return !http_decides && admin->view->listeners.list[listener].security == SECURITY_SSL &&
            is_for_clients(admin, listener) && client_auth_of(admin, listener) != CLIENT_AUTH_NONE;
 }
 
-bool access_takes_certificates(const struct admin *admin)
+bool access_takes_certificates(const struct admin *admin, enum http_listener http)
 {
-    for (int i = ADMIN_LISTENER; i < admin->view->listeners.count; i++)
-        if (takes_certificate_alone(admin, i))
+    for (int i = http; i < admin->view->listeners.count; i++)
+        if (takes_certificate_alone(admin, http, i))
             return true;
     return false;
 }
@@ -149,7 +156,7 @@ static bool metrics_need_certificate(const struct admin *admin)
     const char *intended = listener_intended_value(dynamic, "ssl.client.auth");
     if (intended && str_is_any_case(str_of(intended), "required"))
         value = intended;
-    if (!value || config_given(admin->runtime->config, ADMIN_PREFIX "ssl.client.auth"))
+    if (!value || has_own_config(admin, ADMIN_LISTENER, "ssl.client.auth"))
         value = config_listener_text(admin->runtime->config, "ADMIN", "ssl.client.auth");
 
     return value && str_is_any_case(str_of(value), "required");
@@ -165,30 +172,31 @@ bool access_admits_scraper(const struct http_conn *conn)
     return !metrics_need_certificate(admin) || is_trusted(conn, ADMIN_LISTENER);
 }
 
-bool access_uses_truststore(const struct admin *admin, int listener)
+bool access_uses_truststore(const struct admin *admin, enum http_listener http, int listener)
 {
-    if (!admin->full)
+    if (http == ADMIN_LISTENER && !admin->full)
         return false;
+    if (takes_certificate_alone(admin, http, listener))
+        return true;
 
-    return takes_certificate_alone(admin, listener) ||
-           (listener == ADMIN_LISTENER ? metrics_need_certificate(admin)
-                                       : needs_certificate(admin, listener));
+    if (listener >= 0)
+        return needs_certificate(admin, listener);
+    return http == ADMIN_LISTENER && listener == ADMIN_LISTENER && metrics_need_certificate(admin);
 }
 
-/* A truststore or rules of the admin listener's own can keep out a client that an SSL listener admits. */
-static bool passes_admin_configs(const struct http_conn *conn)
+/* A truststore or rules of the HTTP listener's own can keep out a client that an SSL listener admits. */
+static bool passes_own_configs(const struct http_conn *conn)
 {
     const struct admin *admin = conn->http->owner;
-    const struct config *config = admin->runtime->config;
-    bool has_truststore = config_given(config, ADMIN_PREFIX "ssl.truststore.location") ||
-                          config_given(config, ADMIN_PREFIX "ssl.truststore.certificates");
-    if (has_truststore && !is_trusted(conn, ADMIN_LISTENER))
+    enum http_listener http = access_listener_of(conn);
+    bool has_truststore = has_own_config(admin, http, "ssl.truststore.location") ||
+                          has_own_config(admin, http, "ssl.truststore.certificates");
+    if (has_truststore && !is_trusted(conn, http))
         return false;
 
     struct buf user = {0};
-    bool is_mapped =
-        !config_given(config, ADMIN_PREFIX "ssl.principal.mapping.rules") ||
-        admin->certificates.put_user(admin->certificates.owner, ADMIN_LISTENER, conn->socket, &user);
+    bool is_mapped = !has_own_config(admin, http, "ssl.principal.mapping.rules") ||
+                     admin->certificates.put_user(admin->certificates.owner, http, conn->socket, &user);
     buf_free(&user);
     return is_mapped;
 }
@@ -196,9 +204,10 @@ static bool passes_admin_configs(const struct http_conn *conn)
 bool access_put_certificate_user(const struct http_conn *conn, struct buf *user)
 {
     const struct admin *admin = conn->http->owner;
-    for (int i = ADMIN_LISTENER; i < admin->view->listeners.count; i++)
-        if (takes_certificate_alone(admin, i) && is_trusted(conn, i) &&
-            (i == ADMIN_LISTENER || passes_admin_configs(conn)) &&
+    enum http_listener http = access_listener_of(conn);
+    for (int i = http; i < admin->view->listeners.count; i++)
+        if (takes_certificate_alone(admin, http, i) && is_trusted(conn, i) &&
+            (i == http || passes_own_configs(conn)) &&
             admin->certificates.put_user(admin->certificates.owner, i, conn->socket, user))
             return true;
     return false;

@@ -67,9 +67,10 @@ static bool authenticates(const struct cluster_view *view, const struct map *dyn
 
 /* ---- this node ---- */
 
-bool configured_admin_client_auth(const struct cluster_view *view)
+bool configured_https_client_auth(const struct cluster_view *view, const char *listener)
 {
-    static const struct listener https = {.name = "ADMIN", .security = SECURITY_SSL};
+    struct listener https = {.security = SECURITY_SSL};
+    text_join(https.name, sizeof https.name, str_of(listener), "");
     return authenticates(view, node_own_settings(view, view->image), &https);
 }
 

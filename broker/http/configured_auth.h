@@ -25,7 +25,7 @@ struct configured_auth configured_auth_read(const struct cluster_view *view);
 /* Is this value of ssl.client.auth other than none? It may be NULL. */
 bool configured_is_client_auth(const char *value);
 /* Does any config, static or dynamic, ask the clients of an HTTPS listener for certificates? */
-bool configured_admin_client_auth(const struct cluster_view *view);
+bool configured_https_client_auth(const struct cluster_view *view, const char *listener);
 
 /* Stands for a listener's name in a session, on every node. */
 uint32_t configured_listener_id(struct str name);

@@ -9,7 +9,7 @@
 #include "broker/http/consoles.h"
 #include "common/address.h"
 
-static bool is_listed(const char *list, struct str host)
+bool guards_is_listed(const char *list, struct str host)
 {
     struct str item, path;
     struct origin origin;
@@ -21,23 +21,28 @@ static bool is_listed(const char *list, struct str host)
     return false;
 }
 
-static bool is_own_host(const struct admin *admin, struct str header)
+bool guards_is_node_host(const struct admin *admin, struct str host)
 {
-    const struct config *config = admin->runtime->config;
     const struct listeners *listeners = &admin->view->listeners;
-    struct authority authority;
-    if (!authority_parse(header, &authority))
-        return false;
-    struct str host = authority.host;
     for (int i = 0; i < listeners->count; i++)
         if (str_is_any_case(host, listeners->list[i].host) ||
             str_is_any_case(host, listeners->list[i].advertised))
             return true;
     return address_parse(host).size > 0 || str_is_any_case(host, "localhost") ||
-           str_is_any_case(host, admin->view->host_name) ||
-           is_listed(config_text(config, "admin.listeners"), host) ||
-           is_listed(config_text(config, "admin.advertised.url"), host) ||
-           is_listed(config_text(config, "admin.allowed.hosts"), host);
+           str_is_any_case(host, admin->view->host_name);
+}
+
+static bool is_own_host(const struct admin *admin, struct str header)
+{
+    const struct config *config = admin->runtime->config;
+    struct authority authority;
+    if (!authority_parse(header, &authority))
+        return false;
+    struct str host = authority.host;
+    return guards_is_node_host(admin, host) ||
+           guards_is_listed(config_text(config, "admin.listeners"), host) ||
+           guards_is_listed(config_text(config, "admin.advertised.url"), host) ||
+           guards_is_listed(config_text(config, "admin.allowed.hosts"), host);
 }
 
 static bool is_from_other_site(const struct http_request *request)
@@ -63,14 +68,15 @@ static bool is_same_origin(const struct http_request *request, const struct orig
     return origin_eq(origin, &target);
 }
 
-static bool is_json(struct str type)
+bool guards_is_of_type(const struct http_request *request, const char *content_type)
 {
+    struct str type = request->content_type;
     const char *end = type.size > 0 ? memchr(type.data, ';', (size_t)type.size) : NULL;
     if (end)
         type.size = (int32_t)(end - type.data);
     while (type.size > 0 && type.data[type.size - 1] == ' ')
         type.size--;
-    return str_is_any_case(type, "application/json");
+    return str_is_any_case(type, content_type);
 }
 
 /* A form of another site can send a POST, but not of this type. */
@@ -79,7 +85,8 @@ static bool admit_content(struct http_conn *conn)
     const struct http_request *request = &conn->request;
     bool sends = str_is(request->method, "POST") || str_is(request->method, "PUT") ||
                  str_is(request->method, "PATCH") || str_is(request->method, "DELETE");
-    if (!sends || is_json(request->content_type) || (!request->has_body && request->content_type.size < 0))
+    if (!sends || guards_is_of_type(request, "application/json") ||
+        (!request->has_body && request->content_type.size < 0))
         return true;
     access_fail(conn, 415, "UNSUPPORTED_MEDIA_TYPE", "send the body with Content-Type: application/json");
     return false;
@@ -120,18 +127,27 @@ static bool allow_origin(struct http_conn *conn, const struct origin *origin)
     return false;
 }
 
+/* A page that came without TLS may have been changed on its way, and must not use a certificate. */
+static bool read_origin(const struct http_conn *conn, struct origin *origin)
+{
+    return origin_parse(conn->request.origin, origin) && (origin->tls || conn->certificate_user.size == 0);
+}
+
+bool guards_is_same_site(const struct http_conn *conn)
+{
+    const struct http_request *request = &conn->request;
+    struct origin origin;
+    return read_origin(conn, &origin) ? is_same_origin(request, &origin)
+                                      : request->origin.size < 0 && !is_from_other_site(request);
+}
+
 bool guards_admit_site(struct http_conn *conn)
 {
     const struct admin *admin = conn->http->owner;
-    const struct http_request *request = &conn->request;
     struct origin origin;
-    /* A page that came without TLS may have been changed on its way, and must not use a certificate. */
-    bool has_origin =
-        origin_parse(request->origin, &origin) && (origin.tls || conn->certificate_user.size == 0);
-    if (has_origin ? is_same_origin(request, &origin)
-                   : request->origin.size < 0 && !is_from_other_site(request))
+    if (guards_is_same_site(conn))
         return admit_content(conn);
-    if (has_origin && consoles_have(admin->consoles, &origin))
+    if (read_origin(conn, &origin) && consoles_have(admin->consoles, &origin))
         return allow_origin(conn, &origin) && admit_content(conn);
     access_fail(conn, 403, "CROSS_SITE_REQUEST",
                 "the request comes from a page that is not a console of this cluster; behind a proxy, set "

@@ -12,10 +12,12 @@ enum { LOGIN_MS_MAX = 30000, PASSWORD_MAX = HTTP_HEAD_MAX, SCRAMS = 2 };
 _Static_assert((int)JWT_SIZE_MAX < (int)HTTP_AUTHORIZATION_MAX,
                "every token that SASL accepts fits into a request");
 
+/* Those of one HTTP listener. */
 struct logins {
     struct list pending;
     int count; /* Of `pending`. */
     struct guesses guesses;
+    struct logins *of_registry; /* NULL until its listener has a login. */
 };
 
 struct scram_check {
@@ -29,6 +31,8 @@ struct http_login {
     struct list link;       /* First: in logins->pending. */
     struct admin *admin;    /* NULL: the node has ended while the job runs. */
     struct http_conn *conn; /* NULL: the client has gone while the job runs. */
+    enum http_listener http;
+    uint64_t credential_id;
     login_done *done;
     struct session session;
     char peer[64];
@@ -50,6 +54,16 @@ struct http_login {
     struct sasl_exchange *exchange;
 };
 
+static struct logins *logins_of(const struct admin *admin, enum http_listener http)
+{
+    if (http == ADMIN_LISTENER)
+        return admin->logins;
+
+    if (!admin->logins->of_registry)
+        admin->logins->of_registry = logins_new();
+    return admin->logins->of_registry;
+}
+
 /* ---- the end of a login ---- */
 
 static void close_exchange(struct http_login *login)
@@ -64,7 +78,7 @@ static void login_free(struct http_login *login)
     verify(!login->has_job && !login->exchange);
     if (login->admin) {
         list_unlink(&login->link);
-        login->admin->logins->count--;
+        logins_of(login->admin, login->http)->count--;
     }
     buf_free(&login->password);
     buf_free(&login->token);
@@ -117,10 +131,10 @@ static void fail(struct http_login *login, const char *mechanism, const char *re
 {
     struct runtime *runtime = login->admin->runtime;
     int64_t now_ms = env_now(runtime->env);
-    guesses_note(&login->admin->logins->guesses, str_of(login->peer),
+    guesses_note(&logins_of(login->admin, login->http)->guesses, str_of(login->peer),
                  (double)config_int(runtime->config, "connection.failed.authentication.max.rate"), now_ms);
-    report(login->admin,
-           &(struct audit_login){session_user(&login->session), login->peer, "ADMIN", mechanism, reason});
+    report(login->admin, &(struct audit_login){session_user(&login->session), login->peer,
+                                               access_listener_name(login->http), mechanism, reason});
     login->result = LOGIN_FAILED;
     if (login->conn)
         timer_set(&runtime->timers, &login->timer,
@@ -134,28 +148,46 @@ static bool can_check(const struct admin *admin)
     return access_has_metadata(admin) && session_can_sign(admin);
 }
 
-static bool may_guess(struct admin *admin, const char *peer)
+static bool may_guess(const struct admin *admin, enum http_listener http, const char *peer)
 {
-    return guesses_allow(&admin->logins->guesses, str_of(peer), env_now(admin->runtime->env));
+    return guesses_allow(&logins_of(admin, http)->guesses, str_of(peer), env_now(admin->runtime->env));
+}
+
+bool login_may_skip(const struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    enum http_listener http = access_listener_of(conn);
+    const struct logins *logins = logins_of(admin, http);
+
+    list_each(&logins->pending, link) {
+        const struct http_login *login = container_of(link, struct http_login, link);
+        if (login->credential_id != conn->credential_id && strcmp(login->peer, conn->peer) == 0)
+            return false;
+    }
+    return logins->count < HTTP_LOGINS_MAX && may_guess(admin, http, conn->peer);
 }
 
 /* NULL: it has ended already. */
 static struct http_login *begin(struct http_conn *conn, login_done *done)
 {
     struct admin *admin = conn->http->owner;
-    if (!can_check(admin) || !may_guess(admin, conn->peer) || admin->logins->count >= HTTP_LOGINS_MAX) {
+    enum http_listener http = access_listener_of(conn);
+    struct logins *logins = logins_of(admin, http);
+    if (!can_check(admin) || !may_guess(admin, http, conn->peer) || logins->count >= HTTP_LOGINS_MAX) {
         done(conn, can_check(admin) ? LOGIN_LIMITED : LOGIN_UNAVAILABLE, NULL);
         return NULL;
     }
     struct http_login *login = mem_zalloc(sizeof *login);
     login->admin = admin;
     login->conn = conn;
+    login->http = http;
+    login->credential_id = conn->credential_id;
     login->done = done;
     login->timer.fire = on_timer;
     login->result = LOGIN_UNAVAILABLE;
     text_join(login->peer, sizeof login->peer, str_of(conn->peer), "");
-    list_push(&admin->logins->pending, &login->link);
-    admin->logins->count++;
+    list_push(&logins->pending, &login->link);
+    logins->count++;
     timer_set(&admin->runtime->timers, &login->timer, env_now(admin->runtime->env) + LOGIN_MS_MAX);
     conn->work = login;
     conn->on_gone = on_gone;
@@ -234,7 +266,7 @@ static void on_checked(struct job *job)
         return;
     }
     /* Guesses that began together must not all be answered. */
-    bool limited = !may_guess(admin, login->peer);
+    bool limited = !may_guess(admin, login->http, login->peer);
     bool good = matches_scram(login) || matches_plain(login);
     if (!good && !limited)
         fail(login, "password", password_failure(login));
@@ -287,7 +319,7 @@ void login_by_password(struct http_conn *conn, struct str user, struct str passw
     for (int i = 0; i < admin->view->listeners.count; i++)
         login->has_plain[i] = access_listener_for(conn, i, SASL_PLAIN) != NULL;
     buf_put(&login->password, password.data, (size_t)password.size);
-    login->job = (struct job){.work = check_scram, .done = on_checked, .lane = admin->logins};
+    login->job = (struct job){.work = check_scram, .done = on_checked, .lane = logins_of(admin, login->http)};
     login->has_job = true;
     admin->runtime->env->ops->submit(admin->runtime->env, &login->job);
 }
@@ -383,7 +415,8 @@ static void login_by_session(struct http_conn *conn, struct str token, login_don
     } else if (session_read_token(&session, admin, token) && access_admits_session(conn, &session)) {
         done(conn, LOGIN_OK, &session);
     } else {
-        report(admin, &(struct audit_login){session_user(&session), conn->peer, "ADMIN", "session",
+        report(admin, &(struct audit_login){session_user(&session), conn->peer,
+                                            access_listener_name(access_listener_of(conn)), "session",
                                             "the session token has ended or is not valid"});
         done(conn, LOGIN_FAILED, NULL);
     }
@@ -401,9 +434,9 @@ static void login_by_certificate(struct http_conn *conn, login_done *done)
     } else if (session_init(&session, admin, SESSION_CERTIFICATE, user)) {
         done(conn, LOGIN_OK, &session);
     } else {
-        if (is_presented && access_takes_certificates(admin))
+        if (is_presented && access_takes_certificates(admin, access_listener_of(conn)))
             report(admin, &(struct audit_login){
-                              STR(""), conn->peer, "ADMIN", "SSL",
+                              STR(""), conn->peer, access_listener_name(access_listener_of(conn)), "SSL",
                               "the certificate is not trusted, or no rule maps it to a principal"});
         done(conn, LOGIN_NONE, NULL);
     }
@@ -420,8 +453,8 @@ void login_by_token(struct http_conn *conn, struct str token, login_done *done)
 void login_by_request(struct http_conn *conn, login_done *done)
 {
     struct str header = conn->request.authorization, scheme = {header.data, 0};
-    if (!access_has_authentication(
-            conn->http->owner)) { /* The metadata will tell whether it needs a login. */
+    /* The metadata will tell whether it needs a login. */
+    if (!access_has_authentication(conn->http->owner, access_listener_of(conn))) {
         done(conn, LOGIN_UNAVAILABLE, NULL);
         return;
     }
@@ -454,7 +487,7 @@ static void reject_without_passwords(struct http_conn *conn, enum login_result r
                access_password_problem(admin));
     if (access_find_listener(admin, SASL_OAUTHBEARER))
         buf_printf(&message, ". It takes an OAuth token (Bearer)");
-    if (access_takes_certificates(admin))
+    if (access_takes_certificates(admin, access_listener_of(conn)))
         buf_printf(&message, ". It takes a client certificate over HTTPS");
     if (access_lacks_certificate(conn))
         buf_printf(&message, ". A SASL listener also requires a client certificate that it trusts");
@@ -513,6 +546,8 @@ void logins_cancel_oauth(struct logins *logins)
     list_each_safe(&logins->pending, link)
         if (container_of(link, struct http_login, link)->exchange)
             finish(container_of(link, struct http_login, link), LOGIN_UNAVAILABLE);
+    if (logins->of_registry)
+        logins_cancel_oauth(logins->of_registry);
 }
 
 void logins_free(struct logins *logins)
@@ -522,6 +557,8 @@ void logins_free(struct logins *logins)
         verify(login->has_job && !login->conn);
         login->admin = NULL;
     }
+    if (logins->of_registry)
+        logins_free(logins->of_registry);
     guesses_free(&logins->guesses);
     mem_free(logins);
 }

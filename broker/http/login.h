@@ -32,6 +32,12 @@ void logins_free(struct logins *logins); /* When the connections are closed. */
 /* Before a listener's SASL providers are closed: ends the logins that wait for one. */
 void logins_cancel_oauth(struct logins *logins);
 
+/*
+ * May this client learn at once that a remembered credential is right? Not while its address is limited or
+ * tries another credential_id, or it could guess passwords faster than failures are counted.
+ */
+bool login_may_skip(const struct http_conn *conn);
+
 /* By the header Authorization, or else by the client certificate. */
 void login_by_request(struct http_conn *conn, login_done *done);
 void login_by_password(struct http_conn *conn, struct str user, struct str password, login_done *done);

@@ -35,7 +35,7 @@ static void describe(struct http_conn *conn, struct str user)
         json_out_text(&out, NULL, "password");
     if (admin->full && access_find_listener(admin, SASL_OAUTHBEARER))
         json_out_text(&out, NULL, "bearer");
-    if (admin->full && access_takes_certificates(admin))
+    if (admin->full && access_takes_certificates(admin, ADMIN_LISTENER))
         json_out_text(&out, NULL, "certificate");
     json_out_end(&out);
     json_out_int(&out, "node", admin->runtime->id);

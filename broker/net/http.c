@@ -16,6 +16,7 @@ static void close_conn(struct http_conn *conn)
     http->out_bytes -= conn->body_size;
     http->in_bytes -= conn->in_size;
     http->count--;
+    http->long_heads -= conn->has_long_head;
     list_unlink(&conn->link);
     list_push(&http->dead, &conn->link);
     if (conn->on_gone)
@@ -92,6 +93,30 @@ struct str http_value(const struct http_request *request, const char *name)
     return STR_NULL;
 }
 
+/* The buffers of thousands of connections must not all grow to WHOLE_HEAD_MAX. false: this one may not. */
+static bool admit_long_head(struct http_conn *conn)
+{
+    if (!conn->has_long_head && conn->http->long_heads < HTTP_LONG_HEADS_MAX) {
+        conn->has_long_head = true;
+        conn->http->long_heads++;
+    }
+    return conn->has_long_head;
+}
+
+static void release_long_head(struct http_conn *conn)
+{
+    if (!conn->has_long_head || conn->in.size >= HTTP_HEAD_MAX)
+        return;
+
+    struct buf rest = {0};
+    buf_put(&rest, conn->in.data, conn->in.size);
+    buf_free(&conn->in);
+    conn->in = rest;
+
+    conn->has_long_head = false;
+    conn->http->long_heads--;
+}
+
 static int parse(struct http_conn *conn)
 {
     struct http *http = conn->http;
@@ -108,6 +133,8 @@ static int parse(struct http_conn *conn)
     http->in_bytes += taken;
     if (status == HTTP_MORE_HEAD && conn->in.size >= WHOLE_HEAD_MAX)
         return 431;
+    if (status == HTTP_MORE_HEAD && conn->in.size >= HTTP_HEAD_MAX && !admit_long_head(conn))
+        return 503;
     return status < HTTP_COMPLETE && conn->in_size > HTTP_SMALL && http->in_bytes > HTTP_IN_MAX ? 503
                                                                                                 : status;
 }
@@ -159,6 +186,7 @@ static void take_next(struct http_conn *conn)
     }
     conn->busy = false;
     conn->parser->release(conn->parser);
+    release_long_head(conn);
     conn->http->in_bytes -= conn->in_size;
     conn->in_size = 0;
     list_unlink(&conn->link);
@@ -260,6 +288,9 @@ void http_init(struct http *http, struct env *env, struct timers *timers)
 
 static bool is_full(const struct http *http)
 {
+    if (http->count < http->conns_max)
+        return false;
+
     int count = 0;
     list_each(&http->conns, link)
         count += container_of(link, struct http_conn, link)->call == HTTP_CALL_NONE;
@@ -309,7 +340,7 @@ void http_accept(struct http *http, struct socket *socket, struct http_parser *p
 void http_check(const struct http *http)
 {
     size_t in_bytes = 0, out_bytes = 0;
-    int count = 0;
+    int count = 0, long_heads = 0;
     list_each(&http->conns, link) {
         const struct http_conn *conn = container_of(link, struct http_conn, link);
         /* It has a deadline, unless the node owes it something. */
@@ -317,8 +348,10 @@ void http_check(const struct http *http)
         verify(implies(conn->call != HTTP_CALL_NONE, conn->busy && conn->on_gone));
         in_bytes += conn->in_size;
         out_bytes += conn->body_size;
+        long_heads += conn->has_long_head;
         count++;
     }
     verify(count == http->count);
+    verify(long_heads == http->long_heads);
     verify(in_bytes == http->in_bytes && out_bytes == http->out_bytes);
 }

@@ -24,8 +24,10 @@ static const char *reason_of(int status)
     case 413: return "Content Too Large";
     case 415: return "Unsupported Media Type";
     case 417: return "Expectation Failed";
+    case 422: return "Unprocessable Content";
     case 429: return "Too Many Requests";
     case 431: return "Request Header Fields Too Large";
+    case 500: return "Internal Server Error";
     case 503: return "Service Unavailable";
     case 504: return "Gateway Timeout";
     case 505: return "HTTP Version Not Supported";
@@ -92,6 +94,12 @@ void http_reply(struct http_conn *conn, int status, const char *type, struct buf
 
 void http_reject(struct http_conn *conn, int status)
 {
+    conn->request.keep = false;
+    if (conn->http->reject) {
+        conn->http->reject(conn, status, reason_of(status));
+        return;
+    }
+
     struct buf body = {0};
     buf_printf(&body, "%s\n", reason_of(status));
     if (status == 431)
@@ -99,7 +107,6 @@ void http_reject(struct http_conn *conn, int status)
                    HTTP_AUTHORIZATION_MAX, HTTP_HEAD_MAX);
     if (status == 405)
         http_add_header(conn, "Allow", STR("GET, HEAD"));
-    conn->request.keep = false;
     http_reply(conn, status, "text/plain", &body);
 }
 

@@ -7,7 +7,7 @@
 
 static struct tls *tls_of(const struct keys *keys, int listener)
 {
-    return listener == ADMIN_LISTENER ? keys_of_console(keys) : keys_of_listener(keys, listener);
+    return listener < 0 ? keys_of_https(keys, listener) : keys_of_listener(keys, listener);
 }
 
 /* A TLS listener without its keystores requires a certificate and trusts none. */
@@ -28,7 +28,7 @@ static bool is_trusted(void *keys, int listener, struct socket *socket)
 static bool put_user(void *keys, int listener, struct socket *socket, struct buf *user)
 {
     const struct principal_rules *rules =
-        listener == ADMIN_LISTENER ? keys_rules_of_console(keys) : keys_rules_of_listener(keys, listener);
+        listener < 0 ? keys_rules_of_https(keys, listener) : keys_rules_of_listener(keys, listener);
     struct buf name = {0};
 
     tls_peer_put_name(socket, &name);
@@ -43,16 +43,16 @@ struct client_certificates http_certificates_of(struct keys *keys)
                                         is_trusted, put_user};
 }
 
-void http_certificates_prepare(const struct keys *keys, struct admin *admin)
+void http_certificates_prepare(const struct keys *keys, struct admin *admin, enum http_listener http)
 {
-    struct tls *https = keys_of_console(keys), *listeners[LISTENERS_MAX + 1];
+    struct tls *https = keys_of_https(keys, http), *listeners[LISTENERS_MAX + 1];
     int count = 0;
-    if (!admin->full)
+    if (http == ADMIN_LISTENER && !admin->full)
         return;
 
     access_refresh(admin);
-    for (int i = ADMIN_LISTENER; i < admin->view->listeners.count; i++)
-        if (access_uses_truststore(admin, i) && tls_of(keys, i))
+    for (int i = http; i < admin->view->listeners.count; i++)
+        if (access_uses_truststore(admin, http, i) && tls_of(keys, i))
             listeners[count++] = tls_of(keys, i);
 
     if (count > 0)

@@ -7,6 +7,6 @@
 
 struct client_certificates http_certificates_of(struct keys *keys);
 /* Before an HTTPS connection is accepted: its handshake asks for a certificate if a login could use one. */
-void http_certificates_prepare(const struct keys *keys, struct admin *admin);
+void http_certificates_prepare(const struct keys *keys, struct admin *admin, enum http_listener http);
 
 #endif

@@ -1,6 +1,7 @@
 /* keys.c - see keys.h. */
 #include "broker/server/keys.h"
 
+#include "broker/http/access.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/net/http.h"
 #include "broker/net/principal.h"
@@ -9,9 +10,15 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-enum { LOOK_MS = 1000, REMIND_MS = 12 * 3600 * 1000, CONSOLE = LISTENERS_MAX + REMOTE_KINDS, LOCKS };
+enum {
+    LOOK_MS = 1000,
+    REMIND_MS = 12 * 3600 * 1000,
+    CONSOLE = LISTENERS_MAX + REMOTE_KINDS,
+    REGISTRY,
+    LOCKS
+};
 
-/* What the keys are for: a listener, by its number; a kind of connection, behind those; or the console. */
+/* What the keys are for: a listener, by its number; a kind of connection, behind those; or HTTPS. */
 struct lock {
     struct keys *keys;
     char listener[64];
@@ -75,12 +82,17 @@ static void on_node_failure(void *context, struct socket *socket, const char *ho
 
 static void on_visitor_failure(void *context, struct socket *socket, const char *host, const char *why)
 {
-    struct node *node = ((const struct lock *)context)->keys->node;
+    const struct lock *lock = context;
+    struct node *node = lock->keys->node;
     const struct http_conn *conn = socket->owner;
     (void)host;
-    audit_failed_login(&node->server.audit, &(struct audit_login){STR(""), conn->peer, "ADMIN", "SSL", why});
+    audit_failed_login(&node->server.audit,
+                       &(struct audit_login){STR(""), conn->peer, lock->listener, "SSL", why});
     if (server_may_complain(&node->server))
-        log_event(&node->runtime.logger, LOG_WARN, "net", "SSL handshake failed on the admin listener",
+        log_event(&node->runtime.logger, LOG_WARN, "net",
+                  access_listener_of(conn) == ADMIN_LISTENER
+                      ? "SSL handshake failed on the admin listener"
+                      : "SSL handshake failed on the schema registry's listener",
                   "reason=\"%s\"", why);
 }
 
@@ -128,7 +140,7 @@ static enum err open_lock(struct keys *keys, int number, const char *listener, s
                           struct buf *why)
 {
     struct lock *lock = &keys->locks[number];
-    bool opens = number >= LISTENERS_MAX && number != CONSOLE;
+    bool opens = number >= LISTENERS_MAX && number < CONSOLE;
     owner.context = lock;
     lock->keys = keys;
     snprintf(lock->listener, sizeof lock->listener, "%s", listener);
@@ -147,16 +159,40 @@ static enum err open_listener(struct keys *keys, int number, const struct listen
     return err ? err : open_lock(keys, number, listener->name, owner, why);
 }
 
+static int lock_of(enum http_listener listener)
+{
+    return listener == ADMIN_LISTENER ? CONSOLE : REGISTRY;
+}
+
+static enum err open_https(struct keys *keys, enum http_listener listener, struct tls_owner owner,
+                           struct buf *why)
+{
+    const char *name = access_listener_name(listener);
+    struct admin_listeners addresses;
+    bool any = false;
+
+    enum err err = access_parse_addresses(keys->config, listener, &addresses, why);
+    for (int i = 0; !err && i < addresses.count; i++)
+        any |= addresses.list[i].tls;
+    if (err || !any)
+        return err;
+
+    if (listener == REGISTRY_LISTENER ||
+        str_is_any_case(str_of(config_text(keys->config, "admin.access")), "full")) {
+        const char *rules = config_listener_text(keys->config, name, "ssl.principal.mapping.rules");
+        err = principal_rules_new(str_of(rules), &keys->locks[lock_of(listener)].rules, why);
+    }
+    owner.on_failure = on_visitor_failure;
+    return err ? err : open_lock(keys, lock_of(listener), name, owner, why);
+}
+
 enum err keys_open(struct shell *shell, const struct config *config, struct keys **out, struct buf *why)
 {
     struct keys *keys = *out = mem_zalloc(sizeof *keys); /* After an error the process ends. */
     struct tls_owner owner = {.base = shell->base, .on_failure = on_node_failure};
     struct listeners listeners;
-    struct admin_listeners consoles;
     keys->config = config;
     enum err err = listeners_parse(config, roles_parse(config), &listeners, why);
-    if (!err)
-        err = admin_listeners_parse(config, &consoles, why);
     if (!err) /* As in Kafka, also where no listener uses it. */
         err = tls_check_client_auth(config_text(config, "ssl.client.auth"), why);
     for (int i = 0; i < REMOTE_KINDS && !err; i++) {
@@ -167,15 +203,9 @@ enum err keys_open(struct shell *shell, const struct config *config, struct keys
     for (int i = 0; !err && i < listeners.count; i++)
         if (has_tls(listeners.list[i].security))
             err = open_listener(keys, i, &listeners.list[i], owner, why);
-    bool any = false;
-    for (int i = 0; !err && i < consoles.count; i++)
-        any |= consoles.list[i].tls;
-    owner.on_failure = on_visitor_failure;
-    if (!err && any && str_is_any_case(str_of(config_text(config, "admin.access")), "full")) {
-        const char *rules = config_listener_text(config, "ADMIN", "ssl.principal.mapping.rules");
-        err = principal_rules_new(str_of(rules), &keys->locks[CONSOLE].rules, why);
-    }
-    return err || !any ? err : open_lock(keys, CONSOLE, "ADMIN", owner, why);
+    if (!err)
+        err = open_https(keys, ADMIN_LISTENER, owner, why);
+    return err ? err : open_https(keys, REGISTRY_LISTENER, owner, why);
 }
 
 struct tls *keys_of_listener(const struct keys *keys, int number)
@@ -183,9 +213,9 @@ struct tls *keys_of_listener(const struct keys *keys, int number)
     return keys->locks[number].tls;
 }
 
-struct tls *keys_of_console(const struct keys *keys)
+struct tls *keys_of_https(const struct keys *keys, enum http_listener listener)
 {
-    return keys->locks[CONSOLE].tls;
+    return keys->locks[lock_of(listener)].tls;
 }
 
 const struct principal_rules *keys_rules_of_listener(const struct keys *keys, int number)
@@ -193,9 +223,9 @@ const struct principal_rules *keys_rules_of_listener(const struct keys *keys, in
     return keys->locks[number].rules;
 }
 
-const struct principal_rules *keys_rules_of_console(const struct keys *keys)
+const struct principal_rules *keys_rules_of_https(const struct keys *keys, enum http_listener listener)
 {
-    return keys->locks[CONSOLE].rules;
+    return keys->locks[lock_of(listener)].rules;
 }
 
 /* ---- how they change ---- */
@@ -310,7 +340,7 @@ static void tell_node(const struct keys *keys)
     node->auth.certificate_count = 0;
     for (int i = 0; i < LOCKS; i++) {
         struct certificate *certificate = &node->auth.certificates[node->auth.certificate_count];
-        bool shown = i < LISTENERS_MAX || i == CONSOLE;
+        bool shown = i < LISTENERS_MAX || i >= CONSOLE;
         certificate->listener = keys->locks[i].listener;
         if (shown && keys->locks[i].tls &&
             tls_times(keys->locks[i].tls, &certificate->begin_ms, &certificate->end_ms))
@@ -435,7 +465,7 @@ static void log_warnings(const struct keys *keys)
 {
     for (int i = 0; i < LOCKS; i++) {
         const struct lock *lock = &keys->locks[i];
-        if (lock->tls && (i < LISTENERS_MAX || i == CONSOLE))
+        if (lock->tls && (i < LISTENERS_MAX || i >= CONSOLE))
             warn(lock, tls_warnings(lock->tls));
         if (lock->rules)
             warn(lock, principal_rules_warning(lock->rules));

@@ -12,6 +12,7 @@
 #ifndef BROKER_SERVER_KEYS_H
 #define BROKER_SERVER_KEYS_H
 
+#include "broker/http/client_certificates.h"
 #include "broker/node/node.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/tls.h"
@@ -24,9 +25,10 @@ NODISCARD enum err keys_open(struct shell *shell, const struct config *config, s
                              struct buf *why);
 struct tls *keys_of_listener(const struct keys *keys,
                              int number); /* In the node's list. NULL: without TLS. */
-struct tls *keys_of_console(const struct keys *keys);
+struct tls *keys_of_https(const struct keys *keys, enum http_listener listener);
 const struct principal_rules *keys_rules_of_listener(const struct keys *keys, int number);
-const struct principal_rules *keys_rules_of_console(const struct keys *keys); /* With admin.access=full. */
+/* The admin listener has them only with admin.access=full. */
+const struct principal_rules *keys_rules_of_https(const struct keys *keys, enum http_listener listener);
 /* The TLS of a listener that is opened while the node runs. All zero: it has none. */
 struct listener_keys {
     struct tls *tls;

@@ -3,6 +3,7 @@
 
 #include "broker/server/server.h"
 #include "broker/http/access.h"
+#include "broker/http/registry/listener.h"
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"
 #include "broker/server/exit.h"
@@ -39,12 +40,12 @@ struct process;
 
 struct door {
     struct process *process;
-    int number, fd; /* The former in the node's list of listeners; -1: it leads to the admin's. */
+    int number, fd; /* The former in the node's list of listeners, or an enum http_listener. */
     struct event event;
     bool shut;                      /* Whoever comes waits outside... */
     int64_t shut_ms;                /* ...at least until then. */
     struct tls *tls;                /* NULL: this listener has none. */
-    struct http_acceptor *acceptor; /* Of an admin listener, in the place of `event`. */
+    struct http_acceptor *acceptor; /* Of an HTTP listener, in the place of `event`. */
 };
 
 struct process {
@@ -53,7 +54,8 @@ struct process {
     struct keys *keys;
     struct hosts *hosts;
     struct live_listeners *live;
-    struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
+    struct registry_listener *registry; /* NULL: this node has none. */
+    struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX], registry_doors[ADMIN_LISTENERS_MAX];
     struct event term, interrupt, hangup;
     bool open;      /* Clients may come in. */
     int client_fds; /* Descriptors from there on are not for clients: files and other nodes need some. */
@@ -113,7 +115,7 @@ static bool is_for_others(const struct door *door, int fd)
            door->number != process->node->server.admission.reserved;
 }
 
-static void on_admin_door(void *context, int fd, struct http_parser *parser)
+static void on_http_door(void *context, int fd, struct http_parser *parser)
 {
     struct door *door = context;
     struct process *process = door->process;
@@ -129,12 +131,25 @@ static void on_admin_door(void *context, int fd, struct http_parser *parser)
     }
     getpeername(fd, (struct sockaddr *)&peer, &peer_size);
     shell_print_address(&peer, peer_text);
+
+    /* Applications use the registry, so its connections leave the last descriptors to the node. */
+    bool is_registry = door->number == REGISTRY_LISTENER;
+    if (is_registry && fd >= process->client_fds)
+        fd = file_cache_yield_to(fd);
+    if (is_registry && fd >= process->client_fds) {
+        complain(process, peer_text);
+        close(fd);
+        parser->free(parser);
+        return;
+    }
+
     struct socket *socket = shell_adopt(&process->shell, fd);
     if (door->tls) {
-        http_certificates_prepare(process->keys, process->node->admin);
+        http_certificates_prepare(process->keys, process->node->admin, door->number);
         socket = tls_accept_on(door->tls, socket, &process->shell, true);
     }
-    http_accept(&process->node->admin->http, socket, parser, peer_text);
+    http_accept(is_registry ? registry_listener_http(process->registry) : &process->node->admin->http, socket,
+                parser, peer_text);
 }
 
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
@@ -212,7 +227,7 @@ static bool open_door(struct door *door, const char *host, int port)
         return false;
     event_table_reserve(process->shell.base, door->fd);
     if (door->number < 0) {
-        door->acceptor = http_acceptor_new(process->shell.base, door->fd, on_admin_door, door);
+        door->acceptor = http_acceptor_new(process->shell.base, door->fd, on_http_door, door);
         return true;
     }
     event_assign(&door->event, process->shell.base, door->fd, EV_READ | EV_PERSIST, on_door, door);
@@ -281,14 +296,15 @@ static void set_socket(void *owner, int index, int fd)
 }
 
 /* These answer from the beginning: whoever waits for the node wants to know what it waits for. */
-static bool open_admin_doors(struct process *process, const struct admin_listeners *listeners)
+static bool open_http_doors(struct process *process, enum http_listener http,
+                            const struct admin_listeners *listeners)
 {
+    struct door *doors = http == ADMIN_LISTENER ? process->admin_doors : process->registry_doors;
     for (int i = 0; i < listeners->count; i++) {
-        process->admin_doors[i].number = -1;
-        process->admin_doors[i].tls = listeners->list[i].tls ? keys_of_console(process->keys) : NULL;
-        if (!place_door(process, &process->admin_doors[i], listeners->list[i].host,
-                        listeners->list[i].port) ||
-            !open_door(&process->admin_doors[i], listeners->list[i].host, listeners->list[i].port))
+        doors[i].number = http;
+        doors[i].tls = listeners->list[i].tls ? keys_of_https(process->keys, http) : NULL;
+        if (!place_door(process, &doors[i], listeners->list[i].host, listeners->list[i].port) ||
+            !open_door(&doors[i], listeners->list[i].host, listeners->list[i].port))
             return false;
     }
     return true;
@@ -312,9 +328,12 @@ static void look_after_doors(struct process *process)
     for (int i = 0; i < LISTENERS_MAX; i++)
         if (process->doors[i].shut)
             look_after(&process->doors[i]);
-    for (int i = 0; i < ADMIN_LISTENERS_MAX; i++)
+    for (int i = 0; i < ADMIN_LISTENERS_MAX; i++) {
         if (process->admin_doors[i].shut)
             look_after(&process->admin_doors[i]);
+        if (process->registry_doors[i].shut)
+            look_after(&process->registry_doors[i]);
+    }
 }
 
 /* ---- the loop ---- */
@@ -348,6 +367,8 @@ static void run(struct process *process)
         if (live_listeners_settle(process->live))
             node_settle(node);
         hosts_settle(process->hosts);
+        if (process->registry)
+            registry_listener_settle(process->registry);
         look_after_doors(process);
         if (!process->open && node_serves_clients(node) && live_listeners_are_ready(process->live)) {
             process->open = true;
@@ -408,7 +429,7 @@ int cli_server(int argc, char **argv)
     struct config config = {0};
     struct buf why = {0};
     struct process process = {0};
-    struct admin_listeners admin_listeners;
+    struct admin_listeners admin_listeners, registry_listeners;
     prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
     signal(SIGHUP, SIG_IGN);     /* Until there is a log to report it in. */
     enum err err = read_settings(&config, argc, argv, &why);
@@ -416,6 +437,8 @@ int cli_server(int argc, char **argv)
         err = config_report_rejected(&config, &why);
     if (!err)
         err = admin_listeners_parse(&config, &admin_listeners, &why);
+    if (!err)
+        err = access_parse_addresses(&config, REGISTRY_LISTENER, &registry_listeners, &why);
     if (!err)
         err = access_check_config(&config, &why);
     if (!err)
@@ -450,9 +473,14 @@ int cli_server(int argc, char **argv)
     private_files_log_warnings(&process.node->runtime, argc > 0 && *argv[0] != '-' ? argv[0] : NULL);
     settings_log_warnings(&process.node->runtime.logger);
     access_log_warnings(process.node->admin, &admin_listeners);
+    if (registry_listeners.count > 0)
+        process.registry =
+            registry_listener_new(process.node->admin, process.node->registry, process.client_fds);
+    registry_listener_log_warnings(process.node->admin, &registry_listeners);
     config_report_log(&config, &process.node->runtime.logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
-        !open_admin_doors(&process, &admin_listeners))
+        !open_http_doors(&process, ADMIN_LISTENER, &admin_listeners) ||
+        !open_http_doors(&process, REGISTRY_LISTENER, &registry_listeners))
         server_exit(1);
     run(&process);
     server_exit(process.status);

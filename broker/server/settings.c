@@ -2,6 +2,7 @@
 #include "broker/server/settings.h"
 
 #include "broker/config/config_sources.h"
+#include "broker/http/access.h"
 #include "broker/net/listeners.h"
 #include "broker/server/log4j.h"
 #include "broker/shell/kerberos.h"
@@ -129,15 +130,18 @@ static bool is_tls(int security)
 static bool stores_open(const struct config *config)
 {
     struct listeners listeners;
-    struct admin_listeners admin;
+    struct admin_listeners admin, registry;
     struct buf why = {0};
     bool good = !listeners_parse(config, roles_parse(config), &listeners, &why) &&
-                !admin_listeners_parse(config, &admin, &why);
+                !admin_listeners_parse(config, &admin, &why) &&
+                !access_parse_addresses(config, REGISTRY_LISTENER, &registry, &why);
     buf_free(&why);
     for (int i = 0; good && i < listeners.count; i++)
         good = !is_tls(listeners.list[i].security) || stores_open_for(config, listeners.list[i].name);
     for (int i = 0; good && i < admin.count; i++)
         good = !admin.list[i].tls || stores_open_for(config, "admin");
+    for (int i = 0; good && i < registry.count; i++)
+        good = !registry.list[i].tls || stores_open_for(config, "registry");
     const struct way *way = &listeners.ways[REMOTE_CONTROLLER];
     return good && (!is_tls(way->security) || stores_open_for(config, way->listener));
 }

@@ -76,7 +76,7 @@ MAY_SEE = {
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,
     "broker/node": PARTS | broker("api", "api/common", "http", "http/metrics", "http/registry", "http/routes"),
-    "broker/server": CLUSTER | broker("config", "http", "node", "shell"),
+    "broker/server": CLUSTER | broker("config", "http", "http/registry", "node", "shell"),
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,

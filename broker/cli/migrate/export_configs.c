@@ -41,7 +41,9 @@ static const char *const not_in_kafka[] = {
     "metrics.partition.level",
     "reserved.broker.max.id",
     "sasl.oauthbearer.header.urlencode",
+    "schema.registry.allowed.hosts",
     "schema.registry.listeners",
+    "schema.registry.max.connections",
 };
 
 struct minimum {

@@ -67,6 +67,9 @@ static void take_values(struct export_properties *properties, const struct map *
         if (strncmp(key, LISTENER_PREFIX "admin.", strlen(LISTENER_PREFIX "admin.")) == 0 &&
             config_given(properties->config, "admin.listeners"))
             fault = "it belongs to admin.listeners";
+        if (strncmp(key, LISTENER_PREFIX "registry.", strlen(LISTENER_PREFIX "registry.")) == 0 &&
+            config_given(properties->config, "schema.registry.listeners"))
+            fault = "it belongs to schema.registry.listeners";
         if (text_ends_with(key, "store.location") && value.size > 0 && *value.data != '/')
             findings_differ(properties->findings,
                             "%s is a relative path: start Kafka in Cairn's working directory", key);
