@@ -84,5 +84,12 @@ found = json.load(urllib.request.urlopen(sys.argv[1], timeout=60))["records"]
 assert [record["value"] for record in found] == [sys.argv[2]], found' \
         "http://localhost:$port/v1/topics/numbers/records?contains=$records" "$records"
 done
+for port in 8081 8082 8083; do # Each node gives the same schema the same id.
+    python3 -c 'import json, sys, urllib.request
+body = json.dumps({"schema": json.dumps("long")}).encode()
+request = urllib.request.Request(sys.argv[1], body, {"Content-Type": "application/json"})
+assert json.load(urllib.request.urlopen(request, timeout=60))["id"] == 1' \
+        "http://localhost:$port/subjects/numbers-value/versions"
+done
 echo "$records records written while one of three containers was killed: $lost lost, $doubled duplicated"
 [ "$lost" -eq 0 ] && [ "$doubled" -eq 0 ]

@@ -8,6 +8,9 @@
 # topics. Their ports are published on 127.0.0.1 only, but every user of this machine and every container in
 # this network can reach them. Docker Engine before 28.0 also lets machines on the local network reach a
 # container's own address. The Kafka ports are published on all addresses, and have no login either.
+#
+# The schema registry is at http://localhost:8081, 8082 and 8083, and for containers at http://cairn1:8081 and so
+# on. It can be reached like the consoles, and has no login.
 
 x-node: &node
   image: cairn
@@ -23,13 +26,14 @@ x-settings: &settings
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@cairn1:9093,2@cairn2:9093,3@cairn3:9093
   KAFKA_ADMIN_LISTENERS: http://:9644
   KAFKA_ADMIN_ACCESS: full
+  KAFKA_SCHEMA_REGISTRY_LISTENERS: http://:8081
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
 
 services:
   cairn1:
     <<: *node
-    ports: ["19092:19092", "127.0.0.1:9644:9644"]
+    ports: ["19092:19092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081"]
     volumes: ["data1:/var/lib/cairn"]
     environment:
       <<: *settings
@@ -39,7 +43,7 @@ services:
 
   cairn2:
     <<: *node
-    ports: ["29092:19092", "127.0.0.1:9645:9644"]
+    ports: ["29092:19092", "127.0.0.1:9645:9644", "127.0.0.1:8082:8081"]
     volumes: ["data2:/var/lib/cairn"]
     environment:
       <<: *settings
@@ -49,7 +53,7 @@ services:
 
   cairn3:
     <<: *node
-    ports: ["39092:19092", "127.0.0.1:9646:9644"]
+    ports: ["39092:19092", "127.0.0.1:9646:9644", "127.0.0.1:8083:8081"]
     volumes: ["data3:/var/lib/cairn"]
     environment:
       <<: *settings

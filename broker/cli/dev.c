@@ -3,6 +3,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/demo.h"
+#include "broker/cli/dev_registry.h"
 #include "broker/cli/dev_voters.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
@@ -67,6 +68,8 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     buf_free(&line);
     fprintf(file, "admin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
             dev->port + ADMIN_PORT + id - 1);
+    fprintf(file, "schema.registry.listeners=http://%s:%d\n", dev->host,
+            dev_registry_choose_port(dev->host, dev->port + id - 1));
     fprintf(file, "log.dirs=%s\n", data);
     struct buf replication = {0};
     dev_replication_lines(dev->nodes, &replication);
@@ -372,6 +375,16 @@ static void explain_demo(const struct dev *dev)
            dev->host, dev->port);
 }
 
+static void explain_registry(const struct dev *dev)
+{
+    struct buf url = {0};
+
+    for (int id = 1; id <= dev->nodes && url.size == 0; id++)
+        if (dev_registry_url(dev->dir, id, &url))
+            printf("\nSchema registry: %.*s", (int)url.size, (char *)url.data);
+    buf_free(&url);
+}
+
 static void explain(const struct dev *dev, bool was_there)
 {
     const char *host = dev->host;
@@ -383,6 +396,7 @@ static void explain(const struct dev *dev, bool was_there)
     if (local_console(dev->dir, 1, &console))
         printf("\nConsole: %.*s", (int)console.size, (char *)console.data);
     buf_free(&console);
+    explain_registry(dev);
     printf("\n\nTry:\n  export CAIRN_BOOTSTRAP=%s:%d\n  echo hello | %s produce greetings\n"
            "  %s consume greetings --until-end\n\nData and logs: %s\n",
            host, dev->port, program_invocation_name, program_invocation_name, dev->dir);
@@ -398,9 +412,9 @@ static void explain(const struct dev *dev, bool was_there)
 
 static void print_nodes(const struct dev *dev)
 {
-    struct table table = table_of(dev->args, "node pid started address console directory");
+    struct table table = table_of(dev->args, "node pid started address console directory schema_registry");
     for (int id = 1; id <= dev->nodes; id++) {
-        struct buf address = {0}, console = {0};
+        struct buf address = {0}, console = {0}, registry = {0};
         char path[LOCAL_PATH];
         bool is_broker = local_address(dev->dir, id, &address),
              has_console = local_console(dev->dir, id, &console);
@@ -412,6 +426,10 @@ static void print_nodes(const struct dev *dev)
         table_text(&table,
                    has_console ? (struct str){(char *)console.data, (int32_t)console.size} : STR_NULL);
         table_text(&table, str_of(path));
+        bool has_registry = dev_registry_url(dev->dir, id, &registry);
+        table_text(&table,
+                   has_registry ? (struct str){(char *)registry.data, (int32_t)registry.size} : STR_NULL);
+        buf_free(&registry);
         buf_free(&address);
         buf_free(&console);
     }

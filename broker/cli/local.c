@@ -1,6 +1,7 @@
 /* local.c - see local.h. */
 #include "broker/cli/local.h"
 
+#include "broker/cli/dev_registry.h"
 #include "broker/net/listeners.h"
 #include "broker/shell/shell.h"
 
@@ -164,7 +165,7 @@ static bool find_data(const char *dir, int id, struct buf *setting, struct buf *
     return good;
 }
 
-enum { OVERRIDES = 3 };
+enum { OVERRIDES = 4 };
 
 /* An empty override is left out. */
 static _Noreturn void become_node(const char *dir, int id, const char *const overrides[OVERRIDES])
@@ -191,9 +192,10 @@ static _Noreturn void become_node(const char *dir, int id, const char *const ove
 static pid_t start_with(const char *dir, int id, const char *override)
 {
     struct buf setting = {0}, store = {0};
+    const char *registry = dev_registry_override(dir, id);
     pid_t child = 0;
     if (find_data(dir, id, &setting, &store) && (child = fork()) == 0)
-        become_node(dir, id, (const char *[]){(char *)setting.data, (char *)store.data, override});
+        become_node(dir, id, (const char *[]){(char *)setting.data, (char *)store.data, registry, override});
     if (child < 0)
         fprintf(stderr, "cairn: cannot start node %d: %s\n", id, strerror(errno));
     buf_free(&setting);

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from cluster import CAIRN, GUARD_S, own_address, wait_for
+from registry_tools import Registry
 
 pytestmark = pytest.mark.usefixtures("dev_loops")
 
@@ -74,6 +75,26 @@ def test_a_port_that_is_taken_is_named(tmp_path, host, port):
     assert not os.listdir(tmp_path), "or it would be too late for another --port"
 
 
+def test_a_taken_port_of_the_schema_registry_stops_no_start(tmp_path, host):
+    def dev(*words):
+        done = run("dev", "--dir", tmp_path, "--host", host, *words)
+        assert done.returncode == 0, done.stderr
+        return done
+
+    with socket.create_server((host, 8081)):
+        assert "\nSchema registry: http://%s:8091\n" % host in dev("--detach", "--nodes", 2).stdout
+    schema_id = Registry(host, 8091).register("t-value", '"long"')
+    assert Registry(host, 8082).ok("GET", "/schemas/ids/%d" % schema_id)["schema"] == '"long"'
+    dev("--stop")
+
+    with socket.create_server((host, 8091)):
+        done = dev("--detach")
+        assert "node 1 starts without its schema registry port" in done.stderr and "%s:8091" % host in done.stderr
+        assert "\nSchema registry: http://%s:8082\n" % host in done.stdout
+    nodes = json.loads(dev("--detach", "-o", "json").stdout)
+    assert [node["schema_registry"] for node in nodes] == [None, "http://%s:8082" % host]
+
+
 def test_a_node_that_ends_is_heard_and_the_others_do_not_stay(tmp_path, host):
     (tmp_path / "2").mkdir()
     (tmp_path / "2/data").write_text("no directory")
@@ -91,7 +112,8 @@ def test_it_answers_in_json(tmp_path, host):
 
     node, = dev("--detach", "--nodes", 1, "--host", host)
     assert node == {"node": 1, "pid": nodes_at(host)[0], "started": True, "address": host + ":9092",
-                    "console": "http://%s:9644" % host, "directory": "%s/1/" % tmp_path.resolve()}
+                    "console": "http://%s:9644" % host, "directory": "%s/1/" % tmp_path.resolve(),
+                    "schema_registry": "http://%s:8081" % host}
     assert dev("--detach", "--nodes", 1, "--host", host) == [{**node, "started": False}]
     assert dev("--stop") == [{"node": 1, "pid": node["pid"], "stopped": True}]
     assert dev("--stop") == []

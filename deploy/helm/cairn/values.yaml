@@ -59,6 +59,11 @@ external:
   annotations: {}
   loadBalancerSourceRanges: []
 
+schemaRegistry:
+  # Serve Confluent's REST API at port 8081 of the bootstrap Service. It has the TLS, logins and ACLs of the
+  # Kafka listeners.
+  enabled: false
+
 metrics:
   # Both need the Prometheus Operator's CRDs.
   serviceMonitor:

@@ -22,3 +22,8 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- define "cairn.protocol" -}}
 {{ if .Values.sasl.secretName }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end -}}
+
+{{/* The schema registry's scheme, or nothing without it. After `--reuse-values` its key may be missing. */}}
+{{- define "cairn.registryScheme" -}}
+{{ if (.Values.schemaRegistry | default dict).enabled }}http{{ if .Values.tls.secretName }}s{{ end }}{{ end }}
+{{- end -}}

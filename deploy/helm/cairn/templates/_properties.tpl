@@ -38,6 +38,10 @@ controller.quorum.auto.join.enable: true
 {{- if .Values.sasl.secretName }}
 sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 {{- end }}
+{{- if include "cairn.registryScheme" . }}
+{{- $name := include "cairn.name" . }}
+schema.registry.allowed.hosts: {{ $name }}.{{ .Release.Namespace }},{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
 {{- end -}}
 
 {{- define "cairn.commonProperties" -}}
@@ -51,6 +55,9 @@ controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL
 listener.security.protocol.map=INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }},EXTERNAL:{{ $protocol }}
 admin.listeners=http://:9644
+{{- with include "cairn.registryScheme" . }}
+schema.registry.listeners={{ . }}://:8081
+{{- end }}
 log.dirs=/var/lib/cairn/data
 {{- with .Values.clusterId }}
 cluster.id={{ . }}
@@ -62,6 +69,10 @@ cluster.id={{ . }}
 {{- if ne .Values.tls.clientAuth "none" }}
 {{- range list "internal" "controller" "external" }}
 listener.name.{{ . }}.ssl.client.auth={{ $.Values.tls.clientAuth }}
+{{- end }}
+{{- /* With SASL a certificate alone is no login. */}}
+{{- if and (include "cairn.registryScheme" .) (not .Values.sasl.secretName) }}
+listener.name.registry.ssl.client.auth={{ .Values.tls.clientAuth }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -26,3 +26,6 @@ spec:
   selector: {{- include "cairn.selector" . | nindent 4 }}
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
+    {{- if include "cairn.registryScheme" . }}
+    - {name: registry, port: 8081, targetPort: registry}
+    {{- end }}

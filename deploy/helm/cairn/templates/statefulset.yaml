@@ -76,6 +76,9 @@ spec:
             - {name: external, containerPort: 9094}
             {{- end }}
             - {name: admin, containerPort: 9644}
+            {{- if include "cairn.registryScheme" . }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           # The admin listener is plain HTTP, so the probes need neither a certificate nor a password.
           startupProbe:
             httpGet: {path: /livez, port: admin}
