@@ -70,8 +70,8 @@ static void audit_change(const struct http_conn *conn, const struct registry_out
     struct admin *admin = conn->http->owner;
     int status = outcome->response->status;
 
-    /* After a time-out or a failover, the change may have been made. */
-    if (outcome->change && (status < 300 || status >= 500))
+    /* The status may be that of a time-out or a failover, after which the change may have been made. */
+    if (outcome->change)
         audit_event(&admin->server->audit, AUDIT_CHANGE, "schema registry changed", user_of(conn),
                     str_of(conn->peer), "change=%s subject=%.*s status=%d", outcome->change,
                     STR_ARG(audit_text(outcome->subject)), status);
