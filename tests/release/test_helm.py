@@ -85,6 +85,26 @@ def test_wrong_values_are_explained(plane, values, error):
     assert done.returncode == 1 and error in done.stderr and PASSWORD not in done.stderr, done.stderr
 
 
+@pytest.mark.parametrize("values, lines", [
+    ({}, []),
+    ({**SECURE, "schemaRegistry": None}, []),
+    ({"schemaRegistry": {"enabled": True}}, ["schema.registry.listeners=http://:8081"]),
+    ({"schemaRegistry": {"enabled": True}, "tls": {"secretName": "tls", "clientAuth": "required"}},
+     ["schema.registry.listeners=https://:8081", "listener.name.registry.ssl.client.auth=required"]),
+    ({**SECURE, "schemaRegistry": {"enabled": True}, "tls": {"secretName": "tls", "clientAuth": "required"}},
+     ["schema.registry.listeners=https://:8081"]),
+])
+def test_the_schema_registry_is_opened_only_when_asked_for(plane, values, lines):
+    done = plane.run("helm", "template", "cairn", CHART, "-n", "shop", "-f", "-", text=json.dumps(values))
+    assert done.returncode == 0, done.stderr
+    objects = {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(done.stdout) if one}
+
+    hosts = ["schema.registry.allowed.hosts=cairn.shop,cairn.shop.svc.cluster.local"] if lines else []
+    properties = objects["ConfigMap", "cairn"]["data"]["cairn-0.properties"]
+    assert [line for line in properties.splitlines() if "registry" in line] == lines + hosts
+    assert (8081 in [port["port"] for port in objects["Service", "cairn"]["spec"]["ports"]]) == bool(lines)
+
+
 def test_the_namespace_does_reject_a_pod_that_may_run_as_root(namespace):
     assert namespace.try_install({"podSecurityContext": {"runAsNonRoot": False}}).returncode == 0
     wait_for(lambda: 'violates PodSecurity \\"restricted' in json.dumps(namespace.get("events")), "the rejection")
