@@ -24,7 +24,7 @@ struct comparer {
     struct map seen;                     /* By struct pair. */
     VEC(struct pair) queue;
     bool is_in_reference;
-    size_t found; /* Differences, also those beyond SCHEMA_DIFFERENCES_MAX. */
+    size_t found; /* Differences between these two schemas. */
     struct buf text;
 };
 
@@ -32,9 +32,10 @@ enum kind { KIND_SCALAR, KIND_MAP, KIND_MESSAGE, KIND_GROUP };
 
 static void compare_messages(struct comparer *comparer, struct pair pair);
 
+/* false: there is no step left, or no room for another difference. */
 static bool take_step(const struct comparer *comparer)
 {
-    return schema_take_step(comparer->comparison);
+    return comparer->found < SCHEMA_DIFFERENCES_MAX && schema_take_step(comparer->comparison);
 }
 
 /* Without the package. */

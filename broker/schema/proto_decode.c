@@ -366,6 +366,16 @@ static void put_message(struct decoder *decoder, const struct proto_message *mes
     is_sound(decoder, path);
 }
 
+/*
+ * A serializer that works from protoc's descriptor also counts the entry messages of maps, which a text does
+ * not have. Its index is still clear if only one message is declared.
+ */
+static const struct proto_message *nested_at(const struct proto_message *scope, int64_t index)
+{
+    bool has_no_choice = index > 0 && (uint64_t)index < scope->messages.count && !proto_nested_at(scope, 1);
+    return proto_nested_at(scope, has_no_choice ? 0 : index);
+}
+
 /* The indexes are a count and a path, in zigzag varints. The count 0 stands for the first message. */
 static const struct proto_message *read_indexes(struct decoder *decoder, struct cursor *in)
 {
@@ -381,7 +391,7 @@ static const struct proto_message *read_indexes(struct decoder *decoder, struct 
         }
 
         const struct proto_message *scope = message;
-        message = proto_nested_at(scope, index);
+        message = nested_at(scope, index);
         if (!message)
             avro_refuse(&decoder->error, NULL,
                         "the record has the message index %" PRId64 ", but %.*s has no such message", index,

@@ -152,7 +152,9 @@ static void put_own_oneof(struct writer *writer, const struct proto_field *field
     char text[2 * PROTO_NAME_MAX + 1], *start = text + PROTO_NAME_MAX;
     struct str name = {memcpy(start, field->name.data, (size_t)field->name.size), field->name.size};
 
-    for (bool is_taken = true; is_taken && start > text && name.size < PROTO_NAME_MAX;) {
+    /* A stored schema may repeat a field's name. Finding a name for each would take quadratic time. */
+    bool is_unique = proto_field_by_key(field->scope, field->key) == field;
+    for (bool is_taken = is_unique; is_taken && start > text && name.size < PROTO_NAME_MAX;) {
         bool needs_underscore = name.size == field->name.size && *start != '_';
         *--start = needs_underscore ? '_' : 'X';
         name = (struct str){start, name.size + 1};
