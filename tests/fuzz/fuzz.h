@@ -109,6 +109,10 @@ void fuzz_sasl(const uint8_t *data, size_t size);
 void fuzz_jaas(const uint8_t *data, size_t size);
 /* jwt.c */
 void fuzz_jwt(const uint8_t *data, size_t size);
+/* protobuf.c */
+void fuzz_protobuf_text(const uint8_t *data, size_t size);
+void fuzz_protobuf_descriptor(const uint8_t *data, size_t size);
+void fuzz_protobuf_record(const uint8_t *data, size_t size);
 
 /* Makes the checksum of a batch right, so that what stands behind it is looked at. */
 void fuzz_sign(uint8_t *batch, size_t size);

@@ -66,6 +66,11 @@ const struct fuzz_target fuzz_targets[] = {
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, and S3's error responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */
+
+    /* Protobuf schemas and records. */
+    {"protobuf_text", fuzz_protobuf_text},
+    {"protobuf_descriptor", fuzz_protobuf_descriptor},
+    {"protobuf_record", fuzz_protobuf_record},
 };
 const size_t fuzz_target_count = countof(fuzz_targets);
 

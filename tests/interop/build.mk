@@ -75,6 +75,14 @@ $(B)/schema_probe: $(B)/tests/interop/schema_probe.o $(B)/libschema.a
 
 -include $(B)/tests/interop/schema_probe.d
 
+# The referee of test_protobuf.py.
+$(I)/protobuf/done: $(S)/protobuf_requirements.txt
+	@rm -rf $(@D)
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
+	@touch $@
+
+interop-fetched: $(I)/protobuf/done
+
 .PHONY: interop interop-fetched interop-built
 interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/avro-classes/done $(I)/franz/done
