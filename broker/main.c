@@ -15,6 +15,8 @@
     "NAME [--source HOST:PORT] [--source-config FILE] [--topics REGEX] [--throttle BYTES] [--config " \
     "KEY=VALUE]... [--wait SECONDS]"
 
+#define SCHEMA_FILE "SUBJECT FILE [--type TYPE] [--reference NAME=SUBJECT:VERSION]... [--normalize]"
+
 const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
@@ -34,17 +36,22 @@ const struct command commands[] = {
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
-     "[--timeout SECONDS] [--raw] [--input FORMAT] [--repartition]",
+     "[--timeout SECONDS] [--raw] [--input FORMAT] [--repartition] [--value-subject SUBJECT] "
+     "[--value-version N] "
+     "[--value-message NAME] [--key-subject SUBJECT] [--key-version N] [--key-message NAME]",
      "Produce each line of standard input as a record; TEXT may have escapes, as in `consume --format`;\n"
      "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are;\n"
      "      --input json reads the lines of `consume -o json`, and keeps keys, headers, timestamps and\n"
-     "      partitions; with --repartition, the keys choose the partitions"},
+     "      partitions; with --repartition, the keys choose the partitions;\n"
+     "      with a SUBJECT, the value or key is JSON, and is encoded by its latest schema or by version N;\n"
+     "      NAME chooses a Protobuf message other than the first"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
-     "[--contains TEXT] [--isolation LEVEL]",
+     "[--contains TEXT] [--isolation LEVEL] [--decode]",
      "Print records from the beginning or from WHERE (latest, OFFSET, -100, -15m, 2026-01-31T12:30),\n"
      "      and wait for more; --group joins a consumer group and resumes at its committed offsets;\n"
      "      --contains prints only records with TEXT in the key, the value or a header;\n"
+     "      --decode shows Avro, Protobuf and JSON Schema records as JSON, which --contains then searches;\n"
      "      LEVEL is read_uncommitted (the default) or read_committed, which hides aborted and open "
      "transactions"},
     {"topic create", cli_topic_create,
@@ -57,6 +64,18 @@ const struct command commands[] = {
     {"topic offsets", cli_topic_offsets, "TOPIC... [--time WHERE]",
      "Show each partition's earliest and latest offset, and its offset at a time (-15m, 2026-01-31T12:30)"},
     {"topic delete", cli_topic_delete, "TOPIC...", "Delete topics with all their records"},
+    {"schema list", cli_schema_list, "[SUBJECT]",
+     "List the schema registry's subjects with their latest version, or all versions of SUBJECT"},
+    {"schema get", cli_schema_get, "[SUBJECT] [--version N] [--id ID]",
+     "Print the latest schema of SUBJECT, or one of its versions, or the schema with this ID"},
+    {"schema register", cli_schema_register, SCHEMA_FILE,
+     "Register the schema in FILE as the next version of SUBJECT, unless the subject has it;\n"
+     "      TYPE is avro, protobuf or json; the default is by .avsc or .proto, or the subject's type"},
+    {"schema check", cli_schema_check, SCHEMA_FILE " [--allow-new]",
+     "Exit with status 0 if the schema in FILE is compatible with SUBJECT, or print why it is not;\n"
+     "      a subject that does not exist is an error, except with --allow-new"},
+    {"schema delete", cli_schema_delete, "SUBJECT [--version N] [--permanent]",
+     "Soft-delete a subject or one version, whose ids still resolve; --permanent then removes them"},
     {"config list", cli_config_list, WHOSE_SETTINGS " [--defaults]",
      "List the configs that are set, and their sources; --defaults includes default values"},
     {"config get", cli_config_get, "SETTING... " WHOSE_SETTINGS,

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/decoder.h"
 #include "broker/cli/escapes.h"
 #include "broker/cli/json_line.h"
 #include "broker/cli/sink.h"
@@ -21,6 +22,7 @@ struct output {
     bool json, terminal;
     int64_t left;             /* Records that are still wanted. */
     struct searcher searcher; /* Has the filter. */
+    struct decoder *decoder;  /* NULL without --decode. */
 };
 
 static void put_number(struct buf *out, int64_t value)
@@ -117,12 +119,25 @@ static void check_format(const char *format)
 static void on_record(void *context, const struct reading *from, struct record *record)
 {
     struct output *output = context;
-    if (output->searcher.filter.contains.size > 0 && !record_filter_passes(&output->searcher.filter, record))
+    struct record decoded;
+    const struct record *shown = record;
+    if (output->decoder) {
+        decoded = decoder_run(output->decoder, from->topic->name, record);
+        shown = &decoded;
+    }
+    if (output->decoder && !output->json)
+        decoder_warn(output->decoder, from->topic->name, from->partition, record->offset);
+
+    if (output->searcher.filter.contains.size > 0 && !record_filter_passes(&output->searcher.filter, shown))
         return;
+
     if (output->json)
         json_line_put(&output->sink.data, from->topic->name, from->partition, record);
     else
-        put_formatted(&output->sink.data, output, from, record);
+        put_formatted(&output->sink.data, output, from, shown);
+    if (output->decoder && output->json)
+        decoder_extend_line(output->decoder, &output->sink.data);
+
     sink_filled(&output->sink);
     if (--output->left == 0)
         output->sink.reader->stopped = true;
@@ -190,7 +205,7 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
         }
         struct reading rest = {
             .topic = topic, .partition = i, .next = starts[i], .until = until_end ? ends[i] : INT64_MAX};
-        if (searcher->filter.contains.size > 0)
+        if (searcher->filter.contains.size > 0 && !arg_flag(args, "--decode")) /* Brokers search raw bytes. */
             searcher_run(searcher, &rest);
         reader_add(reader, topic, i, rest.next, rest.until);
     }
@@ -289,6 +304,8 @@ int cli_consume(const struct args *args)
     struct str contains = str_of(arg_text(args, "--contains", NULL));
     output.searcher = (struct searcher){.reader = &reader, .filter = RECORD_FILTER_ALL, .flush = sink_flush};
     output.searcher.filter.contains = (struct bytes){(const uint8_t *)contains.data, contains.size};
+    if (arg_flag(args, "--decode"))
+        output.decoder = decoder_new(args, (struct decoder_output){sink_flush, &output.sink});
     if (alone)
         failed = !read_alone(args, &output, when);
     else
@@ -296,6 +313,7 @@ int cli_consume(const struct args *args)
     failed |= reader.failure.size || output.sink.closed;
     if (reader.failure.size)
         fprintf(stderr, "cairn: %.*s\n", (int)reader.failure.size, reader.failure.data);
+    decoder_free(output.decoder);
     searcher_free(&output.searcher);
     sink_free(&output.sink);
     reader_free(&reader);

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/encoder.h"
 #include "broker/cli/escapes.h"
 #include "broker/cli/feed.h"
 #include "broker/cli/produce_json.h"
@@ -16,7 +17,8 @@ struct shape {            /* What a line is made into. */
     bool has_split;       /* Some line had the separator. */
     VEC(struct record_header) headers;
     int32_t partition;
-    const struct feed *feed;
+    struct feed *feed;
+    struct encoder *encoder;           /* NULL without a subject. */
     int64_t seen_count, keyless_count; /* Lines, and those of them that lacked the separator. */
 };
 
@@ -107,7 +109,7 @@ static bool make_record(void *context, struct str line, struct record_data *reco
     record->key = found ? (struct bytes){(const uint8_t *)line.data, (int32_t)(found - line.data)}
                         : (struct bytes){NULL, -1};
     record->value = (struct bytes){(const uint8_t *)line.data + skip, line.size - skip};
-    return true;
+    return !shape->encoder || encoder_run(shape->encoder, record, &shape->feed->error);
 }
 
 /* Returns false after it has printed which options do not go together. */
@@ -162,8 +164,10 @@ int cli_produce(const struct args *args)
     int at = 0;
     const char *name = arg_operand(args, &at);
     struct table table = table_of(args, "topic records");
+    shape.encoder = encoder_new(args);
     struct client *client = client_open(args);
-    struct produce_json json = {.repartitions = arg_flag(args, "--repartition"),
+    struct produce_json json = {.encoder = shape.encoder,
+                                .repartitions = arg_flag(args, "--repartition"),
                                 .is_new_topic = is_json && produce_json_topic_is_missing(client, name),
                                 .headers = shape.headers.items,
                                 .header_count = (int32_t)shape.headers.count};
@@ -192,6 +196,7 @@ int cli_produce(const struct args *args)
                         .make = make_record,
                         .context = &shape,
                         .failure_prefix = "cairn: failed to produce some records",
+                        .skips_blank_lines = shape.encoder != NULL,
                         .lines = {.raw = arg_flag(args, "--raw")}};
     shape.feed = &feed;
     bool failed = is_json ? !produce_json_run(&feed, &json) : !feed_run(&feed);
@@ -208,6 +213,7 @@ int cli_produce(const struct args *args)
     writer_free(writer);
     routes_free(&routes);
     client_close(client);
+    encoder_free(shape.encoder);
     vec_free(&shape.headers);
     buf_free(&shape.separator);
     return failed;

@@ -1,7 +1,7 @@
 /* produce_json.c - see produce_json.h. */
 #include "broker/cli/produce_json.h"
 
-#include "broker/cli/json_line.h"
+#include "broker/cli/encoder.h"
 
 #include <jansson.h>
 #include <poll.h>
@@ -238,13 +238,20 @@ static void append_headers(struct json_line *line, const struct produce_json *op
     record->header_count = count;
 }
 
+static bool read_line(struct json_load *load, struct str text, int64_t now_ms)
+{
+    struct encoder *encoder = load->options->encoder;
+    if (encoder)
+        return encoder_read_line(encoder, &load->line, text, now_ms, &load->feed->error);
+    return json_line_read(&load->line, text, now_ms, &load->feed->error);
+}
+
 static bool make_record(void *context, struct str text, struct record_data *record)
 {
     struct json_load *load = context;
     if (load->line_number <= load->feed->count) {
         load->line_number = load->feed->count + 1;
-        if (!json_line_read(&load->line, text, record->timestamp, &load->feed->error) ||
-            !choose_partition(load))
+        if (!read_line(load, text, record->timestamp) || !choose_partition(load))
             return false;
 
         warn_of_timestamp(load, record->timestamp);

@@ -14,6 +14,7 @@ struct produce_json {
     bool is_new_topic;                   /* The topic did not exist before this command. */
     const struct record_header *headers; /* They follow each record's own. */
     int32_t header_count;
+    struct encoder *encoder; /* NULL: keys and values are produced as they are. */
 };
 
 /* Call it before routes_find() creates the topic. Returns false if the cluster does not say. */

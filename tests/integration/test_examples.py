@@ -69,3 +69,7 @@ def test_work_queue(shell):
 
 def test_exactly_once(shell):
     follow(shell, "An exactly-once processor", without_counts)
+
+
+def test_schemas(shell):
+    follow(shell, "A schema that evolves")

@@ -1,0 +1,147 @@
+/* decoder.c - see decoder.h. */
+#include "broker/cli/decoder.h"
+
+#include "broker/cli/registry_client.h"
+#include "broker/client/terminal.h"
+#include "broker/schema/schema_id.h"
+#include "common/printable.h"
+#include "common/utf8.h"
+
+#include <stdio.h>
+
+enum { WARNINGS_MAX = 10 };
+
+struct decoded {
+    const char *name, *header;
+    enum schema_outcome outcome;
+    struct schema_result result;
+};
+
+struct decoder {
+    struct registry_client registry;
+    struct decoder_output output;
+    struct schema_cache *cache;
+    struct decoded key, value;
+    int64_t warning_count;
+};
+
+static struct str text_of(const struct buf *buf)
+{
+    return (struct str){(const char *)buf->data, (int32_t)buf->size};
+}
+
+struct decoder *decoder_new(const struct args *args, struct decoder_output output)
+{
+    struct decoder *decoder = mem_alloc(sizeof *decoder);
+    *decoder = (struct decoder){.output = output,
+                                .cache = schema_cache_new(),
+                                .key = {.name = "key", .header = SCHEMA_KEY_HEADER},
+                                .value = {.name = "value", .header = SCHEMA_VALUE_HEADER}};
+    registry_client_open(&decoder->registry, args);
+    return decoder;
+}
+
+void decoder_free(struct decoder *decoder)
+{
+    if (!decoder)
+        return;
+
+    if (decoder->warning_count > WARNINGS_MAX)
+        fprintf(stderr, "cairn: warning: %lld keys and values were not decoded; -o json has each reason\n",
+                (long long)decoder->warning_count);
+
+    registry_client_close(&decoder->registry);
+    schema_cache_free(decoder->cache);
+    schema_result_free(&decoder->key.result);
+    schema_result_free(&decoder->value.result);
+    mem_free(decoder);
+}
+
+/* The record is a copy, because reading headers uses them up. */
+static struct str last_header(struct record record, const char *name)
+{
+    struct str found = STR_NULL;
+    for (struct record_header header; record_next_header(&record, &header);)
+        if (str_is(header.key, name))
+            found = (struct str){(const char *)header.value.data, header.value.size};
+    return found;
+}
+
+static struct bytes decode(struct decoder *decoder, struct decoded *decoded, const char *topic,
+                           const struct record *record)
+{
+    bool is_key = decoded == &decoder->key;
+    struct bytes raw = is_key ? record->key : record->value;
+    const struct schema_field field = {.topic = str_of(topic),
+                                       .is_key = is_key,
+                                       .data = {(const char *)raw.data, raw.size},
+                                       .header = last_header(*record, decoded->header)};
+
+    while ((decoded->outcome = schema_cache_decode(decoder->cache, &field, &decoded->result)) ==
+           SCHEMA_WANTED) {
+        decoder->output.flush(decoder->output.context);
+        registry_client_supply(&decoder->registry, decoder->cache);
+    }
+
+    const struct buf *json = &decoded->result.data;
+    return decoded->outcome == SCHEMA_DONE ? (struct bytes){json->data, (int32_t)json->size} : raw;
+}
+
+struct record decoder_run(struct decoder *decoder, const char *topic, const struct record *record)
+{
+    struct record shown = *record;
+    shown.key = decode(decoder, &decoder->key, topic, record);
+    shown.value = decode(decoder, &decoder->value, topic, record);
+    return shown;
+}
+
+void decoder_warn(struct decoder *decoder, const char *topic, int32_t partition, int64_t offset)
+{
+    const struct decoded *both[] = {&decoder->key, &decoder->value};
+    for (size_t i = 0; i < countof(both); i++)
+        if (both[i]->outcome == SCHEMA_FAILED && ++decoder->warning_count <= WARNINGS_MAX)
+            fprintf(stderr, "cairn: warning: %s-%d offset %lld: the %s is shown raw: %.*s\n", topic,
+                    partition, (long long)offset, both[i]->name, TERMINAL_ARG(text_of(&both[i]->result.why)));
+}
+
+/* Unprintable characters can only be inside its strings, where an escape means the same. */
+static void put_printable_json(struct buf *out, struct str json)
+{
+    for (int32_t at = 0; at < json.size;) {
+        struct str rest = {json.data + at, json.size - at};
+        int32_t size = printable_size(rest);
+        if (size > 0) {
+            buf_put(out, rest.data, (size_t)size);
+        } else {
+            size = utf8_size(rest);
+            buf_printf(out, "\\u%04x", size > 0 ? utf8_code(rest) : 0xfffdU);
+        }
+        at += size > 0 ? size : 1;
+    }
+}
+
+static void put_members(const struct decoded *decoded, struct buf *out)
+{
+    if (decoded->outcome == SCHEMA_ABSENT)
+        return;
+    if (decoded->result.id >= 0)
+        buf_printf(out, ",\"%s_schema_id\":%d", decoded->name, decoded->result.id);
+
+    if (decoded->outcome == SCHEMA_DONE) {
+        buf_printf(out, ",\"%s_decoded\":", decoded->name);
+        put_printable_json(out, text_of(&decoded->result.data));
+    } else {
+        buf_printf(out, ",\"%s_decode_error\":", decoded->name);
+        printable_put_json(out, text_of(&decoded->result.why));
+    }
+}
+
+void decoder_extend_line(const struct decoder *decoder, struct buf *out)
+{
+    verify(out->size >= 2 && memcmp(out->data + out->size - 2, "}\n", 2) == 0);
+    out->size -= 2;
+
+    put_members(&decoder->key, out);
+    put_members(&decoder->value, out);
+    buf_put(out, "}\n", 2);
+}
