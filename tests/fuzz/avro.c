@@ -59,9 +59,10 @@ static void compare(const struct schema *reader, const struct schema *writer)
     /* Only an alias that names a field of its own record keeps a schema from reading itself. */
     bool is_ambiguous = false;
     for (size_t pos = 0; pos < comparison.differences.size;) {
-        struct str difference = str_of((const char *)comparison.differences.data + pos);
+        const char *text = (const char *)comparison.differences.data + pos;
+        struct str difference = {text, (int32_t)strlen(text)};
         check_printable(difference);
-        is_ambiguous |= strstr(difference.data, "AMBIGUOUS_FIELD_ALIAS") != NULL;
+        is_ambiguous |= strstr(text, "AMBIGUOUS_FIELD_ALIAS") != NULL;
         pos += (size_t)difference.size + 1;
     }
     verify(implies(reader == writer && comparison.difference_count, is_ambiguous));
