@@ -2,6 +2,7 @@
 #include "broker/http/routes/records_page.h"
 
 #include "broker/http/admin.h"
+#include "broker/http/routes/records_decoder.h"
 #include "broker/http/routes/records_export.h"
 #include "broker/http/routes/records_json.h"
 #include "protocol/list_offsets.h"
@@ -9,6 +10,7 @@
 
 enum { PAGE_BYTES = 8 << 20, ROUND_BYTES = 2 << 20, WAITING_BYTES = 16 << 20, REQUEST_BYTES_MIN = 4096 };
 enum { ROUND_REQUESTS = 64, ROUND_MS = 1000, RETRY_PAUSE_MS = 100, RESPONSE_MS = SEARCH_GRACE_MS + 1000 };
+enum { UNFILTERED_RECORDS = 10000 }; /* Of a response that this node filters. */
 
 static void locate(struct rest_call *call);
 static void search(struct rest_call *call);
@@ -136,8 +138,7 @@ static void end_page(struct rest_call *call)
     page->on_page(call);
 }
 
-/* Ends the page, or begins its next round. */
-static void continue_page(struct rest_call *call)
+void records_page_continue(struct rest_call *call)
 {
     struct records_page *page = call->state;
     bool can_search = false, has_error = false;
@@ -160,9 +161,10 @@ static void continue_page(struct rest_call *call)
         rest_then_after(call, pause_ms, can_search ? search : locate);
 }
 
-/* ---- searching ---- */
+/* ---- responses ---- */
 
-static void take_response(struct rest_call *call, struct page_partition *partition)
+const struct search_records_response *records_page_take_answer(struct rest_call *call,
+                                                               struct page_partition *partition)
 {
     struct records_page *page = call->state;
     const struct search_records_response *response = partition->answer->response;
@@ -170,6 +172,31 @@ static void take_response(struct rest_call *call, struct page_partition *partiti
     partition->answer = NULL;
     note_error(call, partition, error);
     if (error || !response)
+        return NULL;
+
+    page->scanned_bytes += response->scanned_bytes;
+    page->throttled_until_ms = greatest(page->throttled_until_ms, now_ms(call) + response->throttle_time_ms);
+    return response;
+}
+
+void records_page_advance(struct records_page *page, struct page_partition *partition,
+                          const struct search_records_response *response, int32_t passed)
+{
+    int64_t next = response->next_offset;
+    partition->position =
+        passed < response->records.count ? response->records.items[passed].offset + page->backwards : next;
+    partition->start = response->begin_offset;
+    partition->end = least(partition->end, response->end_offset);
+
+    int64_t left = page->backwards ? partition->position - next : next - partition->position;
+    page->scanned_records += greatest(0, response->scanned_records - left);
+}
+
+static void take_response(struct rest_call *call, struct page_partition *partition)
+{
+    struct records_page *page = call->state;
+    const struct search_records_response *response = records_page_take_answer(call, partition);
+    if (!response)
         return;
     for (int32_t i = 0; i < response->records.count; i++) {
         const struct search_records_response_record *record = &response->records.items[i];
@@ -182,12 +209,7 @@ static void take_response(struct rest_call *call, struct page_partition *partiti
         vec_push(&partition->waiting,
                  ((struct page_record){record->offset, record->timestamp, pos, partition->json.size - pos}));
     }
-    partition->position = response->next_offset;
-    partition->start = response->begin_offset;
-    partition->end = least(partition->end, response->end_offset);
-    page->scanned_records += response->scanned_records;
-    page->scanned_bytes += response->scanned_bytes;
-    page->throttled_until_ms = greatest(page->throttled_until_ms, now_ms(call) + response->throttle_time_ms);
+    records_page_advance(page, partition, response, response->records.count);
 }
 
 static void on_searched(struct rest_call *call)
@@ -195,8 +217,10 @@ static void on_searched(struct rest_call *call)
     struct records_page *page = call->state;
     each_partition(page, partition) if (partition->answer) take_response(call, partition);
     page->rounds++;
-    continue_page(call);
+    records_page_continue(call);
 }
+
+/* ---- searching ---- */
 
 static struct search_records_request request_of(const struct rest_call *call)
 {
@@ -215,7 +239,7 @@ static struct search_records_request request_of(const struct rest_call *call)
         .header_value = page->filter.header_value,
         .max_records = (int32_t)least(wanted, 2 * wanted / unfinished + 16),
         .max_bytes = (int32_t)greatest(ROUND_BYTES / unfinished, REQUEST_BYTES_MIN),
-        .max_field_bytes = page->max_field_bytes,
+        .max_field_bytes = page->fetched_field_bytes,
         .max_scan_bytes = INT64_MAX,
         .max_time_ms = (int32_t)greatest(1, least(page->deadline_ms - now_ms(call), ROUND_MS))};
 }
@@ -227,7 +251,14 @@ static void search(struct rest_call *call)
     if (!topic)
         return;
     struct search_records_request request = request_of(call);
-    int64_t room = greatest(1, least(ROUND_REQUESTS, SEARCH_BYTES_MAX / page->max_field_bytes));
+    if (page->decoder)
+        page->decoder->max_matches = (size_t)request.max_records;
+    if (page->matches_decoded) {
+        request.contains = request.key = (struct bytes){NULL, -1};
+        request.max_records = UNFILTERED_RECORDS;
+    }
+
+    int64_t room = greatest(1, least(ROUND_REQUESTS, SEARCH_BYTES_MAX / page->fetched_field_bytes));
     call->timeout_ms = request.max_time_ms + RESPONSE_MS;
     for (size_t seen = 0; seen < page->partitions.count && room > 0; seen++) {
         struct page_partition *partition = &page->partitions.items[page->turn++ % page->partitions.count];
@@ -240,7 +271,7 @@ static void search(struct rest_call *call)
             rest_ask(call, records_leader(topic, request.partition), API_SEARCH_RECORDS, 0, &request);
         room--;
     }
-    rest_then(call, on_searched);
+    rest_then(call, page->decoder ? records_page_decode : on_searched);
 }
 
 /* ---- locating ---- */
@@ -284,7 +315,7 @@ static void on_located(struct rest_call *call)
             take_offsets(call, partition);
         partition->earliest = partition->latest = partition->by_time = NULL;
     }
-    continue_page(call);
+    records_page_continue(call);
 }
 
 static const struct offset_lookup *add_lookup(struct rest_call *call, struct offset_query *query,
@@ -357,6 +388,9 @@ void records_page_begin(struct rest_call *call)
     verify(page->limit > 0 && page->on_page);
     page->count = page->scanned_records = page->scanned_bytes = page->rounds = 0;
     page->first_error_ms = -1;
+    page->fetched_field_bytes = page->max_field_bytes;
+    if (page->uses_schemas)
+        records_page_prepare_decoder(call);
     buf_free(&page->json);
     each_partition(page, partition)
     {
@@ -375,6 +409,8 @@ void records_page_free(struct rest_call *call)
         vec_free(&partition->waiting);
         buf_free(&partition->json);
     }
+    if (page->decoder)
+        schema_job_release(&page->decoder->job);
     vec_free(&page->partitions);
     buf_free(&page->json);
 }

@@ -8,6 +8,9 @@
  * over, those that wait are taken as they are. A partition that fails is tried again for `retry_ms`, from
  * `locate`. Read on the topic is checked before each round.
  *
+ * With `uses_schemas`, each round's responses pass through a job (records_decoder.h). A response that has cut
+ * a field which the job needs is dropped, and the following rounds ask for longer fields.
+ *
  * LIMITS. A round has at most 64 requests, and about 2 MiB of responses plus one record for each.
  * INVARIANT. A position never passes a matching record that is in no page.
  *
@@ -20,6 +23,8 @@
 #include "broker/http/routes/records_offsets.h"
 #include "common/vec.h"
 #include "protocol/record_filter.h"
+
+struct search_records_response;
 
 enum records_form { RECORDS_PLAIN, RECORDS_DECODED, RECORDS_EXPORTED };
 
@@ -47,6 +52,8 @@ struct records_page {
     struct records_from from;
     bool backwards, whole_topic, read_committed;
     enum records_form form;
+    bool uses_schemas;    /* Keys and values are decoded by their schemas. */
+    bool matches_decoded; /* The filter's `contains` and `key` are applied after that. */
     int32_t max_field_bytes;
     int32_t first; /* The partition of partitions.items[0]. */
     VEC(struct page_partition) partitions;
@@ -63,6 +70,10 @@ struct records_page {
     int64_t first_error_ms;
     size_t turn; /* The next round begins with this partition. */
     int rounds;
+    int32_t fetched_field_bytes;     /* The leaders are asked for this much of each field. */
+    struct records_decoder *decoder; /* NULL without `uses_schemas`. */
+    int64_t decode_end_ms;           /* When this round's decoding stops. */
+    int64_t forget_schemas_ms;       /* A page that begins after this asks for its schemas again. */
 };
 
 void records_page_add(struct records_page *page, int64_t position); /* The next partition. */
@@ -78,5 +89,17 @@ bool records_page_is_complete(const struct records_page *page);
 void records_page_require_progress(struct rest_call *call);
 void records_page_put(struct rest_call *call, const struct records_cursor *next); /* Into call->out. */
 void records_page_cursor(const struct records_page *page, struct records_cursor *cursor);
+
+/* ---- between records_page.c and records_page_decode.c ---- */
+
+/* NULL: the partition's search has failed. */
+const struct search_records_response *records_page_take_answer(struct rest_call *call,
+                                                               struct page_partition *partition);
+/* Moves the position past the first `passed` records of the response. */
+void records_page_advance(struct records_page *page, struct page_partition *partition,
+                          const struct search_records_response *response, int32_t passed);
+void records_page_continue(struct rest_call *call);        /* Ends the page, or begins its next round. */
+void records_page_prepare_decoder(struct rest_call *call); /* At the beginning of each page. */
+void records_page_decode(struct rest_call *call);          /* When a round's searches have their answers. */
 
 #endif

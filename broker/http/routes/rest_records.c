@@ -7,6 +7,7 @@
 #include "broker/http/admin.h"
 #include "broker/http/routes/records_page.h"
 #include "broker/http/routes/rest_routes.h"
+#include "broker/metadata/settings.h"
 #include "protocol/search_records.h"
 
 enum { FILTER_MAX = 4096, PAGE_RETRY_MS = 3000 };
@@ -93,6 +94,19 @@ static void read_form(struct rest_call *call, struct records_page *page)
         page->form = RECORDS_DECODED;
 }
 
+static void read_schema_use(struct rest_call *call, struct records_page *page)
+{
+    bool decodes = read_choice(call, "schemas", (const char *[]){"false", "true"}, false);
+    bool matches = read_choice(call, "match", (const char *[]){"stored", "decoded"}, false);
+    if (matches && !decodes)
+        INVALID(call, "match=decoded needs schemas=true");
+
+    /* The keys of an internal topic begin with the byte 0, but name no schema. */
+    page->uses_schemas = decodes && !topic_is_internal(call->params[0]);
+    page->matches_decoded =
+        page->uses_schemas && matches && (page->filter.contains.size >= 0 || page->filter.key.size >= 0);
+}
+
 /* NULL: the call has ended. */
 static const struct topic *prepare(struct rest_call *call, struct records_page *page, bool is_tail)
 {
@@ -104,6 +118,7 @@ static const struct topic *prepare(struct rest_call *call, struct records_page *
     page->read_committed =
         read_choice(call, "isolation", (const char *[]){"read_uncommitted", "read_committed"}, true);
     read_form(call, page);
+    read_schema_use(call, page);
     page->topic_id = start.topic_id;
     const struct topic *topic = records_page_topic(call);
     if (topic && (int64_t)start.first + (start.count ? start.count : 1) > topic->partition_count)

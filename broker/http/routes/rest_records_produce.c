@@ -6,6 +6,7 @@
  * topic or a failover is then a short delay, and not an error.
  */
 #include "broker/http/admin.h"
+#include "broker/http/routes/records_encoder.h"
 #include "broker/http/routes/records_offsets.h"
 #include "broker/http/routes/rest_routes.h"
 #include "broker/operations/record_json.h"
@@ -31,7 +32,8 @@ struct outgoing { /* One partition's batch. */
 };
 
 struct production {
-    struct offset_lookup *probes; /* There is one for each batch. */
+    struct records_encoder *encoder; /* NULL: no subject is named. */
+    struct offset_lookup *probes;    /* There is one for each batch. */
     struct offset_batch *pending_probes;
     VEC(struct outgoing *) batches;
     struct map by_partition;
@@ -55,6 +57,8 @@ static void production_free(struct rest_call *call)
     vec_free(&production->batches);
     vec_free(&production->records);
     map_free(&production->by_partition);
+    if (production->encoder)
+        schema_job_release(&production->encoder->job);
 }
 
 /* ---- the body ---- */
@@ -73,28 +77,37 @@ static struct outgoing *batch_for(struct rest_call *call, int32_t partition)
     return batch;
 }
 
-static void add_record(struct rest_call *call, const struct topic *topic, json_t *given)
+static void place_record(struct rest_call *call, const struct topic *topic, const struct record_data *record,
+                         int32_t partition)
 {
     struct production *production = call->state;
-    struct record_json reader = {.arena = &call->arena,
-                                 .record = {.timestamp = env_wall(call->admin->runtime->env)},
-                                 .partition = production->default_partition};
-    if (!record_json_read(&reader, given))
-        INVALID(call, "%.*s", STR_ARG(reader.error));
-
-    const struct record_data record = reader.record;
-    int32_t partition = reader.partition;
     if (partition >= topic->partition_count)
         rest_fail(call, 404, "UNKNOWN_TOPIC_OR_PARTITION", "topic %s has partitions 0 to %d", topic->name,
                   topic->partition_count - 1);
     if (call->ended)
         return;
     if (partition < 0)
-        partition = record.key.size >= 0 ? murmur2_partition(record.key, topic->partition_count)
-                                         : production->keyless_partition;
+        partition = record->key.size >= 0 ? murmur2_partition(record->key, topic->partition_count)
+                                          : production->keyless_partition;
     struct outgoing *batch = batch_for(call, partition);
     vec_push(&production->records, ((struct placed){batch, batch->writer.count}));
-    batch_add(&batch->writer, &record);
+    batch_add(&batch->writer, record);
+}
+
+static void add_record(struct rest_call *call, const struct topic *topic, json_t *given)
+{
+    struct production *production = call->state;
+    struct records_encoder *encoder = production->encoder;
+    struct record_json reader = {.arena = encoder ? &encoder->arena : &call->arena,
+                                 .record = {.timestamp = env_wall(call->admin->runtime->env)},
+                                 .partition = production->default_partition};
+    if (!record_json_read(&reader, given))
+        INVALID(call, "%.*s", STR_ARG(reader.error));
+
+    if (encoder)
+        vec_push(&encoder->records, ((struct encoder_record){reader.record, reader.partition}));
+    else
+        place_record(call, topic, &reader.record, reader.partition);
 }
 
 static void read_records(struct rest_call *call, const struct topic *topic)
@@ -265,24 +278,56 @@ static int32_t random_partition(struct env *env, const struct topic *topic)
     return (int32_t)(random % count);
 }
 
-static void produce_records(struct rest_call *call)
+/* NULL: the call has ended. */
+static const struct topic *prepare(struct rest_call *call)
 {
     struct env *env = call->admin->runtime->env;
-    struct production *production = call->state = arena_zalloc(&call->arena, sizeof *production);
-    call->on_free = production_free;
-    rest_allow_parameters(call, "partition");
-    production->default_partition =
-        (int32_t)rest_query_int(call, "partition", (struct rest_range){0, INT32_MAX, -1});
-    production->deadline_ms = env_now(env) + LEADER_WAIT_MS;
+    struct production *production = call->state;
     const struct topic *topic = find_topic(call);
     if (topic && topic->partition_count == 0)
         rest_fails_with(call, KE_LEADER_NOT_AVAILABLE, STR("the topic is being created; try again"));
     if (!topic || call->ended)
-        return;
+        return NULL;
+
+    production->deadline_ms = env_now(env) + LEADER_WAIT_MS;
     production->keyless_partition = random_partition(env, topic);
+    return topic;
+}
+
+/* A key decides its partition only when it is encoded. */
+static void encode_records(struct rest_call *call)
+{
+    struct production *production = call->state;
+    struct records_encoder *encoder = production->encoder;
+    const struct topic *topic = records_encoder_step(call, encoder, encode_records) ? prepare(call) : NULL;
+    if (!topic)
+        return;
+
+    for (size_t i = 0; i < encoder->records.count && !call->ended; i++)
+        place_record(call, topic, &encoder->records.items[i].data, encoder->records.items[i].partition);
+    schema_job_release(&encoder->job);
+    production->encoder = NULL;
+    probe_leaders(call);
+}
+
+static void produce_records(struct rest_call *call)
+{
+    struct production *production = call->state = arena_zalloc(&call->arena, sizeof *production);
+    call->on_free = production_free;
+    rest_allow_parameters(call, "partition," ENCODER_PARAMETERS);
+    production->default_partition =
+        (int32_t)rest_query_int(call, "partition", (struct rest_range){0, INT32_MAX, -1});
+    production->encoder = records_encoder_new(call);
+    const struct topic *topic = prepare(call);
+    if (!topic)
+        return;
+
     read_records(call, topic);
     rest_drop_body(call);
-    probe_leaders(call);
+    if (production->encoder)
+        encode_records(call);
+    else
+        probe_leaders(call);
 }
 
 const struct rest_route rest_produce_routes[] = {

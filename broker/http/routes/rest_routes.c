@@ -18,5 +18,8 @@ const struct rest_route *const rest_route_tables[] = {
     rest_records_routes,
     rest_produce_routes,
 
+    /* The schema registry. */
+    rest_subject_routes,
+
     NULL,
 };

@@ -14,6 +14,9 @@ extern const struct rest_route rest_cluster_routes[], rest_group_routes[];
 /* Records. */
 extern const struct rest_route rest_records_routes[], rest_produce_routes[];
 
+/* The schema registry. */
+extern const struct rest_route rest_subject_routes[];
+
 /* All of the above, up to a NULL. */
 extern const struct rest_route *const rest_route_tables[];
 
