@@ -14,6 +14,8 @@ import { readOnlyGroupPage, readOnlyGroupsPage } from "./pages/read_only_groups.
 import { readOnlyOverviewPage } from "./pages/read_only_overview.js";
 import { readOnlyTopicPage, readOnlyTopicsPage } from "./pages/read_only_topics.js";
 import { reassignmentsPage } from "./pages/reassignments.js";
+import { schemasPage } from "./pages/schemas.js";
+import { subjectPage } from "./pages/subject.js";
 import { tiersPage } from "./pages/tiers.js";
 import { topicPage } from "./pages/topic.js";
 import { topicsPage } from "./pages/topics.js";
@@ -36,6 +38,7 @@ const FULL = [
     { path: "brokers", label: "Brokers", icon: "brokers", page: brokersPage, itemPage: brokerPage },
     { path: "topics", label: "Topics", icon: "topics", page: topicsPage, itemPage: topicPage },
     { path: "groups", label: "Consumer groups", icon: "groups", page: groupsPage, itemPage: groupPage },
+    { path: "schemas", label: "Schemas", icon: "schemas", page: schemasPage, itemPage: subjectPage },
     { heading: "Operations", path: "failovers", label: "Failovers", icon: "failovers", page: failoversPage },
     { path: "doctor", label: "Doctor", icon: "doctor", page: doctorPage },
     { path: "reassignments", label: "Reassignments", icon: "reassignments", page: reassignmentsPage },

@@ -44,6 +44,31 @@ async function addSecurity(cluster) {
     await cluster.api("PATCH", "/v1/quotas", { entity: { user: "checkout" }, values: { producer_byte_rate: 52428800 } });
 }
 
+function refundSchema(moreFields) {
+    const fields = [
+        { name: "orderId", type: "long" }, { name: "amount", type: "shop.Money" },
+        { name: "reason", type: { type: "enum", name: "Reason", symbols: ["DAMAGED", "LATE", "OTHER"] } },
+    ];
+    return { type: "record", name: "Refund", namespace: "shop", fields: [...fields, ...moreFields] };
+}
+
+/** Registers two versions with a reference, and produces records by the second. */
+export async function addRefunds(cluster) {
+    const money = { type: "record", name: "shop.Money", fields: [{ name: "cents", type: "long" }, { name: "currency", type: "string" }] };
+    const references = [{ name: "shop.Money", subject: "shop.Money", version: 1 }];
+    await cluster.cairn(["topic", "create", "refunds"]);
+    await cluster.api("POST", "/v1/subjects/shop.Money/versions", { schema: JSON.stringify(money) });
+    for (const moreFields of [[], [{ name: "city", type: "string", default: "" }]]) {
+        await cluster.api("POST", "/v1/subjects/refunds-value/versions", { schema: JSON.stringify(refundSchema(moreFields)), references });
+    }
+
+    const records = CITIES.map((city, index) => ({
+        key: `c-${1000 + index}`,
+        value: `{"orderId":${9007199254740993n + BigInt(2 * index)},"amount":{"cents":${1999 + 700 * index},"currency":"EUR"},"reason":"LATE","city":"${city}"}`,
+    }));
+    await cluster.api("POST", "/v1/topics/refunds/records?valueSubject=refunds-value", { records });
+}
+
 /** Kills the first broker and starts it again. */
 export async function failOver(cluster) {
     await cluster.kill(cluster.nodes[0].process);
@@ -60,6 +85,7 @@ export async function startShop(cleanUp) {
         configs: (node, { directory }) => ({
             "broker.rack": `eu-west-1${"abc"[node.id - 1]}`,
             "min.insync.replicas": 2,
+            "schema.registry.listeners": `http://${node.host}:8081`,
             "remote.log.storage.system.enable": true,
             "remote.log.storage.url": `file://${join(directory, "store")}`,
             "remote.log.manager.task.interval.ms": 1000,
@@ -78,6 +104,7 @@ export async function startShop(cleanUp) {
         cluster.cairn(["consume", "orders", "--group", "analytics", "--count", 800, "--format", "%o"]),
         cluster.cairn(["consume", "inventory.updates", "--group", "search-indexer", "--count", 300, "--format", "%o"]),
         addSecurity(cluster),
+        addRefunds(cluster),
     ]);
     for (const [topic, group] of [["payments", "billing"], ["orders", "billing-audit"], ["orders", "fulfillment"], ["orders", "fulfillment"], ["shipments", "tracking"]]) {
         cluster.background(["consume", topic, "--group", group]);
@@ -89,6 +116,17 @@ export async function startShop(cleanUp) {
 async function openRecord(page) {
     await page.locator("button.expand").nth(1).click();
     await page.locator(".record").waitFor();
+}
+
+async function checkSchema(page) {
+    await page.getByLabel("Schema", { exact: true }).fill(JSON.stringify(refundSchema([{ name: "approver", type: "string" }]), null, 2));
+    await click(page, "Check");
+    await page.getByText("Not compatible").waitFor();
+}
+
+async function produceBySchema(page) {
+    await page.getByRole("link", { name: "refunds-value" }).waitFor();
+    await click(page, "Produce");
 }
 
 async function previewReset(page) {
@@ -121,6 +159,13 @@ export const VIEWS = {
     "reset-offsets": ["groups/analytics", previewReset],
     "group-members": ["groups/fulfillment/members"],
     "group-rebalances": ["groups/fulfillment/rebalances"],
+    "schemas": ["schemas"],
+    "register-schema": ["schemas", page => click(page, "Register schema")],
+    "subject": ["schemas/refunds-value"],
+    "subject-compare": ["schemas/refunds-value/compare"],
+    "subject-check": ["schemas/refunds-value/check", checkSchema],
+    "decoded-record": ["topics/refunds/messages", openRecord],
+    "produce-by-schema": ["topics/refunds/messages", produceBySchema],
     "failovers": ["failovers"],
     "doctor": ["doctor"],
     "reassignments": ["reassignments"],

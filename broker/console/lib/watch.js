@@ -54,6 +54,8 @@ class Poller {
     load = async () => null;
     running = new AbortController();
     timer = 0;
+    /** The call is repeated only while it fails in a way that may pass. */
+    isOnce = false;
 
     /** @param {AbortSignal} ended */
     constructor(ended) {
@@ -82,7 +84,10 @@ class Poller {
             });
         if (!signal.aborted) {
             Object.assign(this, outcome);
-            this.schedule(Math.max(REFRESH_MS, PAUSE_PER_CALL_TIME * Math.min(5000, performance.now() - start)));
+            const status = outcome.error?.status ?? 200;
+            if (!this.isOnce || status === 0 || status >= 429) {
+                this.schedule(Math.max(REFRESH_MS, PAUSE_PER_CALL_TIME * Math.min(5000, performance.now() - start)));
+            }
             redraw();
         }
     }
@@ -103,6 +108,23 @@ export function watch(route, params) {
         poller.path = path;
     }
     return /** @type {Resource<Api.Routes[R]["response"]>} */ (poller);
+}
+
+/**
+ * Like watch(), for data that seldom changes. It is loaded again only after a change that this page has made.
+ * @template {import("./api.js").Route} R
+ * @param {R} route
+ * @param {Api.Routes[R]["params"]} params
+ * @returns {Resource<Api.Routes[R]["response"]>}
+ */
+export function loadOnce(route, params) {
+    return /** @type {Resource<Api.Routes[R]["response"]>} */ (viewState(`once ${pathOf(route, params)}`, ended => {
+        const poller = new Poller(ended);
+        poller.isOnce = true;
+        poller.load = signal => call(route, { params, signal });
+        poller.schedule(0);
+        return poller;
+    }));
 }
 
 /** After a change. */

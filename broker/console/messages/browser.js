@@ -7,6 +7,7 @@ import { bytes, exactTime, plural, whole } from "../lib/format.js";
 import { param, setParams } from "../lib/router.js";
 import { redraw } from "../lib/redraw.js";
 import { viewState } from "../lib/watch.js";
+import { schemaLabel, topicSubjects } from "../schemas/topic.js";
 import { field, input, optionalNumber, readForm, select } from "../ui/form.js";
 import { icon } from "../ui/icons.js";
 import { cairnCommand } from "../ui/kafka.js";
@@ -21,6 +22,8 @@ import { Search, TAIL_RECORDS, recordId } from "./search.js";
 const STARTS = [["", "Newest first"], ["oldest", "Oldest first"], ["offset", "From offset"], ["time", "From time"], ["live", "Live tail"]];
 /** @type {[string, string][]} */
 const ISOLATIONS = [["", "Committed"], ["all", "All"]];
+/** @type {[string, string][]} */
+const MATCHES = [["", "Decoded text"], ["stored", "Stored bytes"]];
 
 let searches = 0;
 
@@ -30,11 +33,19 @@ export function searchAgain() {
     redraw();
 }
 
+/** @param {string} topic Its subjects may have any name, so a record that has decoded also shows that it has schemas. */
+function schemaUse(topic) {
+    const use = viewState(`schemas of ${topic}`, () => ({ isUsed: false }));
+    use.isUsed ||= topicSubjects(topic).names.length > 0;
+    return use;
+}
+
 /**
  * @param {string} topic
  * @returns {import("./search.js").SearchParams}
  */
 function searchParams(topic) {
+    const matchesDecoded = schemaUse(topic).isUsed && param("match") !== "stored" && Boolean(param("contains") || param("key"));
     /** @type {Record<string, string>} */
     const starts = { oldest: "earliest", offset: param("offset") || "earliest", time: param("time") ? `@${param("time")}` : "earliest" };
     return {
@@ -45,6 +56,7 @@ function searchParams(topic) {
         key: param("key"),
         header: param("header"),
         isolation: param("transactions") ? "read_uncommitted" : "read_committed",
+        ...(matchesDecoded ? { schemas: true, match: "decoded" } : {}),
     };
 }
 
@@ -60,8 +72,11 @@ function submit(form) {
     searchAgain();
 }
 
-/** @param {number} partitionCount */
-function searchForm(partitionCount) {
+/**
+ * @param {number} partitionCount
+ * @param {boolean} hasSchemas
+ */
+function searchForm(partitionCount, hasSchemas) {
     const onchange = (/** @type {Event} */ event) => submit(/** @type {HTMLFormElement} */ (/** @type {HTMLSelectElement} */ (event.target).form));
     const onsubmit = (/** @type {SubmitEvent} */ event) => {
         event.preventDefault();
@@ -75,6 +90,7 @@ function searchForm(partitionCount) {
         field("Partition", input("partition", { type: "number", min: 0, max: partitionCount ? partitionCount - 1 : null, placeholder: "All", value: param("partition") })),
         field("Contains", input("text", { type: "search", placeholder: "Text in the key, value or headers", value: param("contains") })),
         field("Key", input("key", { placeholder: "Exact key", value: param("key") })),
+        hasSchemas && field("Match", select("match", MATCHES, { value: param("match"), onchange })),
         field("Header", input("header", { placeholder: "name=value", value: param("header") })),
         field("Transactions", select("transactions", ISOLATIONS, { value: param("transactions"), onchange })),
         h("button", { type: "submit" }, "Search"));
@@ -126,7 +142,18 @@ function noRecords(topic, search) {
 }
 
 /** @param {Api.Record} record */
-function valuePreview({ decoded, value, valueSize }) {
+function keyPreview({ decoded, decodedKey, key, keySize }) {
+    if (decodedKey?.json) {
+        return payloadPreview(decodedKey.json, decodedKey.jsonSize);
+    }
+    return payloadPreview(decoded ? keySummary(decoded.key) : key, keySize);
+}
+
+/** @param {Api.Record} record */
+function valuePreview({ decoded, decodedValue, value, valueSize }) {
+    if (decodedValue?.json) {
+        return payloadPreview(decodedValue.json, decodedValue.jsonSize);
+    }
     return decoded?.value === null ? muted("tombstone") : payloadPreview(decoded?.value ?? value, valueSize);
 }
 
@@ -156,11 +183,8 @@ function recordTable(topic, search) {
             { title: "Partition", kind: "number wide", cell: record => record.partition },
             { title: "Timestamp", kind: "wide", cell: record => h("time.muted", null, exactTime(record.timestamp)) },
             decodes && { title: "Type", kind: "type wide", cell: typeLabel },
-            {
-                title: "Key",
-                kind: decodes ? "clipped key decoded" : "clipped key",
-                cell: ({ decoded, key, keySize }) => payloadPreview(decoded ? keySummary(decoded.key) : key, keySize),
-            },
+            search.records.some(record => schemaLabel(topic, record)) && { title: "Schema", kind: "wide", cell: record => schemaLabel(topic, record) },
+            { title: "Key", kind: decodes ? "clipped key decoded" : "clipped key", cell: keyPreview },
             { title: "Value", kind: "clipped value", cell: valuePreview },
         ],
     });
@@ -179,8 +203,14 @@ export function messageBrowser(topic, partitionCount) {
         void started.run();
         return started;
     });
+    const schemas = schemaUse(topic);
+    if (!schemas.isUsed && search.records.some(record => record.decodedKey?.json ?? record.decodedValue?.json)) {
+        schemas.isUsed = true;
+        redraw();
+    }
+
     return h("section.card", { key: "messages" },
-        searchForm(partitionCount),
+        searchForm(partitionCount, schemas.isUsed),
         progress(search),
         errorNotice(search.error),
         search.unavailable.length > 0 && notice("warn", `Partition ${search.unavailable.join(", ")} could not be searched. Its leader may be down.`),

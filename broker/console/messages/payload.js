@@ -129,7 +129,7 @@ export function payloadCard(title, id, data, { fullSize, decoded, nullMeans }) {
     if (data === null) {
         return card({ title }, h("div.payload.mono.muted", null, nullMeans ? `null (${nullMeans})` : "null"));
     }
-    const state = viewState(`${title} of ${id} ${fullSize} ${Boolean(decoded)}`, () => formatsOf(data, Boolean(fullSize), decoded));
+    const state = viewState(`${title} of ${id} ${fullSize} ${decoded?.length}`, () => formatsOf(data, Boolean(fullSize), decoded));
     const choose = (/** @type {string} */ format) => () => {
         state.format = format;
         redraw();

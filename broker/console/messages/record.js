@@ -8,6 +8,7 @@ import { exactTime, whole } from "../lib/format.js";
 import { redraw } from "../lib/redraw.js";
 import { href } from "../lib/router.js";
 import { viewState } from "../lib/watch.js";
+import { schemaLink, schemaNotices } from "../schemas/topic.js";
 import { button, card, copyButton, errorNotice, facts, notice } from "../ui/widgets.js";
 import { decodeNotice, typeLabel } from "./decoded.js";
 import { payloadCard, payloadText } from "./payload.js";
@@ -17,7 +18,20 @@ const FULL_FIELD_BYTES = 1048576;
 
 /** @param {Api.Record} record */
 function isTruncated(record) {
-    return Boolean(record.keySize || record.valueSize || record.headerCount || record.headers.some(header => header.nameSize || header.valueSize));
+    return Boolean(record.keySize || record.valueSize || record.headerCount || record.decodedKey?.jsonSize || record.decodedValue?.jsonSize
+        || record.headers.some(header => header.nameSize || header.valueSize));
+}
+
+/** @param {Api.Record} record */
+function decodedTexts({ decoded, decodedKey, decodedValue }) {
+    return decoded ?? { key: decodedKey?.json, value: decodedValue?.json };
+}
+
+/** @param {Api.Record} record */
+function recordFacts({ partition, offset, timestamp, decodedKey, decodedValue }) {
+    /** @type {[string, import("../lib/dom.js").View][]} */
+    const schemas = [["Key schema", schemaLink(decodedKey)], ["Value schema", schemaLink(decodedValue)]];
+    return facts([["Partition", partition], ["Offset", whole(offset)], ["Timestamp", exactTime(timestamp)], ...schemas.filter(([, shown]) => shown)]);
 }
 
 /**
@@ -30,10 +44,11 @@ export function recordDetail(topic, listed, onProduced) {
     const { partition, offset } = listed;
     const state = viewState(`record ${topic} ${id}`, () => ({ record: listed, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
     const { record } = state;
+    const decoded = decodedTexts(record);
     const loadMore = async () => {
         try {
             const { records } = await call("GET /v1/topics/{topic}/records", {
-                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted", decode: true },
+                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted", decode: true, schemas: true },
             });
             if (records[0]?.offset !== offset) {
                 throw new Error("The record has been deleted.");
@@ -56,12 +71,11 @@ export function recordDetail(topic, listed, onProduced) {
             errorNotice(state.error),
             isTruncated(record) && notice("info", "This record is shown in part. ", record === listed && button("Load up to 1 MiB", loadMore, "small")),
             decodeNotice(record),
-            payloadCard("Value", id, record.value, { fullSize: record.valueSize, decoded: record.decoded?.value, nullMeans })),
+            schemaNotices(topic, record),
+            payloadCard("Value", id, record.value, { fullSize: record.valueSize, decoded: decoded.value, nullMeans })),
         h("div.stack", null,
-            record.key !== null && payloadCard("Key", id, record.key, { fullSize: record.keySize, decoded: record.decoded?.key }),
+            record.key !== null && payloadCard("Key", id, record.key, { fullSize: record.keySize, decoded: decoded.key }),
             record.headers.length > 0 && card({ title: "Headers", note: whole(record.headerCount ?? record.headers.length) },
                 h("div.mono", null, facts(record.headers.map(header => [header.name, payloadText(header.value)])))),
-            card({ title: "Record", note: typeLabel(record), actions }, facts([
-                ["Partition", partition], ["Offset", whole(offset)], ["Timestamp", exactTime(record.timestamp)],
-            ]))));
+            card({ title: "Record", note: typeLabel(record), actions }, recordFacts(record))));
 }

@@ -38,7 +38,7 @@ export class Search {
      * @param {boolean} live
      */
     constructor(params, live) {
-        this.params = { ...params, maxFieldBytes: FIELD_BYTES, decode: true };
+        this.params = { ...params, maxFieldBytes: FIELD_BYTES, decode: true, schemas: true };
         this.live = live;
     }
 

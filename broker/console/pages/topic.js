@@ -8,6 +8,7 @@ import { bytes, dateTime, plural, whole } from "../lib/format.js";
 import { param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { messageBrowser, searchAgain } from "../messages/browser.js";
+import { subjectLinks } from "../schemas/topic.js";
 import { configsCard } from "../ui/configs.js";
 import { cairnCommand, replicaBadge, replicaLegend, topicHealth } from "../ui/kafka.js";
 import { PAGE_SIZE, pageOffset, pagedTable, pager, table, toolbar } from "../ui/table.js";
@@ -111,13 +112,14 @@ function summary({ partitionCount, partitions, replicationFactor, records, bytes
 export function topicPage(name, tab = "messages") {
     const { data, error } = watch("GET /v1/topics/{topic}", { topic: name, offset: tab === "partitions" ? pageOffset() : 0 });
     const refused = !data && error;
+    const subjects = subjectLinks(name);
     const onProduced = () => param("start") !== "live" && searchAgain();
     return [
         pageHead({
             title: name,
             parent: ["topics", "Topics"],
             badges: data && [topicHealth(data), data.internal && badge("Internal")],
-            note: data ? summary(data) : !error && "\u00a0",
+            note: data ? [summary(data), subjects] : !error && "\u00a0",
             actions: !refused && [
                 data && !data.internal && button("Delete topic", () => deleteTopic(name), "danger"),
                 addButton("Produce", () => produce(name, onProduced)),
