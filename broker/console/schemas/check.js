@@ -10,6 +10,16 @@ import { printReferences, schemaLines } from "./text.js";
 
 /** @typedef {{values: Record<string, string>, verdict?: Api.Compatibility, error?: import("../lib/api.js").ApiError}} Check */
 
+/** @param {string} message In Confluent's form, where the differences are followed by the old version, its text and the level. */
+function messageView(message) {
+    const [, rule, description] = /^\{errorType:'(\w+)', description:'(.*)'\}$/s.exec(message) ?? [];
+    const [, version] = /^\{oldSchemaVersion: (\d+)\}$/.exec(message) ?? [];
+    if (rule) {
+        return h("li", null, description, " ", h("code", null, rule));
+    }
+    return !/^\{(oldSchema|validateFields):/.test(message) && h("li", null, version ? `It was compared with version ${version}.` : message);
+}
+
 /**
  * @param {Api.Subject} subject
  * @param {Check} check
@@ -23,7 +33,7 @@ function verdictView({ name, compatibility }, { values, verdict }) {
     if (verdict.compatible) {
         return notice("good", h("strong", null, "Compatible "), `by ${level}. `, button("Register it", () => registerSchema(name, values), "small"));
     }
-    return notice("warn", h("strong", null, "Not compatible "), `by ${level}.`, h("ul", null, verdict.messages.map(message => h("li", null, message))));
+    return notice("warn", h("strong", null, "Not compatible "), `by ${level}.`, h("ul", null, verdict.messages.map(messageView)));
 }
 
 /**
