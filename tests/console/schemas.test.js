@@ -44,7 +44,7 @@ test("shows records decoded and exact, and keeps their bytes", async (page, clus
     const [line] = (await cluster.cairn(["consume", "refunds", "--until-end", "-o", "json"])).split("\n");
     assert.equal(readFileSync(await download.path(), "utf8"), `${line}\n`);
 
-    await page.getByLabel("Match").selectOption("Stored bytes");
+    await page.getByLabel("Match").selectOption("Stored");
     await see(page, "No message matches");
 
     // This topic has no subject, so only its records show that it has schemas.

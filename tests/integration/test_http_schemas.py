@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from cluster import PATIENT, wait_for
 from http_api import Api, allow, start_secured
-from registry_tools import RegistryCluster
+from registry_tools import REGISTRY_PORT, RegistryCluster
 
 BIG = 2**53 + 1
 ORDER = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}, {"name": "note", "type": "string"}]}
@@ -166,6 +166,22 @@ def test_a_search_of_decoded_text_finds_each_match_once(api: Api) -> None:
     assert progress["scannedRecords"] + progress["remainingRecords"] == 600
 
 
+def test_a_client_may_leave_while_its_records_are_decoded_or_encoded(api: Api) -> None:
+    path = create(api, "left")
+    register(api, "left-value", {"type": "array", "items": "int"})
+    body = {"records": [{"value": json.dumps([0] * 2000)}] * 60}
+    api.post(path + "?valueSubject=left-value", body)
+
+    # The requests in between vary how far a call has come when its client leaves.
+    for pause in range(8):
+        calls = [api.send("GET", path + "?schemas=true&match=decoded&contains=1"), api.send("POST", path + "?valueSubject=left-value", body)]
+        for _ in range(pause):
+            api.get("/v1/subjects?topic=left")
+        for call in calls:
+            call.close()
+    assert json.loads(api.get(path + "?schemas=true&limit=1")["records"][0]["decodedValue"]["json"]) == [0] * 2000
+
+
 def test_a_long_field_is_decoded_whole_and_then_truncated(api: Api) -> None:
     path = create(api, "long")
     schema_id = register(api, "long-value", ORDER)
@@ -248,6 +264,20 @@ def test_the_registry_authorizes_and_audits_the_caller(shared: RegistryCluster, 
         return any("User:admin" in line and "secret-value" in line and "RegisterSchema" in line for line in api.node.log().splitlines())
 
     wait_for(is_audited, "the audit line")
+
+
+def test_a_search_of_decoded_text_fails_while_the_registry_does(clusters: Any) -> None:
+    cluster = clusters(nodes=1, admin_access="full", start=False)
+    node = cluster.nodes[1]
+    node.start(schema_registry_listeners=f"http://{node.host}:{REGISTRY_PORT}")
+    cluster.wait_ready()
+    api = Api(node)
+    create(api, "_schemas", partitions=2)  # A registry cannot serve such a topic.
+    path = create(api, "t")
+    api.post(path, {"value": binary(framed(1, order(1, "")))})
+
+    assert error(api, "GET", path + "?schemas=true&match=decoded&contains=id") == (503, "SCHEMA_REGISTRY_NOT_AVAILABLE")
+    assert "_schemas" in api.get(path + "?schemas=true")["records"][0]["decodedValue"]["error"]
 
 
 def test_without_a_registry_the_answer_says_so_and_records_are_raw(clusters: Any) -> None:

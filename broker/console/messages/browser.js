@@ -23,7 +23,7 @@ const STARTS = [["", "Newest first"], ["oldest", "Oldest first"], ["offset", "Fr
 /** @type {[string, string][]} */
 const ISOLATIONS = [["", "Committed"], ["all", "All"]];
 /** @type {[string, string][]} */
-const MATCHES = [["", "Decoded text"], ["stored", "Stored bytes"]];
+const MATCHES = [["", "Decoded"], ["stored", "Stored"]];
 
 let searches = 0;
 

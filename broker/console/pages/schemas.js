@@ -14,7 +14,7 @@ export function noRegistry() {
     return h("section.card", null, empty("No schema registry",
         "The brokers can serve a registry for Avro, Protobuf and JSON Schema, with Confluent's API. The console then shows records decoded. "
         + "Add this to each broker's server.properties, and restart it:",
-        "schema.registry.listeners=http://0.0.0.0:8081"));
+        "schema.registry.listeners=http://HOST:8081"));
 }
 
 function scope() {
@@ -48,7 +48,7 @@ export function schemasPage() {
                         { title: "Subject", kind: "name", cell: ({ name }) => link(["schemas", name], name) },
                         { title: "Type", cell: ({ latest }) => latest ? TYPE_NAMES[latest.type] : UNKNOWN },
                         { title: "Latest version", kind: "number", cell: ({ latest }) => latest?.version ?? UNKNOWN },
-                        { title: "Its schema id", kind: "number wide", cell: ({ latest }) => latest?.id ?? UNKNOWN },
+                        { title: "Latest id", kind: "number wide", cell: ({ latest }) => latest?.id ?? UNKNOWN },
                     ],
                 }),
                 pager(total),

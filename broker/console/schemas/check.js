@@ -5,7 +5,7 @@ import { h } from "../lib/dom.js";
 import { redraw } from "../lib/redraw.js";
 import { viewState } from "../lib/watch.js";
 import { readForm } from "../ui/form.js";
-import { button, errorNotice, notice } from "../ui/widgets.js";
+import { button, empty, errorNotice, notice } from "../ui/widgets.js";
 import { printReferences, schemaLines } from "./text.js";
 
 /** @typedef {{values: Record<string, string>, verdict?: Api.Compatibility, error?: import("../lib/api.js").ApiError}} Check */
@@ -64,8 +64,11 @@ export function checkCard(subject, latest) {
     };
 
     const { check } = state;
-    return h("form.card.schema-form", { key: "check", onsubmit, oninput },
-        schemaFields(state.draft, 16),
-        h("div.actions", null, h("button.primary", { type: "submit", "aria-disabled": Boolean(check && !check.verdict && !check.error) }, "Check")),
-        check && [errorNotice(check.error ?? null), verdictView(subject, check)]);
+    return h("div.subject", { key: "check" },
+        h("form.card.schema-form", { onsubmit, oninput },
+            schemaFields(state.draft, 16),
+            h("div.actions", null, h("button.primary", { type: "submit", "aria-disabled": Boolean(check && !check.verdict && !check.error) }, "Check"))),
+        h("div.stack", null, check
+            ? [errorNotice(check.error ?? null), verdictView(subject, check)]
+            : h("section.card", null, empty("Not checked", "Edit the latest version, or paste a schema. A check registers nothing."))));
 }
