@@ -9,6 +9,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/fetch_plan.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/schemas.h"
 #include "tests/sim/truth.h"
 
 struct arrival {
@@ -125,6 +126,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
     if (plan->loops > 1)
         buf_printf(out, "num.io.threads=%d\n", plan->loops);
     fetch_plan_settings(machine, out);
+    schemas_settings(machine, out);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
@@ -273,6 +275,7 @@ static void turn(struct process *process)
     process->current_loop = ENV_NO_LOOP;
     truth_watch(process->world, process->machine);
     node_check(node);
+    schemas_watch(process->machine);
     for (int number = 1; number <= node->loops.started; number++)
         node->loops.at[number]->api->families.produce->review_most = node->apis->produce.review_most;
     faults_watch(process->world, process->machine);

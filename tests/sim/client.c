@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/schemas.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
 
@@ -132,6 +133,8 @@ const struct role *client_role(const struct machine *machine)
         return &unclean_role;
     if (plan->tier.seed && client == plan->producers + plan->readers)
         return &tier_client_role;
+    if (plan_has(plan, WITH_SCHEMAS) && machine->number > client_last_member(machine->world) + plan->takers)
+        return &schema_client_role;
     if (machine->number > client_last_member(machine->world))
         return &taker_role;
     return client <= plan->producers                       ? &writer_role

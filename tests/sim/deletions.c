@@ -180,7 +180,7 @@ void deletions_retain(const struct machine *machine, struct partition *partition
 {
     struct world *world = machine->world;
     const struct plog *log = partition->log;
-    bool expires = world->plan.trim && !topic_is_internal(str_of(partition->topic));
+    bool expires = world->plan.trim && !plan_brokers_own(partition->topic);
     int64_t before = log->start_offset, retained = expires ? find_retained(machine, log) : 0;
 
     retain(partition);

@@ -1,6 +1,9 @@
 /* plan.c - see plan.h. */
 #include "tests/sim/plan.h"
 
+#include "broker/metadata/registry_topic.h"
+#include "broker/metadata/settings.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -329,6 +332,11 @@ const char *plan_topic(int i)
 bool plan_has_topic(const char *topic)
 {
     return topic[0] == plan_topic(0)[0];
+}
+
+bool plan_brokers_own(const char *topic)
+{
+    return topic_is_internal(str_of(topic)) || strcmp(topic, REGISTRY_TOPIC) == 0;
 }
 
 bool plan_is_for_copies(const struct plan *plan, const char *topic)

@@ -12,7 +12,7 @@
 #include "tests/sim/features.h"
 #include "tests/sim/tier_plan.h"
 
-enum { TOPICS_MAX = 4, GROUPS_MAX = 3 };
+enum { TOPICS_MAX = 4, GROUPS_MAX = 3, SCHEMA_CLIENTS = 3 };
 
 enum fault {
     FAULT_KILL,      /* kill -9 of a node. */
@@ -138,7 +138,8 @@ bool plan_may_break(uint64_t seed, const char *invariant);
 void plan_print(const struct plan *plan, struct buf *out);
 const char *plan_forced(void); /* What a command needs besides the seed, to draw the same plan. */
 const char *plan_topic(int i);
-bool plan_has_topic(const char *topic); /* Others are the brokers' business. */
+bool plan_has_topic(const char *topic);   /* Others are the brokers' business. */
+bool plan_brokers_own(const char *topic); /* They choose its configs, and no client writes it. */
 bool plan_is_for_copies(const struct plan *plan, const char *topic);
 const char *plan_group(int i);
 const char *fault_name(enum fault fault);

@@ -91,11 +91,18 @@ static void add_loops(struct plan *plan, struct prng *prng)
     plan->blocks = plan_has(plan, WITH_BLOCKED_LOOP) && plan->loops > 1;
 }
 
+static void add_schemas(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    if (plan_has(plan, WITH_SCHEMAS))
+        plan->clients += SCHEMA_CLIENTS;
+}
+
 /* Each step has its own random stream, so that a change of one leaves the others' draws as they are. */
 void plan_add_features(struct plan *plan, struct prng prng)
 {
     static void (*const steps[])(struct plan * plan, struct prng * prng) = {
-        add_admin, add_groups, add_share_groups, add_cleanup, add_disks, add_loops,
+        add_admin, add_groups, add_share_groups, add_cleanup, add_disks, add_loops, add_schemas,
     };
 
     plan->is_mixed = true;

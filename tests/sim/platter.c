@@ -243,7 +243,7 @@ static void watch_partition(const struct world *world, const struct machine *mac
         return;
     if (opened) {
         watched->place = (struct place){partition->topic_id, partition->index};
-        watched->gaps = world->plan.compact || topic_is_internal(str_of(partition->topic));
+        watched->gaps = world->plan.compact || plan_brokers_own(partition->topic);
         if (mirror_own_epoch(world, partition->topic))
             watched->gaps = source_has_gaps(world, partition->topic);
         note_opened(world, machine, watched);

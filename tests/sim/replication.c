@@ -71,7 +71,7 @@ static bool has_enough(const struct look *look)
     const struct plan *plan = &look->world->plan;
     const struct meta_partition *state = &look->partition->state;
     int32_t least = plan->min_isr;
-    if (plan->uneven && look->machine->number % 2 && !topic_is_internal(str_of(look->history->topic)))
+    if (plan->uneven && look->machine->number % 2 && !plan_brokers_own(look->history->topic))
         least++;
     return (state->isr.count >= least || state->isr.count == state->replicas.count) &&
            state->eligible.count == 0;

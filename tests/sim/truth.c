@@ -19,6 +19,7 @@
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
+#include "tests/sim/schemas.h"
 #include "tests/sim/searcher.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
@@ -74,6 +75,7 @@ static void free_history(struct history *history)
 
 void truth_free(struct world *world)
 {
+    schemas_free(world);
     struct history *history;
     facts_free(world);
     throttles_free(world);
@@ -120,7 +122,8 @@ static bool is_compacted(const struct world *world, const char *topic)
 {
     if (plan_has_topic(topic))
         return world->plan.compact;
-    return strcmp(topic, "__consumer_offsets") == 0 || strcmp(topic, "__transaction_state") == 0;
+    return strcmp(topic, "__consumer_offsets") == 0 || strcmp(topic, "__transaction_state") == 0 ||
+           strcmp(topic, "_schemas") == 0;
 }
 
 static struct history *history_of(struct world *world, const struct partition *partition)

@@ -122,6 +122,7 @@ struct truth {
     struct markers *markers;     /* See markers.h. */
     struct mirror_truth *mirror; /* See mirror.h. */
     struct tier_truth *tier;     /* See tier.h. */
+    struct schemas *schemas;     /* See schemas.h. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };
