@@ -50,7 +50,8 @@ def api_keys():
 def schema(api, side):
     """(fields, flexible versions) of its "request" or "response"."""
     with open(os.path.join(ROOT, "protocol", "schema", api + ".schema")) as file:
-        flexible, body = re.search(r"^%s \S+(?: flexible (\S+))?.*\n((?: .*\n)*)" % side, file.read(), re.MULTILINE).groups()
+        text = re.sub(r"^#.*\n", "", file.read(), flags=re.MULTILINE)
+    flexible, body = re.search(r"^%s \S+(?: flexible (\S+))?.*\n((?: .*\n)*)" % side, text, re.MULTILINE).groups()
     levels = [[]]
     for line in body.splitlines():
         depth, field = (len(line) - len(line.lstrip())) // 2, parse_field(line)
