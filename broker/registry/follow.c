@@ -302,6 +302,7 @@ static void fetch(struct registry *registry)
     peer_call(&registry->links[LINK_FETCH], &call,
               &(struct fetch_request){.cluster_id = STR_NULL,
                                       .replica_id = -1,
+                                      .replica_state = {-1, -1},
                                       .max_wait_ms = follower->is_loaded ? FETCH_WAIT_MS : 0,
                                       .min_bytes = 1,
                                       .max_bytes = READ_BYTES,
