@@ -1,6 +1,9 @@
 /* options_topics.c - the table of topic configs; see config.h. */
 #include "common/config.h"
 
+#define STRATEGY(name) "io.confluent.kafka.serializers.subject." name "Strategy"
+#define STRATEGIES STRATEGY("TopicName") "|" STRATEGY("RecordName") "|" STRATEGY("TopicRecordName")
+
 /* clang-format off */
 const struct topic_option topic_options[] = {
     {.name = "cleanup.policy",
@@ -23,6 +26,18 @@ const struct topic_option topic_options[] = {
      .broker_name = "compression.zstd.level",
      .option = {.name = "compression.zstd.level", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = -131072, .max = 22,
                 .doc = "Compression level when the broker itself compresses batches with zstd; see compression.type."}},
+    {.name = "confluent.key.schema.validation",
+     .option = {.name = "confluent.key.schema.validation", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
+                .doc = "Whether the broker rejects a record whose key has no schema id that is registered under its subject. A null key passes."}},
+    {.name = "confluent.key.subject.name.strategy",
+     .option = {.name = "confluent.key.subject.name.strategy", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = STRATEGY("TopicName"), .choices = STRATEGIES,
+                .doc = "The subject for confluent.key.schema.validation: TOPIC-key, the schema's record name, or TOPIC-NAME with the record name."}},
+    {.name = "confluent.value.schema.validation",
+     .option = {.name = "confluent.value.schema.validation", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
+                .doc = "Whether the broker rejects a record whose value has no schema id that is registered under its subject. A null value passes."}},
+    {.name = "confluent.value.subject.name.strategy",
+     .option = {.name = "confluent.value.subject.name.strategy", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = STRATEGY("TopicName"), .choices = STRATEGIES,
+                .doc = "The subject for confluent.value.schema.validation: TOPIC-value, the schema's record name, or TOPIC-NAME with the record name."}},
     {.name = "delete.retention.ms",
      .broker_name = "log.cleaner.delete.retention.ms",
      .option = {.name = "delete.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = INT64_MAX,

@@ -7,6 +7,7 @@
 #include "protocol/record_iter.h"
 
 #include "protocol/kafka_error.h"
+#include "protocol/record_judge.h"
 #include "protocol/record_skim.h"
 
 enum { WINDOW = 8 * 1024 };
@@ -128,8 +129,109 @@ static void refuse(struct record_report *report, int16_t error, int32_t record, 
     bad->count++;
 }
 
+/* ---- what a judge gets to see ---- */
+
+struct heads {
+    const struct record_judge *judge;
+    struct str parts[RECORD_PARTS], headers[RECORD_PARTS]; /* Null: the record has none. */
+    /* Those of a record that is not contiguous in memory point here. */
+    char part_copies[RECORD_PARTS][RECORD_HEAD_MAX], header_copies[RECORD_PARTS][RECORD_HEAD_MAX];
+};
+
+/* RECORD_PARTS: it stands in for none. */
+static enum record_part part_of_header(const struct record_judge *judge, struct str name)
+{
+    enum record_part part = RECORD_KEY;
+    while (part < RECORD_PARTS && !str_eq(name, judge->header_names[part]))
+        part++;
+    return part;
+}
+
+/* Skips a field, and yields its first bytes in `copy`. */
+static struct str read_head(struct walker *w, int64_t size, int64_t *left, char copy[RECORD_HEAD_MAX])
+{
+    int32_t got = 0;
+    if (size < 0)
+        return STR_NULL;
+
+    for (; size <= *left && got < size && got < RECORD_HEAD_MAX; got++)
+        copy[got] = (char)next_byte(w);
+    *left -= got;
+    skip(w, size - got, left);
+    return (struct str){copy, got};
+}
+
+/* In these two functions `heads` is NULL if there is no judge. */
+static inline int64_t read_part(struct walker *w, int64_t *left, struct heads *heads, enum record_part part)
+{
+    int64_t size = next_varint(w, left);
+
+    if (heads)
+        heads->parts[part] = read_head(w, size, left, heads->part_copies[part]);
+    else
+        skip(w, size > 0 ? size : 0, left);
+    return size;
+}
+
+static inline void read_header(struct walker *w, int64_t *left, struct heads *heads)
+{
+    enum record_part part = RECORD_PARTS;
+    char copy[RECORD_HEAD_MAX];
+
+    int64_t size = next_varint(w, left);
+    if (size < 0 && !w->broken)
+        w->broken = "a record header has a null key";
+    if (heads && size <= RECORD_HEAD_MAX)
+        part = part_of_header(heads->judge, read_head(w, size, left, copy));
+    else
+        skip(w, size, left);
+
+    size = next_varint(w, left);
+    if (heads && part < RECORD_PARTS)
+        heads->headers[part] = read_head(w, size, left, heads->header_copies[part]);
+    else
+        skip(w, size > 0 ? size : 0, left);
+}
+
+static inline struct str field_before(const uint8_t *end, int64_t size)
+{
+    return size < 0 ? STR_NULL : (struct str){(const char *)end - size, (int32_t)size};
+}
+
+/* Of a record that record_skim() has accepted, and that ends at `end`. */
+static inline void skim_heads(const struct record_fields *fields, const uint8_t *end, struct heads *heads)
+{
+    const uint8_t *at = fields->headers;
+    int64_t size;
+
+    heads->parts[RECORD_KEY] = field_before(fields->key_end, fields->key_size);
+    heads->parts[RECORD_VALUE] = field_before(fields->value_end, fields->value_size);
+    while (at < end && skim_bytes(&at, end, &size)) {
+        enum record_part part = part_of_header(heads->judge, field_before(at, size));
+        if (skim_bytes(&at, end, &size) && part < RECORD_PARTS)
+            heads->headers[part] = field_before(at, size);
+    }
+}
+
+static inline const char *judge_part(struct record_judge *judge, const struct heads *heads,
+                                     enum record_part part, int32_t number)
+{
+    enum { SHORTEST = 5 }; /* A comparison of a constant size needs no call. */
+    const struct record_head *passed = &judge->passed[part];
+    if (!judge->wants[part] || heads->parts[part].size < 0)
+        return NULL;
+
+    struct str head = heads->headers[part].size < 0 ? heads->parts[part] : heads->headers[part];
+    bool is_repeat = passed->size && head.size >= passed->size &&
+                     memcmp(head.data, passed->bytes, SHORTEST) == 0 &&
+                     (passed->size == SHORTEST || memcmp(head.data, passed->bytes, passed->size) == 0);
+    return is_repeat ? NULL : judge->examine(judge, part, head, number);
+}
+
+/* ---- records ---- */
+
 /* Reads any record, also across windows. Sets w->broken if it is malformed. */
-static struct record_fields read_record(struct walker *w)
+__attribute__((noinline)) static struct record_fields read_record(struct walker *w, struct heads *heads)
 {
     int64_t left = 10;
     left = next_varint(w, &left);
@@ -140,35 +242,31 @@ static struct record_fields read_record(struct walker *w)
     skip(w, 1, &left);
     int64_t delta = next_number(w, &left, 64);
     int64_t offset_delta = next_varint(w, &left);
-    int64_t key = next_varint(w, &left);
-    skip(w, key > 0 ? key : 0, &left);
-    int64_t value = next_varint(w, &left);
-    skip(w, value > 0 ? value : 0, &left);
+    int64_t key = read_part(w, &left, heads, RECORD_KEY);
+    read_part(w, &left, heads, RECORD_VALUE);
     int64_t headers = next_varint(w, &left);
     if (headers < 0 && !w->broken)
         w->broken = "a record has a negative number of headers";
-    for (; headers > 0 && !w->broken; headers--) {
-        int64_t name = next_varint(w, &left);
-        if (name < 0 && !w->broken)
-            w->broken = "a record header has a null key";
-        skip(w, name, &left);
-        int64_t header_value = next_varint(w, &left);
-        skip(w, header_value > 0 ? header_value : 0, &left);
-    }
+    for (; headers > 0 && !w->broken; headers--)
+        read_header(w, &left, heads);
     if (left != 0 && !w->broken)
         w->broken = "a record is longer than its fields";
     return (struct record_fields){.timestamp_delta = delta, .offset_delta = offset_delta, .key_size = key};
 }
 
-static void check_record(struct walker *w, const struct record_batch *batch, int32_t number,
-                         const struct record_rules *rules, struct record_report *report)
+/* It is compiled twice, so that the walk without a judge, where `heads` is NULL, has none of its code. */
+__attribute__((always_inline)) static inline void
+check_record(struct walker *w, const struct record_batch *batch, int32_t number,
+             const struct record_rules *rules, struct record_report *report, struct heads *heads)
 {
     struct record_fields fields;
     const uint8_t *next = record_skim(w->at, w->end, &fields);
+    if (next && heads)
+        skim_heads(&fields, next, heads);
     if (next)
         w->at = next;
     else
-        fields = read_record(w);
+        fields = read_record(w, heads);
     if (w->broken)
         return;
     int64_t timestamp = (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)fields.timestamp_delta);
@@ -183,6 +281,26 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
                "message.timestamp.after.max.ms");
     if (number == 0 || timestamp > report->max_timestamp)
         report->max_timestamp = timestamp;
+}
+
+__attribute__((noinline)) static void judge_records(struct walker *w, const struct record_batch *batch,
+                                                    const struct record_rules *rules,
+                                                    struct record_report *report)
+{
+    struct heads heads = {.judge = rules->judge};
+
+    for (int32_t i = 0; i < batch->count; i++) {
+        heads.headers[RECORD_KEY] = heads.headers[RECORD_VALUE] = STR_NULL;
+        check_record(w, batch, i, rules, report, &heads);
+        if (w->broken)
+            return;
+
+        const char *reason = judge_part(rules->judge, &heads, RECORD_KEY, i);
+        if (!reason)
+            reason = judge_part(rules->judge, &heads, RECORD_VALUE, i);
+        if (reason)
+            refuse(report, KE_INVALID_RECORD, i, reason);
+    }
 }
 
 /* liblz4 reads more than Java's consumers do: blocks that depend on each other or on a dictionary. */
@@ -214,8 +332,11 @@ void records_check(const struct record_batch *batch, const struct record_rules *
         refuse_batch(report, KE_UNSUPPORTED_COMPRESSION_TYPE, "unknown compression type");
         return;
     }
-    for (int32_t i = 0; i < batch->count && !w.broken; i++)
-        check_record(&w, batch, i, rules, report);
+    if (rules->judge)
+        judge_records(&w, batch, rules, report);
+    else
+        for (int32_t i = 0; i < batch->count && !w.broken; i++)
+            check_record(&w, batch, i, rules, report, NULL);
     if (!w.broken && (w.at != w.end || refill(&w)))
         w.broken = "the batch holds more records than its header declares";
     if (w.broken) {

@@ -16,6 +16,9 @@
 struct record_fields {
     int64_t timestamp_delta, offset_delta;
     int64_t key_size; /* Negative: the key is null. */
+    /* Only record_skim() sets these. */
+    int64_t value_size;
+    const uint8_t *key_end, *value_end, *headers;
 };
 
 static inline bool skim_varint(const uint8_t **at, const uint8_t *end, int64_t *out)
@@ -48,7 +51,8 @@ static inline bool skim_bytes(const uint8_t **at, const uint8_t *end, int64_t *s
 }
 
 /* Returns the end of the record at `at`, or NULL if the general reader has to look at it. */
-static inline const uint8_t *record_skim(const uint8_t *at, const uint8_t *end, struct record_fields *fields)
+__attribute__((always_inline)) static inline const uint8_t *record_skim(const uint8_t *at, const uint8_t *end,
+                                                                        struct record_fields *fields)
 {
     enum { PREFETCH_RECORDS = 8 };
     int64_t size, header_count;
@@ -62,9 +66,15 @@ static inline const uint8_t *record_skim(const uint8_t *at, const uint8_t *end, 
     end = at + size;
     at++; /* The attributes. */
     if (!skim_varint(&at, end, &fields->timestamp_delta) || !skim_varint(&at, end, &fields->offset_delta) ||
-        !skim_bytes(&at, end, &fields->key_size) || !skim_bytes(&at, end, &size) ||
-        !skim_varint(&at, end, &header_count) || header_count < 0)
+        !skim_bytes(&at, end, &fields->key_size))
         return NULL;
+    fields->key_end = at;
+    if (!skim_bytes(&at, end, &fields->value_size))
+        return NULL;
+    fields->value_end = at;
+    if (!skim_varint(&at, end, &header_count) || header_count < 0)
+        return NULL;
+    fields->headers = at;
     for (; header_count > 0; header_count--)
         if (!skim_bytes(&at, end, &size) || size < 0 || !skim_bytes(&at, end, &size))
             return NULL;

@@ -51,7 +51,8 @@ void api_on_closed(struct apis *all, struct conn *conn);
 
 void api_on_metadata(struct apis *all, const struct meta_record *record);
 void api_on_partition_moved(struct apis *all, const struct partition *partition, int from_loop);
-void api_on_running(struct apis *all); /* The broker is unfenced. */
+void api_on_running(struct apis *all);  /* The broker is unfenced. */
+void api_on_registry(struct apis *all); /* Its state may have changed. */
 void api_settle(struct apis *all);
 void api_check(const struct apis *all); /* The invariants of each family; see node_check(). */
 

@@ -6,6 +6,7 @@
 #include "broker/api/common/first_topics.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/common/seekers.h"
+#include "broker/api/data/id_checks.h"
 #include "broker/api/security/sasl_steps.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/partition.h"
@@ -111,6 +112,7 @@ struct apis *api_new(const struct api_parts *parts)
 {
     struct apis *all = api_new_for_loop(parts);
     all->produce.astray = &all->metadata.astray;
+    all->produce.id_checks = id_checks_new(parts->runtime, parts->server->loop, parts->registry);
     parts->server->on_open = on_open;
     parts->quorum->channel.peer.is_wanted = forward_is_wanted;
     producer_ids_init(&all->txn);
@@ -127,6 +129,7 @@ void api_close_loop(struct apis *all)
 
 void api_close(struct apis *all)
 {
+    id_checks_close(all->produce.id_checks);
     fetch_free(&all->fetch);
     offsets_free(&all->fetch);
     record_searches_free(&all->fetch);
@@ -144,6 +147,7 @@ void api_free(struct apis *all)
     map_free(&all->security.password_checks);
     map_free(&all->common.txn_questions); /* Each has had its answer now, if only that there is none. */
     first_topics_free(&all->common);
+    id_checks_free(all->produce.id_checks);
     produce_free(&all->produce);
     quotas_free(&all->common.quotas);
     mem_free(all);
@@ -173,6 +177,11 @@ void api_on_partition_moved(struct apis *all, const struct partition *partition,
 void api_on_running(struct apis *all)
 {
     first_topics_begin(&all->common);
+}
+
+void api_on_registry(struct apis *all)
+{
+    id_checks_settle(all->produce.id_checks);
 }
 
 void api_settle(struct apis *all)

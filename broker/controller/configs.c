@@ -9,6 +9,7 @@
 #include "broker/controller/config_values.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
+#include "broker/controller/validation.h"
 
 static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
@@ -389,6 +390,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
     struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
     if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_tiering(controller, &altered.configs, why);
+    if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_validation(controller, &altered.configs, why);
     const struct topic *topic =
         !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
     if (topic)
@@ -403,6 +406,7 @@ static void apply(struct controller *controller, const struct alteration *asked)
     if (asked->type == RESOURCE_TOPIC) {
         controller_prepare_tiering(controller, &altered.configs);
         controller_prepare_registry(controller, &altered.configs);
+        controller_prepare_validation(controller, &altered.configs);
     }
     for (int32_t i = 0; i < asked->count; i++) {
         const struct change *change = &asked->changes[i];

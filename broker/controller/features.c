@@ -10,6 +10,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/tier_claim.h"
+#include "broker/metadata/validation.h"
 
 #include <stdio.h>
 
@@ -170,7 +171,7 @@ static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
-    if (topic_is_registry_managed(image, STR(REGISTRY_TOPIC)))
+    if (topic_is_registry_managed(image, STR(REGISTRY_TOPIC)) || image_has_validation_configs(image))
         return CAIRN_SCHEMAS;
     if (image_tier_claim(image).number >= 0)
         return CAIRN_SAFEGUARDS;

@@ -1,6 +1,7 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
 #include "broker/controller/controller.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/controller/validation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -231,6 +232,8 @@ static int16_t check_configs(const struct controller *controller,
         error = controller_check_tiering(controller, &own.configs, &why);
     if (!error)
         error = controller_check_registry(controller, &own.configs, partitions_of(controller, asked), &why);
+    if (!error)
+        error = controller_check_validation(controller, &own.configs, &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
@@ -243,6 +246,7 @@ static void create(struct controller *controller, const struct create_topics_req
     struct asked_configs own = {{asked->name, asked_value}, asked};
     controller_prepare_tiering(controller, &own.configs);
     controller_prepare_registry(controller, &own.configs);
+    controller_prepare_validation(controller, &own.configs);
     struct meta_record record = {.type = META_TOPIC};
     record.topic.id = result->topic_id = controller_new_id(controller);
     record.topic.name = asked->name;

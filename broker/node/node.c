@@ -353,7 +353,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         snprintf(path, sizeof path, "%s/%s-0", node->log_dirs.metadata_dir->path, METADATA_TOPIC);
         limits_apply(&node->view, &node->server);
         channel_init(&node->quorum);
-        node->registry = new_registry(node);
+        node->registry = node->tiers.registry = new_registry(node);
         node->admin = new_admin(node);
         err = init_replicas(node, &trusted, why);
         if (!err)
@@ -443,6 +443,7 @@ static void settle_parts(struct node *node)
         api_settle(node->apis);
         quorum_settle(&node->quorum);
         registry_settle(node->registry);
+        api_on_registry(node->apis);
     } while (
         (node->loops.started ? replicas_have_work(&node->replicas) : !list_empty(&node->replicas.touched)) &&
         !node->runtime.failed);

@@ -88,7 +88,7 @@ struct registry_state {
     struct registry_counts counts; /* Its bytes lack those of the spellings. */
     int64_t context_count;
 
-    uint64_t changes;
+    uint64_t changes, removals;
     uint64_t forgotten; /* The changes up to this one are no longer in `recent`. */
     uint64_t runs;      /* That have been put into `recent`. */
     struct state_change recent[STATE_CHANGES_KEPT];
@@ -193,6 +193,10 @@ struct stored_context *state_add_context(struct registry_state *state, struct st
 /* ---- state_visit.c ---- */
 
 struct entry state_entry_of(const struct registry_version *version);
+
+/* registry_state_export() without the versions. */
+void state_export_settings(const struct registry_state *state,
+                           void (*visit)(void *context, const struct registry_record *record), void *context);
 
 /* ---- sources.c ---- */
 

@@ -161,6 +161,7 @@ static void set_deleted(struct registry_state *state, struct stored_version *sto
     state->counts.subjects += subject->live != NULL;
     state->counts.versions += is_deleted ? -1 : 1;
     state->counts.deleted_versions += is_deleted ? 1 : -1;
+    state->removals += is_deleted;
     note_change(state, stored->version.subject);
 }
 

@@ -90,6 +90,9 @@ static int16_t take_client_batch(struct partition *partition, const struct appen
                                  const struct record_batch *batch, struct append_result *result)
 {
     struct review review;
+    if (partition->validation && (!how->review || how->review->validation != partition->validation))
+        return refuse(result, KE_NOT_ENOUGH_REPLICAS,
+                      "the leader or the topic's schema validation changed while the batch was under way");
     if (how->review)
         return take_reviewed(partition, how, data, how->review, result);
     review_begin(&review, partition, batch, how->wall_ms);

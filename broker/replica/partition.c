@@ -2,6 +2,7 @@
 #include "broker/replica/replicas.h"
 
 #include "broker/metadata/registry_topic.h"
+#include "broker/metadata/validation.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
@@ -349,6 +350,7 @@ void partition_configure(struct partition *partition)
     partition->registry_managed = topic_is_registry_managed(settings->image, topic);
     partition->max_message_bytes = (int32_t)topic_setting_int(settings, topic, "max.message.bytes");
     partition->keys_required = topic_setting_has(settings, topic, "cleanup.policy", "compact");
+    partition->validation = topic_validation(settings, topic);
     partition->append_time =
         strcmp(topic_setting(settings, topic, "message.timestamp.type", number), "LogAppendTime") == 0;
     partition->before_max_ms = topic_setting_int(settings, topic, "message.timestamp.before.max.ms");

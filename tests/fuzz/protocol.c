@@ -1,4 +1,6 @@
 /* protocol.c - what comes in through sockets, and in the records of internal topics; see fuzz.h. */
+#include "broker/api/data/batch_ids.h"
+#include "broker/schema/schema_id.h"
 #include "broker/telemetry/figures.h"
 #include "common/crc32c.h"
 #include "messages.h"
@@ -114,6 +116,46 @@ static void read_all(const struct record_batch *batch, bool good)
     record_iter_free(&iter);
 }
 
+static bool has_id(const struct batch_ids *ids, enum record_part part, struct str head)
+{
+    struct schema_id id;
+
+    verify(schema_id_read(head, &id));
+    head.size -= id.rest.size;
+    for (size_t i = 0; i < ids->ids.count; i++)
+        if (ids->ids.items[i].part == part && str_eq(named_id_bytes(&ids->ids.items[i]), head))
+            return true;
+    return false;
+}
+
+/* A batch that passes validation is sound, and has no value whose schema id was overlooked. */
+static void validate(const struct record_batch *batch, struct record_rules rules, bool is_sound)
+{
+    struct record_report report;
+    struct record_iter iter;
+    struct record record;
+    struct record_header header;
+    struct batch_ids ids;
+
+    batch_ids_init(&ids, false, true);
+    rules.judge = &ids.judge;
+    records_check(batch, &rules, UNPACKED_MAX, &report);
+    verify(is_sound || report.error);
+
+    enum err err = record_iter_init(&iter, batch, UNPACKED_MAX);
+    while (!err && !report.error && record_next(&iter, &record)) {
+        struct bytes named = {NULL, -1};
+        while (record_next_header(&record, &header))
+            if (str_is(header.key, SCHEMA_VALUE_HEADER))
+                named = header.value;
+        named = named.size < 0 ? record.value : named;
+        verify(record.value.size < 0 ||
+               has_id(&ids, RECORD_VALUE, (struct str){(const char *)named.data, named.size}));
+    }
+    record_iter_free(&iter);
+    batch_ids_free(&ids);
+}
+
 void fuzz_batch(const uint8_t *data, size_t size)
 {
     struct record_batch batch;
@@ -128,6 +170,7 @@ void fuzz_batch(const uint8_t *data, size_t size)
         struct record_report report;
         records_check(&batch, &rules, UNPACKED_MAX, &report);
         read_all(&batch, report.error == KE_NONE && batch.last_offset_delta == batch.count - 1);
+        validate(&batch, rules, report.error == KE_NONE);
     }
     mem_free(copy);
 }

@@ -32,6 +32,10 @@ KNOWN = [
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
     Difference("features", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 1", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 2", DLQ, 4),
     Difference("topic-configs", " file.delete.delay.ms=", " errors.deadletterqueue.group.enable=false sensitive=false synonyms={}\n file.delete.delay.ms=", DLQ),
+    Difference("topic-configs", " delete.retention.ms=", "".join(
+        f" confluent.{part}.schema.validation=false sensitive=false synonyms={{}}\n confluent.{part}.subject.name.strategy="
+        "io.confluent.kafka.serializers.subject.TopicNameStrategy sensitive=false synonyms={}\n" for part in ("key", "value")
+    ) + " delete.retention.ms=", "Cairn validates schema ids, with Confluent's topic configs."),
     Difference("topic-configs", " segment.bytes=", " schema.registry.managed=false sensitive=false synonyms={}\n segment.bytes=",
                "Cairn has a schema registry built in."),
     Difference("broker-configs", "\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", "", MIN_ISR),

@@ -1,6 +1,8 @@
 /* data_check.c - the invariants of Produce, Fetch and Metadata. */
 #include "broker/api/data/fetch_sessions.h"
+#include "broker/api/data/id_checks.h"
 #include "broker/api/data/metadata_api.h"
+#include "broker/api/data/produce_validation.h"
 #include "broker/api/data/producing.h"
 
 void produce_api_check(const struct produce_api *api)
@@ -14,6 +16,9 @@ void produce_api_check(const struct produce_api *api)
         verify(producing->waiting >= producing->reviews + producing->copied);
     }
     verify(api->refusals.all.count <= REFUSALS);
+    validator_check(api->validator);
+    if (api->id_checks)
+        id_checks_check(api->id_checks);
 }
 
 void fetch_api_check(const struct fetch_api *api)

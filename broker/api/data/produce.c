@@ -5,6 +5,7 @@
 #include "broker/api/data/produce_append.h"
 #include "broker/api/data/produce_posted.h"
 #include "broker/api/data/produce_review.h"
+#include "broker/api/data/produce_validation.h"
 #include "broker/api/data/producing.h"
 #include "broker/replica/ownership.h"
 
@@ -139,5 +140,6 @@ void produce_init(struct produce_api *api)
 void produce_free(struct produce_api *api)
 {
     refusals_free(&api->refusals);
+    validator_free(api->validator);
     codec_spare_free(&api->codec_spare);
 }

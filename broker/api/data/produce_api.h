@@ -6,6 +6,7 @@
 #include "broker/api/data/refusals.h"
 #include "common/compress.h"
 
+struct id_checks;
 struct produced;
 struct producing;
 struct validator;
@@ -27,6 +28,7 @@ struct produce_api {
     struct codec_spare codec_spare; /* For the others. */
     struct refusals refusals;
     struct validator *validator; /* See produce_validation.h; NULL: this loop has not needed one. */
+    struct id_checks *id_checks; /* NULL on a data loop. */
 };
 
 static inline struct produce_api *produce_api_of(const struct request *request)

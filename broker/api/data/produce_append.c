@@ -4,6 +4,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/data/astray.h"
 #include "broker/api/data/produce_posted.h"
+#include "broker/api/data/produce_validation.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
 
@@ -44,8 +45,10 @@ static void finish(struct producing *producing)
 {
     struct request *request = producing->request;
     for (int32_t i = 0; i < producing->wait_count; i++)
-        if (producing->waits[i].reviewing)
+        if (producing->waits[i].reviewing) {
             review_end(&producing->waits[i].reviewing->review);
+            validating_end(producing->waits[i].reviewing->validating);
+        }
     if (((const struct produce_request *)request->body)->acks == 0) {
         /* Nobody listens for a reply, so a closed connection is the only way to say that it failed. */
         if (any_error(producing->response))

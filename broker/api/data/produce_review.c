@@ -9,6 +9,7 @@
 
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/produce_append.h"
+#include "broker/api/data/produce_validation.h"
 #include "broker/api/data/producing.h"
 #include "broker/replica/ownership.h"
 #include "common/job_lanes.h"
@@ -35,7 +36,8 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
 {
     const struct records *records = &produced->asked->records;
     struct record_batch batch;
-    if (produced->reviewing || reviewing_is_needless(produced, partition))
+    bool is_cheap = reviewing_is_needless(produced, partition);
+    if (produced->reviewing || (is_cheap && !partition->validation))
         return;
     if (batch_view(records->data, (size_t)records->size, &batch) || batch.size != records->size ||
         batch.size > partition->max_message_bytes)
@@ -43,10 +45,12 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
     struct reviewing *reviewing = arena_zalloc(&produced->producing->request->arena, sizeof *reviewing);
     reviewing->produced = produced;
     reviewing->batch = batch;
-    reviewing->state = batch.size <= PACKED_MOST ? REVIEW_DUE : REVIEW_TOO_LONG;
+    reviewing->state = is_cheap || batch.size <= PACKED_MOST ? REVIEW_DUE : REVIEW_TOO_LONG;
     review_begin(&reviewing->review, partition, &reviewing->batch,
                  env_wall(producing_api(produced->producing)->runtime->env));
     produced->reviewing = reviewing;
+    if (partition->validation)
+        validating_begin(produced, partition);
 }
 
 bool reviewing_is_quick(const struct produced *produced)
@@ -142,11 +146,12 @@ void produced_take(struct produced *produced, struct partition *partition)
     if (leads)
         reviewing_begin(produced, partition);
     bool quick = !leads || reviewing_is_quick(produced);
+    bool validates = leads && produced->reviewing && produced->reviewing->validating;
     if (!quick && !produced->producing->request->conn)
         produced_reject(produced, KE_REQUEST_TIMED_OUT);
     else if (!quick)
         reviewing_hand_over(produced);
-    else
+    else if (!validates || validating_decide(produced))
         produced_hand_in(produced, partition);
 }
 

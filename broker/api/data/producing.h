@@ -3,10 +3,11 @@
  *
  * THE WAY OF A BATCH. It may have to wait at each of these places, in this order:
  *
- *     produce_review.c   for a helper, if its records take long to look at
- *     produce_posted.c   for the loop that owns its partition, if that is another; the rest happens there
- *     txn_guard.c        for the coordinator, if it is the first of a transaction
- *     produce_append.c   appended, for the replicas
+ *     produce_review.c       for a helper, if its records take long to look at
+ *     produce_validation.c   for the schema registry, if it names a schema id that this loop does not know
+ *     produce_posted.c       for the loop that owns its partition, if that is another; the rest happens there
+ *     txn_guard.c            for the coordinator, if it is the first of a transaction
+ *     produce_append.c       appended, for the replicas
  *
  * Wherever it waits, what its client has sent later for that partition does not pass it.
  */
@@ -17,6 +18,8 @@
 #include "broker/api/data/produce_api.h"
 #include "broker/replica/replicas.h"
 
+struct validating;
+
 struct reviewing {    /* A batch whose records are looked at before it is appended. */
     struct job job;   /* First. */
     struct list link; /* In api->reviews. */
@@ -24,7 +27,8 @@ struct reviewing {    /* A batch whose records are looked at before it is append
     struct produced *produced;
     struct record_batch batch;
     struct review review;
-    int64_t begin_ns; /* When a helper got it. */
+    int64_t begin_ns;              /* When a helper got it. */
+    struct validating *validating; /* NULL: its schema ids are not validated. */
 };
 
 struct posted_batch {        /* See produce_posted.h. */

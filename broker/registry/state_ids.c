@@ -1,0 +1,44 @@
+/* state_ids.c - see state_ids.h. */
+#include "broker/registry/state_ids.h"
+
+#include "broker/registry/state_parts.h"
+
+static struct state_holders holders_of(const struct registry_state *state, const struct schema_id *id)
+{
+    return id->is_guid ? state_guid_holders(state, id->guid) : state_id_holders(state, STR(""), id->id);
+}
+
+const struct registry_version *registry_state_find_id(const struct registry_state *state,
+                                                      const struct schema_id *id)
+{
+    const struct registry_version *first = state_holder_after(holders_of(state, id), STATE_START);
+
+    return first && state_name_of(first).context.size == 0 ? first : NULL;
+}
+
+bool registry_state_has_id(const struct registry_state *state, struct str subject, const struct schema_id *id)
+{
+    struct state_holders holders = holders_of(state, id);
+    const struct registry_version *version =
+        state_holder_within(holders, (struct state_position){{STR(""), subject}, 0});
+
+    while (version && version->is_deleted)
+        version = state_holder_within(holders, state_position_of(version));
+    return version != NULL;
+}
+
+uint64_t registry_state_removals(const struct registry_state *state)
+{
+    return state->removals;
+}
+
+void registry_state_skip_ids(struct registry_state *state, int32_t count)
+{
+    state_add_context(state, STR(""));
+
+    for (struct stored_context *context = state_context_after(state, STR_NULL); context;
+         context = state_context_after(state, context->name)) {
+        int32_t half = (INT32_MAX - context->highest_id) / 2;
+        context->highest_id += count < half ? count : half;
+    }
+}

@@ -1,0 +1,20 @@
+/* state_ids.h - the ids in the state, for validation at produce and for `cairn restore`. PURE. */
+#ifndef BROKER_REGISTRY_STATE_IDS_H
+#define BROKER_REGISTRY_STATE_IDS_H
+
+#include "broker/registry/state.h"
+
+/* These two see only the default context. */
+const struct registry_version *registry_state_find_id(const struct registry_state *state,
+                                                      const struct schema_id *id); /* It may be deleted. */
+/* Has the subject a version with this id that is not deleted? */
+bool registry_state_has_id(const struct registry_state *state, struct str subject,
+                           const struct schema_id *id);
+
+/* It grows whenever a version is deleted or replaced. */
+uint64_t registry_state_removals(const struct registry_state *state);
+
+/* Leaves out the next `count` ids of each context, but at most half of those that are left. */
+void registry_state_skip_ids(struct registry_state *state, int32_t count);
+
+#endif
