@@ -113,6 +113,16 @@ void registry_state_export(const struct registry_state *state,
     buf_free(&exporter.value);
 }
 
+void state_export_settings(const struct registry_state *state,
+                           void (*visit)(void *context, const struct registry_record *record), void *context)
+{
+    struct exporter exporter = {.visit = visit, .context = context};
+    export_contexts(&exporter, state);
+    export_scopes(&exporter, state);
+    buf_free(&exporter.key);
+    buf_free(&exporter.value);
+}
+
 struct state_totals {
     const struct registry_state *state;
     int64_t versions, deleted_versions;

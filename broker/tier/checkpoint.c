@@ -10,8 +10,10 @@
 #include <stdlib.h>
 
 enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, HEADER_BYTES = 39, CRC_BYTES = 4 };
+/* Of objects that have or renew schemas, so that an older `cairn restore` stops instead of losing them. */
+enum { SCHEMAS_VERSION = 2 };
 
-static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal"};
+static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal", ".schemas"};
 
 /* ---- keys ---- */
 
@@ -147,11 +149,34 @@ static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
         put_groups(out, &checkpoint->groups.items[i]);
 }
 
+void checkpoint_put_schema_record(struct buf *out, struct str key, struct str value)
+{
+    verify(key.size >= 0 && value.size >= 0);
+    put_text(out, key);
+    put_text(out, value);
+}
+
+static void put_schemas(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    buf_put(out, &checkpoint->schemas_topic, sizeof checkpoint->schemas_topic);
+    if (cursor_left(&checkpoint->schemas))
+        buf_put(out, checkpoint->schemas.at, cursor_left(&checkpoint->schemas));
+}
+
+static void put_renewal(struct buf *out, const uint64_t *renews)
+{
+    buf_put_u64(out, renews[CHECKPOINT_METADATA]);
+    buf_put_u64(out, renews[CHECKPOINT_STATE]);
+    if (renews[CHECKPOINT_SCHEMAS])
+        buf_put_u64(out, renews[CHECKPOINT_SCHEMAS]);
+}
+
 void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out)
 {
     size_t start = out->size;
+    bool has_schemas = checkpoint->kind == CHECKPOINT_SCHEMAS || checkpoint->renews[CHECKPOINT_SCHEMAS];
     buf_put_u32(out, MAGIC);
-    buf_put_u16(out, FORMAT_VERSION);
+    buf_put_u16(out, has_schemas ? SCHEMAS_VERSION : FORMAT_VERSION);
     buf_put_u8(out, (uint8_t)checkpoint->kind);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.confirmed_ms);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.metadata_offset);
@@ -162,8 +187,10 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
         image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint->image, out});
     if (checkpoint->kind == CHECKPOINT_STATE)
         put_state(out, checkpoint);
-    for (size_t i = 0; checkpoint->kind == CHECKPOINT_RENEWAL && i < countof(checkpoint->renews); i++)
-        buf_put_u64(out, checkpoint->renews[i]);
+    if (checkpoint->kind == CHECKPOINT_RENEWAL)
+        put_renewal(out, checkpoint->renews);
+    if (checkpoint->kind == CHECKPOINT_SCHEMAS)
+        put_schemas(out, checkpoint);
     buf_put_u32(out, crc32c(0, out->data + start, out->size - start));
 }
 
@@ -258,6 +285,33 @@ static void take_state(struct cursor *in, struct tier_checkpoint *checkpoint)
         take_groups(in, vec_add(&checkpoint->groups));
 }
 
+bool checkpoint_next_schema_record(struct cursor *in, struct str *key, struct str *value)
+{
+    if (in->bad || !cursor_left(in))
+        return false;
+    *key = take_text(in);
+    *value = take_text(in);
+    return !in->bad;
+}
+
+static void take_schemas(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    struct str key, value;
+
+    checkpoint->schemas_topic = take_id(in);
+    checkpoint->schemas = *in;
+    while (checkpoint_next_schema_record(in, &key, &value))
+        continue;
+}
+
+static void take_renewal(struct cursor *in, uint16_t version, uint64_t *renews)
+{
+    renews[CHECKPOINT_METADATA] = cursor_u64(in);
+    renews[CHECKPOINT_STATE] = cursor_u64(in);
+    if (version == SCHEMAS_VERSION)
+        renews[CHECKPOINT_SCHEMAS] = cursor_u64(in);
+}
+
 enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint)
 {
     *checkpoint = (struct tier_checkpoint){0};
@@ -267,7 +321,9 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     struct cursor in = cursor_of(data + sizeof(uint32_t), size - sizeof(uint32_t) - CRC_BYTES);
     uint16_t version = cursor_u16(&in);
     uint8_t kind = cursor_u8(&in);
-    if (version != FORMAT_VERSION || kind >= CHECKPOINT_KINDS)
+    bool is_known = version == SCHEMAS_VERSION ? kind == CHECKPOINT_RENEWAL || kind == CHECKPOINT_SCHEMAS
+                                               : version == FORMAT_VERSION && kind <= CHECKPOINT_RENEWAL;
+    if (!is_known)
         return ERR_UNSUPPORTED;
     checkpoint->kind = kind;
     checkpoint->stamp.confirmed_ms = take_number(&in, 0);
@@ -281,8 +337,10 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     }
     if (kind == CHECKPOINT_STATE)
         take_state(&in, checkpoint);
-    for (size_t i = 0; kind == CHECKPOINT_RENEWAL && i < countof(checkpoint->renews); i++)
-        checkpoint->renews[i] = cursor_u64(&in);
+    if (kind == CHECKPOINT_RENEWAL)
+        take_renewal(&in, version, checkpoint->renews);
+    if (kind == CHECKPOINT_SCHEMAS)
+        take_schemas(&in, checkpoint);
     return in.bad || cursor_left(&in) ? ERR_CORRUPT : OK;
 }
 

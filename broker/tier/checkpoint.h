@@ -3,7 +3,8 @@
  *
  *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.metadata   the image, by one broker
  *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.state      the broker's partitions and group offsets
- *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.renewal    those two are still current
+ *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.schemas    the schema registry
+ *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.renewal    those are still current
  *
  * None is ever overwritten. PURE.
  */
@@ -11,11 +12,18 @@
 #define BROKER_TIER_CHECKPOINT_H
 
 #include "broker/metadata/image.h"
+#include "common/cursor.h"
 #include "common/store.h"
 #include "common/tier_state.h"
 #include "common/vec.h"
 
-enum checkpoint_kind { CHECKPOINT_METADATA, CHECKPOINT_STATE, CHECKPOINT_RENEWAL, CHECKPOINT_KINDS };
+enum checkpoint_kind {
+    CHECKPOINT_METADATA,
+    CHECKPOINT_STATE,
+    CHECKPOINT_RENEWAL,
+    CHECKPOINT_SCHEMAS,
+    CHECKPOINT_KINDS
+};
 enum { CHECKPOINT_BYTES_MAX = 1 << 30 };
 #define COVERED_UNTIL_STAMP INT64_C(-1)
 
@@ -69,7 +77,9 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     VEC(struct checkpoint_topic) topics; /* These three are of CHECKPOINT_STATE. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;
-    uint64_t renews[CHECKPOINT_RENEWAL]; /* Of CHECKPOINT_RENEWAL: an id for each other kind; 0: none. */
+    uint64_t renews[CHECKPOINT_KINDS]; /* Of CHECKPOINT_RENEWAL: an id for each other kind; 0: none. */
+    struct uuid schemas_topic;         /* These two are of CHECKPOINT_SCHEMAS: the id of _schemas, */
+    struct cursor schemas;             /* and its records. */
 };
 
 /* "CLUSTER/GENERATION/checkpoints/" */
@@ -83,6 +93,10 @@ NODISCARD enum err checkpoint_decode(const uint8_t *data, size_t size, struct ti
 /* Do two encoded ones differ in their stamps alone? */
 bool checkpoint_same_content(const struct buf *a, const struct buf *b);
 void checkpoint_free(struct tier_checkpoint *checkpoint);
+
+/* The records in `schemas`. None is a tombstone. */
+void checkpoint_put_schema_record(struct buf *out, struct str key, struct str value);
+bool checkpoint_next_schema_record(struct cursor *in, struct str *key, struct str *value);
 
 /* ---- whole objects; these block ---- */
 

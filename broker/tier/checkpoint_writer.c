@@ -1,6 +1,7 @@
 /* checkpoint_writer.c - see checkpoint_writer.h. */
 #include "broker/tier/checkpoint_writer.h"
 
+#include "broker/registry/snapshot.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@ enum { ROUNDS_RENEWED = 64 };
 
 /* The newest of each kind. A restore needs group offsets from before its cut, so some older states stay too.
  */
-static const int kept[CHECKPOINT_KINDS] = {3, 12, 2};
+static const int kept[CHECKPOINT_KINDS] = {3, 12, 2, 2};
 enum { ROUNDS_THINNED = 256 };
 
 struct listing {
@@ -68,6 +69,13 @@ static bool may_renew(const struct checkpoint_writer *writer, enum checkpoint_ki
 bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64_t metadata_offset)
 {
     return !may_renew(writer, CHECKPOINT_METADATA) || writer->last_metadata_offset != metadata_offset;
+}
+
+bool checkpoint_writer_wants_schemas(const struct checkpoint_writer *writer, struct schemas_revision revision)
+{
+    return !may_renew(writer, CHECKPOINT_SCHEMAS) ||
+           writer->last_schemas_revision.generation != revision.generation ||
+           writer->last_schemas_revision.next_offset != revision.next_offset;
 }
 
 static enum err put_object(struct checkpoint_writer *writer, const struct checkpoint_round *round,
@@ -148,6 +156,27 @@ static enum err put_state(struct checkpoint_writer *writer, struct checkpoint_ro
     return OK;
 }
 
+static void put_schema_record(void *context, const struct registry_record *record)
+{
+    checkpoint_put_schema_record(context, record->key, record->value);
+}
+
+static enum err put_schemas(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    struct tier_checkpoint checkpoint = {
+        .kind = CHECKPOINT_SCHEMAS, .stamp = round->stamp, .schemas_topic = round->schemas_topic};
+    struct buf records = {0};
+
+    registry_snapshot_export(round->schemas, put_schema_record, &records);
+    checkpoint.schemas = cursor_of(records.data, records.size);
+    enum err err = put_encoded(writer, round, &checkpoint);
+    buf_free(&records);
+
+    if (!err)
+        writer->last_schemas_revision = round->schemas_revision;
+    return err;
+}
+
 enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkpoint_round *round)
 {
     struct tier_checkpoint renewal = {.kind = CHECKPOINT_RENEWAL, .stamp = round->stamp};
@@ -157,9 +186,13 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         renewal.renews[CHECKPOINT_METADATA] = writer->last[CHECKPOINT_METADATA].id;
     if (may_renew(writer, CHECKPOINT_STATE) && checkpoint_same_content(&round->state, &writer->last_state))
         renewal.renews[CHECKPOINT_STATE] = writer->last[CHECKPOINT_STATE].id;
+    if (round->has_schemas && !round->schemas)
+        renewal.renews[CHECKPOINT_SCHEMAS] = writer->last[CHECKPOINT_SCHEMAS].id;
     writer->why.size = 0;
     enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
     writer->sequence++;
+    if (!err && round->schemas) /* First, so that no other object of the round is without them. */
+        err = put_schemas(writer, round);
     if (!err && round->image) {
         err = put_encoded(writer, round,
                           &(struct tier_checkpoint){
@@ -168,7 +201,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
     }
     if (!err && !renewal.renews[CHECKPOINT_STATE])
         err = put_state(writer, round);
-    if (!err && (renewal.renews[CHECKPOINT_METADATA] || renewal.renews[CHECKPOINT_STATE]))
+    if (!err && (renewal.renews[CHECKPOINT_METADATA] || renewal.renews[CHECKPOINT_STATE] ||
+                 renewal.renews[CHECKPOINT_SCHEMAS]))
         err = put_encoded(writer, round, &renewal);
     round->is_written = !err;
     if (!err && round->prunes)

@@ -8,6 +8,13 @@
 
 #include "broker/tier/checkpoint.h"
 
+struct registry_snapshot;
+
+struct schemas_revision { /* The registry is unchanged while both are. */
+    uint64_t generation;
+    int64_t next_offset;
+};
+
 struct checkpoint_writer {
     struct store *store;
     char prefix[STORE_KEY_MAX];
@@ -18,8 +25,9 @@ struct checkpoint_writer {
     int64_t sequence;                  /* The highest so far. */
     struct buf last_state;             /* The newest state object that was written or found. */
     int64_t last_metadata_offset;
-    struct checkpoint_name last[CHECKPOINT_RENEWAL]; /* That this process has written; id 0: none. */
-    struct buf why;                                  /* Of the last error. */
+    struct schemas_revision last_schemas_revision;
+    struct checkpoint_name last[CHECKPOINT_KINDS]; /* That this process has written; id 0: none. */
+    struct buf why;                                /* Of the last error. */
 };
 
 struct checkpoint_round {
@@ -30,12 +38,19 @@ struct checkpoint_round {
     bool is_written;     /* The result: its objects are in the store, even if the deletion has failed. */
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
+
+    bool has_schemas;                  /* The registry is current as of the stamp... */
+    struct registry_snapshot *schemas; /* ...and this is it; NULL: the last one is still current. */
+    struct schemas_revision schemas_revision;
+    struct uuid schemas_topic;
 };
 
 /* Lists the broker's objects, and loads its newest state object, if one is intact, into `last_state`. */
 NODISCARD enum err checkpoint_writer_open(struct checkpoint_writer *writer);
 /* Does the next round need an image with this end offset? Does not block. */
 bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64_t metadata_offset);
+bool checkpoint_writer_wants_schemas(const struct checkpoint_writer *writer,
+                                     struct schemas_revision revision);
 /* Writes what has changed, renews the rest, and then deletes old objects. */
 NODISCARD enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkpoint_round *round);
 void checkpoint_writer_free(struct checkpoint_writer *writer);

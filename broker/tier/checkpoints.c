@@ -2,6 +2,7 @@
 #include "broker/group/group.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/quorum/channel.h"
+#include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
 #include "broker/tier/work.h"
 
@@ -139,6 +140,7 @@ static void run_job(struct job *job)
 static void free_round(struct checkpoint_round *round)
 {
     buf_free(&round->state);
+    registry_snapshot_free(round->schemas);
     image_free(round->image);
     *round = (struct checkpoint_round){0};
 }
@@ -250,6 +252,7 @@ static void start_writing(struct tiers *tiers)
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
+    schema_backup_take(tiers, round);
     round->prunes = fence_may_delete(tiers);
     round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
                           self->wants_extra || self->is_stopping;
@@ -268,9 +271,10 @@ static void on_applied(struct timer *timer)
     struct checkpoints *self = &tiers->checkpoints;
     verify(self->phase == ROUND_CATCHING_UP);
     if (!may_write(tiers)) {
+        schema_backup_cancel(&self->schemas);
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
-    } else if (tiers->view->image->next_offset >= self->wanted_offset) {
+    } else if (tiers->view->image->next_offset >= self->wanted_offset && schema_backup_is_ready(tiers)) {
         self->confirmed_ms = self->asked_ms;
         start_writing(tiers);
     } else {
@@ -404,6 +408,14 @@ bool checkpoints_require(struct tier_work *work)
     return is_restorable;
 }
 
+void checkpoints_hurry(struct tiers *tiers)
+{
+    if (!tiers->checkpoints.tick.fire)
+        return;
+    tiers->checkpoints.wants_extra = true;
+    tick_now(tiers);
+}
+
 enum final_checkpoint checkpoints_finish(struct tiers *tiers)
 {
     struct checkpoints *self = &tiers->checkpoints;
@@ -457,6 +469,7 @@ void checkpoints_free(struct tiers *tiers)
     struct checkpoints *self = &tiers->checkpoints;
     timer_cancel(&tiers->runtime->timers, &self->tick);
     timer_cancel(&tiers->runtime->timers, &self->applied);
+    schema_backup_cancel(&self->schemas);
     free_round(&self->round);
     checkpoint_writer_free(&self->writer);
     buf_free(&self->problem);
@@ -468,6 +481,7 @@ void checkpoints_check(const struct tiers *tiers)
     verify(timer_is_set(&self->applied) == (self->phase == ROUND_CATCHING_UP));
     verify((self->round.id != 0) == (self->phase == ROUND_WRITING));
     verify(implies(self->final == FINAL_WRITING, self->phase == ROUND_WRITING));
+    verify(implies(self->schemas.phase != BACKUP_IDLE, self->phase == ROUND_CATCHING_UP));
     verify(implies(self->phase > ROUND_OPENING, self->opened));
     list_each(&tiers->all, link) {
         const struct coverage *coverage = &container_of(link, struct tier_work, in_all)->coverage;

@@ -7,6 +7,8 @@
  *
  *     IDLE --due--> ASKING --the controller's end offset--> CATCHING_UP --applied--> WRITING --> IDLE
  *
+ * CATCHING_UP also waits for the schema registry (schema_backup.h).
+ *
  * The first is IDLE --> OPENING --> IDLE: it takes over the coverage that the last process has written.
  *
  * EXTRA ROUNDS always include the metadata. One follows a partition's first upload, as no local segment is
@@ -19,10 +21,10 @@
 #define BROKER_TIER_CHECKPOINTS_H
 
 #include "broker/tier/checkpoint_writer.h"
+#include "broker/tier/schema_backup.h"
 #include "common/env.h"
 #include "common/timers.h"
 
-struct schema_backup;
 struct tiers;
 struct tier_work;
 
@@ -57,7 +59,7 @@ struct checkpoints {
     enum final_checkpoint final;
     struct buf problem; /* Why the last round failed. Ends with a NUL, or is empty. */
     int64_t complain_ms;
-    struct schema_backup *schemas; /* NULL: no round has needed one. */
+    struct schema_backup schemas;
     /* The job's, while it is OPENING or WRITING: */
     struct job job;
     struct checkpoint_writer writer;
@@ -66,6 +68,7 @@ struct checkpoints {
 };
 
 void checkpoints_refresh(struct tiers *tiers);   /* The cluster may have a generation, or another interval. */
+void checkpoints_hurry(struct tiers *tiers);     /* An extra round follows. */
 void checkpoints_sample(struct tier_work *work); /* Its loop is paused. */
 /* Does the store have a checkpoint that can restore the partition? If not, one follows. Its loop is paused.
  */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/registry_topic.h"
 #include "broker/replica/ownership.h"
 #include "broker/tier/work.h"
 
@@ -297,6 +298,10 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
         fence_refresh(tiers);
     if (record->type == META_BROKER || (record->type == META_CONFIG && record->config.type == RESOURCE_TIER))
         tiers->fence.view.has_changes = true;
+    /* A restore that knows nothing of the registry would give its first ids again. */
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC &&
+        str_is(record->config.key, REGISTRY_MANAGED))
+        checkpoints_hurry(tiers);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     note_store_use(tiers);

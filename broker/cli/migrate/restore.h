@@ -5,6 +5,7 @@
  *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
  *   restore_cut.c      the cut, each partition's segments, and the group offsets
  *   restore_missing.c  what the store lacks, in words
+ *   restore_schemas.c  the schema registry
  *   restore_image.c    the new cluster's metadata
  *   restore_guards.c   the protection that dynamic configs gave the listeners
  *   restore_plan.c     how all nodes come to use the same plan
@@ -54,8 +55,9 @@ struct restore_plan {
     int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
     struct import_plan metadata;   /* With what differs from the source. */
     struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
-    bool has_gaps;    /* A partition has several entries in `locals`, one after another: see tier_runs. */
-    struct buf bytes; /* All of it, encoded. */
+    bool has_gaps; /* A partition has several entries in `locals`, one after another: see tier_runs. */
+    struct tier_checkpoint schemas; /* What goes into _schemas, if its kind is CHECKPOINT_SCHEMAS. */
+    struct buf bytes;               /* All of it, encoded. */
 };
 
 struct restore {
@@ -77,6 +79,7 @@ struct restore_draft {
     struct image *image; /* Becomes the new cluster's. */
     struct findings findings;
     struct restore_plan plan;
+    struct buf schemas; /* The records of plan.schemas. */
 };
 
 /* ---- restore.c ---- */
@@ -105,6 +108,9 @@ struct restored_partition {
 void restore_missing_segments(struct findings *findings, const struct restored_partition *partition,
                               const struct tier_cut *cut);
 void restore_missing_checkpoints(struct findings *findings, const struct restore_source *source);
+
+/* ---- restore_schemas.c ---- */
+void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets plan.schemas. */
 
 /* ---- restore_image.c ---- */
 void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,

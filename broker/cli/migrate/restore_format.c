@@ -3,32 +3,57 @@
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
-enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, CRC_BYTES = 4 };
+enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, CRC_BYTES = 4 };
+enum { PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, PLAN_VERSION_SCHEMAS = 3 };
 
 void restore_plan_free(struct restore_plan *plan)
 {
     import_plan_free(&plan->metadata);
     checkpoint_free(&plan->locals);
+    checkpoint_free(&plan->schemas);
     buf_free(&plan->bytes);
     *plan = (struct restore_plan){0};
 }
 
+/* The lowest that can hold it, so that as many versions of Cairn as possible can read it. */
+static uint16_t version_of(const struct restore_plan *plan)
+{
+    if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
+        return PLAN_VERSION_SCHEMAS;
+    return plan->has_gaps ? PLAN_VERSION_GAPS : PLAN_VERSION;
+}
+
+static void put_checkpoint(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    size_t start = out->size;
+
+    buf_put_u32(out, 0);
+    checkpoint_encode(checkpoint, out);
+    put_be32(out->data + start, (uint32_t)(out->size - start - sizeof(uint32_t)));
+}
+
+static enum err take_checkpoint(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    size_t size = cursor_u32(in);
+    const uint8_t *bytes = cursor_take(in, size);
+
+    return in->bad ? ERR_CORRUPT : checkpoint_decode(bytes, size, checkpoint);
+}
+
 void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
 {
-    struct buf locals = {0};
-    checkpoint_encode(&plan->locals, &locals);
     buf_put_u32(out, PLAN_MAGIC);
-    buf_put_u16(out, plan->has_gaps ? PLAN_VERSION_GAPS : PLAN_VERSION);
+    buf_put_u16(out, version_of(plan));
     buf_put_u64(out, plan->generation);
     buf_put_u64(out, plan->source_generation);
     buf_put_u64(out, (uint64_t)plan->made_ms);
     buf_put_u64(out, (uint64_t)plan->cut_ms);
     buf_put_u32(out, (uint32_t)plan->leader_epoch);
-    buf_put_u32(out, (uint32_t)locals.size);
-    buf_put(out, locals.data, locals.size);
+    put_checkpoint(out, &plan->locals);
+    if (version_of(plan) == PLAN_VERSION_SCHEMAS)
+        put_checkpoint(out, &plan->schemas);
     import_plan_encode(&plan->metadata, out);
     buf_put_u32(out, crc32c(0, out->data, out->size));
-    buf_free(&locals);
 }
 
 enum err restore_plan_decode(struct restore_plan *plan)
@@ -40,16 +65,16 @@ enum err restore_plan_decode(struct restore_plan *plan)
     struct cursor in = cursor_of(bytes->data, size);
     uint16_t version = cursor_u32(&in) == PLAN_MAGIC ? cursor_u16(&in) : 0;
     plan->has_gaps = version == PLAN_VERSION_GAPS;
-    if (version != PLAN_VERSION && !plan->has_gaps)
+    if (version < PLAN_VERSION || version > PLAN_VERSION_SCHEMAS)
         return ERR_UNSUPPORTED;
     plan->generation = cursor_u64(&in);
     plan->source_generation = cursor_u64(&in);
     plan->made_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
     plan->cut_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
     plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
-    size_t locals_size = cursor_u32(&in);
-    const uint8_t *locals = cursor_take(&in, locals_size);
-    enum err err = in.bad ? ERR_CORRUPT : checkpoint_decode(locals, locals_size, &plan->locals);
+    enum err err = take_checkpoint(&in, &plan->locals);
+    if (!err && version == PLAN_VERSION_SCHEMAS)
+        err = take_checkpoint(&in, &plan->schemas);
     struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};
     return err ? err : import_plan_decode(&plan->metadata, &rest);
 }

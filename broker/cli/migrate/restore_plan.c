@@ -152,13 +152,17 @@ static bool make_plan(struct restore *restore)
                                            .made_ms = restore->now_ms,
                                            .locals.kind = CHECKPOINT_STATE}};
     source.findings = (struct findings){0};
-    bool good = restore_cut_make(restore, &draft) && restore_image_make(restore, &draft);
+    bool good = restore_cut_make(restore, &draft);
+    if (good)
+        restore_schemas_choose(&draft);
+    good = good && restore_image_make(restore, &draft);
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
         good = restore_guards_check_dropped(restore, source.metadata->image) && restore_guards_check(restore);
     }
     restore_plan_free(&draft.plan);
+    buf_free(&draft.schemas);
     image_free(draft.image);
     findings_free(&draft.findings);
     restore_source_free(&source);

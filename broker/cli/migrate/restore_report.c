@@ -38,7 +38,9 @@ static struct totals count(const struct restore_plan *plan)
             continue;
         totals.topics++;
         totals.tiered += restore_is_tiered(image, topic);
-        if (!restore_is_tiered(image, topic))
+        bool has_schemas =
+            plan->schemas.kind == CHECKPOINT_SCHEMAS && uuid_eq(topic->id, plan->schemas.schemas_topic);
+        if (!restore_is_tiered(image, topic) && !has_schemas)
             vec_push(&totals.empty, topic->name);
         for (int32_t i = 0; i < topic->partition_count; i++) {
             struct tier_state state = image_tier_state(image, str_of(topic->name), i);

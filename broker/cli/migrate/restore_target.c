@@ -275,6 +275,19 @@ static void add_offset(const struct restore_plan *plan, const struct checkpoint_
     buf_free(&value);
 }
 
+static enum err append_batch(const struct restore_plan *plan, struct batch_writer *batch, struct plog *log)
+{
+    struct batch_meta meta = BATCH_META_NONE;
+    struct buf bytes = {0};
+
+    meta.base_offset = log->end_offset;
+    meta.leader_epoch = plan->leader_epoch;
+    batch_finish(batch, &meta, &bytes);
+    enum err err = plog_append(log, bytes.data, bytes.size, 0);
+    buf_free(&bytes);
+    return err;
+}
+
 static bool write_groups(struct restore *restore, struct target *target,
                          const struct checkpoint_groups *groups)
 {
@@ -283,7 +296,6 @@ static bool write_groups(struct restore *restore, struct target *target,
                               .topic = image_topic(plan->metadata.image, STR(OFFSETS_TOPIC)),
                               .index = groups->index};
     struct batch_writer batch = {0};
-    struct buf bytes = {0};
     enum err err = OK;
     bool good = open_log(restore, &local);
     if (!good || !local.log)
@@ -292,15 +304,34 @@ static bool write_groups(struct restore *restore, struct target *target,
         add_offset(plan, &groups->offsets.items[i], &batch);
         if (batch.count == 0 || (batch.records.size < BATCH_BYTES && i + 1 < groups->offsets.count))
             continue;
-        struct batch_meta meta = BATCH_META_NONE;
-        meta.base_offset = local.log->end_offset;
-        meta.leader_epoch = plan->leader_epoch;
-        bytes.size = 0;
-        batch_finish(&batch, &meta, &bytes);
-        err = plog_append(local.log, bytes.data, bytes.size, 0);
+        err = append_batch(plan, &batch, local.log);
     }
     buf_free(&batch.records);
-    buf_free(&bytes);
+    return close_log(restore, &local, err);
+}
+
+static bool write_schemas(struct restore *restore, struct target *target)
+{
+    const struct restore_plan *plan = &restore->plan;
+    struct local_log local = {.target = target,
+                              .topic = image_topic_by_id(plan->metadata.image, plan->schemas.schemas_topic)};
+    struct cursor in = plan->schemas.schemas;
+    struct batch_writer batch = {0};
+    struct str key, value;
+    enum err err = OK;
+
+    bool good = open_log(restore, &local);
+    if (!good || !local.log)
+        return good;
+
+    while (!err && checkpoint_next_schema_record(&in, &key, &value)) {
+        batch_add(&batch, &(struct record_data){.timestamp = plan->made_ms,
+                                                .key = {(const uint8_t *)key.data, key.size},
+                                                .value = {(const uint8_t *)value.data, value.size}});
+        if (batch.records.size >= BATCH_BYTES || !cursor_left(&in))
+            err = append_batch(plan, &batch, local.log);
+    }
+    buf_free(&batch.records);
     return close_log(restore, &local, err);
 }
 
@@ -328,6 +359,8 @@ static bool write_logs(struct restore *restore, struct target *targets)
             write_tail(restore, &targets[i % count], &locals->partitions.items[i], count_entries(locals, i));
     for (size_t i = 0; good && i < locals->groups.count; i++)
         good = write_groups(restore, &targets[i % count], &locals->groups.items[i]);
+    if (good && restore->plan.schemas.kind == CHECKPOINT_SCHEMAS)
+        good = write_schemas(restore, &targets[0]);
     for (size_t i = 0; good && i < count; i++)
         good = write_offsets_files(restore, &targets[i]);
     return good;
