@@ -11,6 +11,9 @@
 #include <stdlib.h>
 
 #include "broker/controller/controller.h"
+#include "broker/metadata/levels.h"
+#include "broker/metadata/registry_topic.h"
+#include "broker/metadata/validation.h"
 #include "broker/mirror/foreign_configs.h"
 #include "protocol/kafka_error.h"
 
@@ -36,12 +39,12 @@ static void describe_slice(struct sync_task *task);
 
 /* ---- configs ---- */
 
-/* The others are about the brokers of one cluster, or about tiered storage. */
+/* The others are about the brokers of one cluster, its tiered storage, or its schema registry. */
 static bool is_copied(const struct topic_option *option)
 {
     return !option_is_inert(&option->option) && !text_ends_with(option->name, ".throttled.replicas") &&
            strncmp(option->name, "remote.", 7) != 0 && strncmp(option->name, "local.retention.", 16) != 0 &&
-           strcmp(option->name, "min.insync.replicas") != 0 &&
+           strcmp(option->name, "min.insync.replicas") != 0 && strcmp(option->name, REGISTRY_MANAGED) != 0 &&
            strcmp(option->name, "unclean.leader.election.enable") != 0;
 }
 
@@ -87,6 +90,29 @@ static bool wanted_value(struct sync_task *task, const struct describe_configs_r
     return good;
 }
 
+/* false: the controller would refuse it, and the whole topic with it. */
+static bool review_validation(struct sync_task *task, struct str topic, struct str key, struct str value)
+{
+    const struct image *image = sync_image(task);
+    bool has_schemas = image_topic(image, STR(REGISTRY_TOPIC)) ||
+                       (selection_has_topic(&task->sync->selection, STR(REGISTRY_TOPIC)) &&
+                        map_get_str(&task->source_topics, STR(REGISTRY_TOPIC)));
+
+    if (!validation_config_is_used(key, value))
+        return true;
+    if (image_feature(image, CAIRN_FEATURE) < CAIRN_SCHEMAS && !brokers_support_level(image, CAIRN_SCHEMAS)) {
+        sync_problem(task, "the source's %.*s of topic %.*s is not copied; finish the rolling upgrade here",
+                     STR_ARG(key), STR_ARG(topic));
+        return false;
+    }
+    if (!has_schemas && str_is(value, "true"))
+        sync_problem(task,
+                     "topic %.*s has %.*s=true and will reject producers after its promotion, because this "
+                     "cluster has no schemas; mirror " REGISTRY_TOPIC " too, or register them here",
+                     STR_ARG(topic), STR_ARG(key));
+    return true;
+}
+
 static void take_configs(struct sync_task *task, struct item *item,
                          const struct describe_configs_response_result *result)
 {
@@ -104,7 +130,7 @@ static void take_configs(struct sync_task *task, struct item *item,
             is_new ? NULL : image_config(sync_image(task), RESOURCE_TOPIC, update->name, option->name);
         if (!wanted_value(task, result, option, &value))
             item->described &= !is_new || !decides_deletion(option);
-        else if (!str_is(value, own))
+        else if (review_validation(task, update->name, str_of(option->name), value) && !str_is(value, own))
             update->configs.items[update->configs.count++] =
                 (struct update_mirror_request_config){str_of(option->name), arena_str(&task->arena, value)};
     }

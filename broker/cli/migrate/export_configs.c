@@ -1,6 +1,8 @@
 /* export_configs.c - see export_configs.h. */
 #include "broker/cli/migrate/export_configs.h"
 
+#include "broker/metadata/registry_topic.h"
+#include "broker/metadata/validation.h"
 #include "common/config.h"
 
 #include <stdio.h>
@@ -129,6 +131,11 @@ const char *export_config_fault(int32_t type, const char *key, struct str *value
     char text[NUMBER_TEXT], *end;
     if (strncmp(key, "errors.deadletterqueue.", strlen("errors.deadletterqueue.")) == 0)
         return "Kafka 4.3 has no dead-letter topics";
+    if (type == RESOURCE_TOPIC && is_validation_config(str_of(key)))
+        return "Kafka 4.3 does not validate schema ids, so it accepts any record";
+    if (type == RESOURCE_TOPIC && strcmp(key, REGISTRY_MANAGED) == 0)
+        return "Kafka 4.3 has no schema registry. The topic keeps its records, and Confluent's registry can "
+               "serve them";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)
         return NULL;
     if (type == RESOURCE_BROKER && key_fault(key))

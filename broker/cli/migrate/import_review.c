@@ -3,6 +3,9 @@
 
 #include "broker/controller/config_values.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/levels.h"
+#include "broker/metadata/registry_topic.h"
+#include "broker/metadata/validation.h"
 
 enum { METADATA_KAFKA_4_0 = 22 };
 
@@ -165,6 +168,28 @@ static void review_configs(struct review *review)
     }
 }
 
+/* After the features and the configs. */
+static void review_registry(struct review *review)
+{
+    bool has_topic = image_topic(review->image, STR(REGISTRY_TOPIC)) != NULL;
+    bool validates = image_has_validation_configs(review->image);
+
+    if (has_topic)
+        findings_differ(
+            review->findings,
+            "topic " REGISTRY_TOPIC " still belongs to the schema registry that wrote it, and "
+            "schema.registry.listeners serves it read-only. To take it over with the same ids, stop "
+            "that registry and run `cairn config set --topic " REGISTRY_TOPIC
+            " cleanup.policy=compact " REGISTRY_MANAGED "=true`");
+    if (validates)
+        set_level(review, STR(CAIRN_FEATURE), CAIRN_SCHEMAS);
+    if (validates && !has_topic)
+        findings_differ(
+            review->findings,
+            "the configs for schema validation are carried, but there is no topic " REGISTRY_TOPIC
+            ", so topics that validate reject records until their schemas are registered in Cairn");
+}
+
 /* ---- partitions ---- */
 
 static bool is_among(const struct id_list *list, const struct id_list *replicas)
@@ -312,6 +337,7 @@ void import_review(struct kafka_metadata *metadata, const char *cluster_id, stru
         findings_differ(findings, "%.*s is not carried: %s", STR_ARG(what), reason);
     review_features(&review, metadata->kraft_version);
     review_configs(&review);
+    review_registry(&review);
     review_acls(&review, &metadata->acls);
     int32_t fresh_epoch = review_partitions(&review);
     vec_push(&review.changes,
