@@ -41,6 +41,7 @@ static bool take_step(const struct comparer *comparer)
 /* Without the package. */
 static struct str local_name(const struct proto_message *message)
 {
+    verify(message->full_name.data);
     int32_t package_size = message->file->top.full_name.size;
     int32_t skipped = package_size ? package_size + 1 : 0;
     return (struct str){message->full_name.data + skipped, message->full_name.size - skipped};

@@ -35,7 +35,7 @@ static struct str full_name(struct proto_build *build, const struct proto_messag
 {
     if (scope->full_name.size + (scope->full_name.size > 0) + name.size > PROTO_NAME_MAX)
         proto_fail_limit(build, line, "a full name has more than %d bytes", PROTO_NAME_MAX);
-    if (!proto_charge(build, (size_t)(scope->full_name.size + name.size)) || !scope->full_name.size)
+    if (!proto_charge(build, (size_t)scope->full_name.size + (size_t)name.size) || !scope->full_name.size)
         return name;
     return arena_printf(build->arena, "%.*s.%.*s", STR_ARG(scope->full_name), STR_ARG(name));
 }

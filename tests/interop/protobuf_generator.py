@@ -75,7 +75,8 @@ class ProtoFile:
         numbers = [0, *self.rng.sample([1, 2, -1, 2**31 - 1, -2**31, 300], self.rng.randrange(4))]
         values = [self.name("V_") for _ in numbers]
         self.enums.append((f"{scope}.{name}", values))
-        body = "".join(f"{value} = {number}{self.bracketed('enumvalue')}; " for value, number in zip(values, numbers))
+        body = "".join(f"{value} = {number}{self.bracketed('enumvalue')}; "
+                       for value, number in zip(values, numbers, strict=True))
         reserved = self.rng.choice(["", 'reserved 5, 7 to 9; reserved "OLD";', "reserved -9 to -5;"])
         return f"enum {name} {{ {self.option('enum')} {body} {reserved} }}"
 

@@ -89,8 +89,8 @@ def compiled(tmp_path_factory):
 def printed(compiled, texts):
     """Path -> the forms of the text that stands for that file."""
     responses = probe({"schema": compiled.source(path, text), "print": True} for path, text in texts.items())
-    assert not {path: response["error"] for path, response in zip(texts, responses) if "error" in response}
-    return dict(zip(texts, responses))
+    assert not {path: response["error"] for path, response in zip(texts, responses, strict=True) if "error" in response}
+    return dict(zip(texts, responses, strict=True))
 
 
 @pytest.fixture(scope="module")
@@ -99,9 +99,12 @@ def of_text(compiled):
 
 
 def test_descriptors_equal_those_of_protoc(compiled, of_text):
+    with_custom_options = 0
     for path, forms in of_text.items():
         expected = compiled.comparable(compiled.files[path].SerializeToString())
         assert compiled.comparable(base64.b64decode(forms["serialized"])) == expected, path
+        with_custom_options += "[opt.field_note]" in expected
+    assert with_custom_options
 
 
 def test_a_text_its_descriptor_and_their_stored_texts_are_one_schema(compiled, of_text):
@@ -165,7 +168,8 @@ def test_records_equal_those_of_python(compiled):
         for name, prefix in rng.choices(list(declared_messages(file.message_type, file.package)), k=2):
             cases.append((compiled.source(path), name, prefix, [*records_of(compiled, rng, name), *records_of(compiled, rng, name)]))
 
-    for (_, _, prefix, records), response in zip(cases, probe(record_request(compiled, *case) for case in cases)):
+    responses = probe(record_request(compiled, *case) for case in cases)
+    for (_, _, prefix, records), response in zip(cases, responses, strict=True):
         check_records(compiled, response, prefix, records)
 
 
@@ -185,7 +189,7 @@ def test_built_in_files_have_the_fields_of_the_published_ones(tmp_path):
         return base64.b64encode(b"\0\x0a" + varint(message.ByteSize()) + message.SerializeToString()).decode()
 
     responses = probe({"schema": {"type": "PROTOBUF", "text": text}, "decode": list(map(wrapped, messages))} for text, messages in cases)
-    for (text, messages), response in zip(cases, responses):
+    for (text, messages), response in zip(cases, responses, strict=True):
         for message, decoded in zip(messages, response["decoded"], strict=True):
             expected = json_format.MessageToDict(message, preserving_proto_field_name=True, descriptor_pool=compiled.pool)
             assert is_same(json.loads(decoded["json"])["value"], expected), (text, decoded, expected)
