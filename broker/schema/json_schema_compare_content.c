@@ -334,7 +334,8 @@ static struct content read_array(struct json_comparer *comparer, struct json_par
     struct content side = {.part = part, .declared = json_part_get(part, KW_PREFIX_ITEMS)};
     const struct doc *items = json_part_get(part, KW_ITEMS);
     side.unevaluated = child(comparer, &side, json_part_get(part, KW_UNEVALUATED_ITEMS));
-    set_additional(comparer, &side, json_part_get(part, KW_ADDITIONAL_ITEMS));
+    if (!json_part_is_modern(part) || doc_is(items, DOC_ARRAY))
+        set_additional(comparer, &side, json_part_get(part, KW_ADDITIONAL_ITEMS));
 
     /* From 2019-09 on, "items" has the role of "additionalItems" if it is a boolean or follows a tuple. */
     bool is_rest = !doc_is(items, DOC_OBJECT) || count_of(json_subschema_get(part->at, KW_PREFIX_ITEMS));

@@ -32,13 +32,18 @@ static bool report(struct json_comparer *comparer, struct json_pair pair, enum j
 static struct str number_of(const struct json_part *part, enum json_keyword keyword)
 {
     const struct doc *value = json_part_get(part, keyword);
-    bool counts_matches = keyword == KW_MIN_CONTAINS || keyword == KW_MAX_CONTAINS;
+    if (keyword != KW_MIN_CONTAINS && keyword != KW_MAX_CONTAINS)
+        return doc_is(value, DOC_NUMBER) ? value->text : STR_NULL;
 
-    /* Confluent compares these two even in the drafts that do not have them. */
-    if (counts_matches && part->is_whole && !json_part_is_modern(part))
+    if (json_part_is_modern(part)) {
+        if (!json_part_get(part, KW_CONTAINS))
+            return STR_NULL;
+        if (!value && keyword == KW_MIN_CONTAINS)
+            return STR("1");
+    } else if (part->is_whole) {
+        /* Confluent compares these two even in the drafts that do not have them. */
         value = doc_get(part->at.doc, json_keywords[keyword].name);
-    if (!value && keyword == KW_MIN_CONTAINS && json_part_is_modern(part) && json_part_get(part, KW_CONTAINS))
-        return STR("1");
+    }
     return doc_is(value, DOC_NUMBER) ? value->text : STR_NULL;
 }
 

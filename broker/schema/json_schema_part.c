@@ -64,14 +64,6 @@ static struct json_part *new_combination(struct grouping *grouping, enum json_ke
     return combination;
 }
 
-static struct json_part *new_keyword_part(struct grouping *grouping, enum json_keyword keyword,
-                                          const struct doc *value)
-{
-    if (keyword == KW_ALL_OF || keyword == KW_ANY_OF || keyword == KW_ONE_OF)
-        return new_combination(grouping, keyword, value);
-    return new_part(grouping, json_keywords[keyword].kind, bit(keyword));
-}
-
 static struct json_part *new_type_part(struct grouping *grouping, const struct doc *type)
 {
     enum json_kind kind = KIND_ANY_OF;
@@ -88,125 +80,53 @@ static struct json_part *new_type_part(struct grouping *grouping, const struct d
     return part;
 }
 
-/* ---- drafts 4 to 7 ---- */
+/* Whether a keyword is enough for a part of its kind. From 2019-09 on, some only add to one. */
+static bool makes_part(const struct grouping *grouping, enum json_keyword keyword, const struct doc *value)
+{
+    if (!json_part_is_modern(&grouping->whole))
+        return true;
+    if (keyword == KW_PROPERTIES || keyword == KW_PATTERN_PROPERTIES)
+        return value->count > 0;
+    return keyword != KW_FORMAT && keyword != KW_THEN && keyword != KW_ELSE && keyword != KW_MIN_CONTAINS &&
+           keyword != KW_MAX_CONTAINS && keyword != KW_ADDITIONAL_ITEMS;
+}
 
 /* Each type takes all the keywords of its kind, and each kind that is left over is a part. */
 static void group_by_kind(struct grouping *grouping)
 {
     struct json_subschema at = grouping->whole.at;
-    uint64_t of_kind[KIND_EMPTY + 1] = {0};
+    uint64_t of_kind[KIND_EMPTY] = {0};
+    bool needs_part[KIND_EMPTY] = {0};
     for (uint32_t i = 0; i < at.doc->count; i++) {
-        enum json_keyword keyword = json_keyword_of(at.doc->items[i].name, at.resource->draft);
+        const struct doc *value = &at.doc->items[i];
+        enum json_keyword keyword = json_keyword_of(value->name, at.resource->draft);
         enum json_kind kind = json_keywords[keyword].kind;
-        if (kind <= KIND_OBJECT || kind == KIND_CONDITION)
+
+        if (kind <= KIND_OBJECT || kind == KIND_CONDITION) {
             of_kind[kind] |= bit(keyword);
-        else if (kind != KIND_EMPTY)
-            add(grouping, new_keyword_part(grouping, keyword, &at.doc->items[i]));
+            needs_part[kind] |= makes_part(grouping, keyword, value);
+        } else if (kind == KIND_ALL_OF || kind == KIND_ANY_OF || kind == KIND_ONE_OF) {
+            add(grouping, new_combination(grouping, keyword, value));
+        } else if (kind != KIND_EMPTY) {
+            add(grouping, new_part(grouping, kind, bit(keyword)));
+        }
     }
 
     const struct doc *type = json_subschema_get(at, KW_TYPE);
-    bool is_taken[KIND_EMPTY + 1] = {0};
     if (type) {
         struct json_part *part = new_type_part(grouping, type);
         for (uint32_t i = 0; i < (part->is_implied ? part->count : 1); i++) {
             struct json_part *typed = part->is_implied ? part->members[i] : part;
             typed->keywords = of_kind[typed->kind];
-            is_taken[typed->kind] = true;
+            needs_part[typed->kind] = false;
         }
         add(grouping, part);
     }
 
     for (int kind = 0; kind < KIND_EMPTY; kind++)
-        if (of_kind[kind] && !is_taken[kind])
+        if (needs_part[kind])
             add(grouping, new_part(grouping, (enum json_kind)kind, of_kind[kind]));
 }
-
-/* ---- drafts 2019-09 and 2020-12 ---- */
-
-/* false: none of the candidates is of the part's kind, or that kind does not merge. */
-static bool merge(struct json_part *const *candidates, uint32_t count, const struct json_part *part)
-{
-    for (uint32_t i = 0; i < count && part->kind <= KIND_OBJECT; i++) {
-        if (candidates[i]->kind == part->kind) {
-            candidates[i]->keywords |= part->keywords;
-            candidates[i]->is_typed |= part->is_typed;
-            candidates[i]->is_integer |= part->is_integer;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A part merges into a list of types only while there has been nothing but the two (`is_plain`). */
-static void join(struct grouping *grouping, struct json_part *part, bool *is_plain)
-{
-    if (merge(grouping->found, grouping->count, part))
-        return;
-
-    struct json_part *only = *is_plain && grouping->count == 1 ? grouping->found[0] : NULL;
-    if (only && only->is_implied && merge(only->members, only->count, part))
-        return;
-
-    if (only && part->is_implied && merge(part->members, part->count, only))
-        grouping->count = 0;
-    add(grouping, part);
-    *is_plain &= grouping->count == 1;
-}
-
-static bool is_joined_last(enum json_keyword keyword)
-{
-    return keyword == KW_PROPERTIES || keyword == KW_PATTERN_PROPERTIES || keyword == KW_UNEVALUATED_ITEMS ||
-           keyword == KW_UNEVALUATED_PROPERTIES;
-}
-
-/* Those that only modify another keyword, and go with it. */
-static bool is_modifier(enum json_keyword keyword)
-{
-    return keyword == KW_THEN || keyword == KW_ELSE || keyword == KW_MIN_CONTAINS ||
-           keyword == KW_MAX_CONTAINS || keyword == KW_ADDITIONAL_ITEMS;
-}
-
-static uint64_t modifiers_of(enum json_keyword keyword, const struct doc *value)
-{
-    if (keyword == KW_IF)
-        return bit(KW_THEN) | bit(KW_ELSE);
-    if (keyword == KW_CONTAINS)
-        return bit(KW_MIN_CONTAINS) | bit(KW_MAX_CONTAINS);
-    return keyword == KW_ITEMS && value->kind == DOC_ARRAY ? bit(KW_ADDITIONAL_ITEMS) : 0;
-}
-
-/* The keywords are joined in the order in which they are written. */
-static void group_in_order(struct grouping *grouping)
-{
-    struct json_subschema at = grouping->whole.at;
-    bool is_plain = true;
-    for (uint32_t i = 0; i < at.doc->count; i++) {
-        const struct doc *value = &at.doc->items[i];
-        enum json_keyword keyword = json_keyword_of(value->name, at.resource->draft);
-        bool is_access = (keyword == KW_READ_ONLY || keyword == KW_WRITE_ONLY) && value->kind == DOC_TRUE;
-
-        if (keyword == KW_TYPE) {
-            join(grouping, new_type_part(grouping, value), &is_plain);
-        } else if (keyword == KW_FORMAT || is_access) {
-            is_plain = false;
-        } else if (json_keywords[keyword].kind != KIND_EMPTY && !is_joined_last(keyword) &&
-                   !is_modifier(keyword)) {
-            struct json_part *part = new_keyword_part(grouping, keyword, value);
-            part->keywords |= modifiers_of(keyword, value);
-            join(grouping, part, &is_plain);
-        }
-    }
-
-    static const enum json_keyword LAST[] = {KW_PROPERTIES, KW_PATTERN_PROPERTIES, KW_UNEVALUATED_ITEMS,
-                                             KW_UNEVALUATED_PROPERTIES};
-    for (size_t i = 0; i < countof(LAST); i++) {
-        const struct doc *value = json_subschema_get(at, LAST[i]);
-        if (value && (value->count || json_keywords[LAST[i]].takes == TAKES_SCHEMA))
-            join(grouping, new_keyword_part(grouping, LAST[i], value), &is_plain);
-    }
-}
-
-/* ---- whole subschemas ---- */
 
 static struct json_part *build(struct grouping *grouping)
 {
@@ -216,10 +136,7 @@ static struct json_part *build(struct grouping *grouping)
     if (json_subschema_is_only_ref(at))
         return new_part(grouping, KIND_REF, bit(KW_REF));
 
-    if (json_part_is_modern(&grouping->whole))
-        group_in_order(grouping);
-    else
-        group_by_kind(grouping);
+    group_by_kind(grouping);
     if (grouping->count == 1)
         return grouping->found[0];
 

@@ -4,7 +4,7 @@
  * WHY. The rules compare only schemas of one kind: a string with a string, an enum with an enum. A subschema
  * that mixes kinds counts as the allOf of its parts, and a list of types as their anyOf. For example,
  * {"type": ["string", "null"], "maxLength": 5, "enum": [...]} is allOf(enum, anyOf(string, null)). Verdicts
- * depend on this grouping, and Confluent has one up to draft 7 and another from 2019-09 on. PURE.
+ * depend on this grouping, which does not depend on the order of the keywords. PURE.
  */
 #ifndef BROKER_SCHEMA_JSON_SCHEMA_PART_H
 #define BROKER_SCHEMA_JSON_SCHEMA_PART_H
