@@ -87,7 +87,7 @@ static enum err check_pattern(const struct checker *checker, struct json_subsche
     }
 
     map_put_str(&loader->schema->patterns, text, pattern);
-    json_spend(&loader->links, (int64_t)json_pattern_size(pattern));
+    json_spend(&loader->links, (int64_t)json_pattern_cost(pattern));
     return check_links(checker);
 }
 

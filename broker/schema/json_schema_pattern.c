@@ -9,10 +9,14 @@
 
 enum { HEAP_KIB_MAX = 32 * 1024, STEPS_PER_MATCH = 8, BYTES_PER_STEP = 16 };
 
+/* Longer patterns, and those with more slow ranges, are not compiled. See count_slow_ranges(). */
+enum { TEXT_MAX = 16384, SLOW_RANGES_MAX = 16, COST_OF_SLOW_RANGE = 131072 };
+
 struct json_pattern {
     pcre2_code *code;     /* NULL: it is not supported. */
     uint32_t group_count; /* Each step copies all groups. */
     int64_t reach;        /* How far an item such as a{100} may read before it fails. */
+    size_t cost;
 };
 
 struct translation {
@@ -138,10 +142,23 @@ static void translate(struct translation *translation)
     }
 }
 
+/* Java allows a quantifier after an anchor or a word boundary, as in ^*. */
+static bool may_repeat_anchor(struct str text)
+{
+    for (int32_t i = 0; i + 1 < text.size; i++) {
+        bool is_boundary = i > 0 && text.data[i - 1] == '\\' && strchr("bBAzZ", text.data[i]);
+        if ((is_boundary || strchr("^$", text.data[i])) && strchr("*+?{", text.data[i + 1]))
+            return true;
+    }
+    return false;
+}
+
 /* Errors for which Java refuses a pattern too. */
-static bool is_malformed(int error)
+static bool is_malformed(int error, struct str text)
 {
     switch (error) {
+    case PCRE2_ERROR_QUANTIFIER_INVALID: return !may_repeat_anchor(text);
+    case PCRE2_ERROR_UNKNOWN_ESCAPE:
     case PCRE2_ERROR_END_BACKSLASH:
     case PCRE2_ERROR_QUANTIFIER_OUT_OF_ORDER:
     case PCRE2_ERROR_MISSING_SQUARE_BRACKET:
@@ -167,35 +184,50 @@ static pcre2_code *compile(struct str text, int *error)
     return code;
 }
 
+/* After (?i), compiling a range beyond ASCII looks at each of its characters. This count may be too high. */
+static size_t count_slow_ranges(const char *text, const char *end)
+{
+    bool is_caseless = false;
+    size_t count = 0;
+    for (const char *at = text; at < end; at++) {
+        if (at[0] == '(' && at[1] == '?')
+            is_caseless |= memchr(at + 2, 'i', strspn(at + 2, "imnsxJU^-")) != NULL;
+        count += is_caseless && at[0] == '-' && (!isgraph((unsigned char)at[1]) || at[1] == '\\');
+    }
+    return count;
+}
+
 struct json_pattern *json_pattern_new(struct str text, struct buf *why)
 {
     char *terminated = mem_copy_str(text);
     struct translation translation = {.at = terminated, .end = terminated + text.size};
-    translate(&translation);
-
+    size_t slow_ranges = count_slow_ranges(translation.at, translation.end);
+    struct json_pattern pattern = {.cost = sizeof pattern};
     int error = 0;
-    pcre2_code *code = compile(json_text_of(&translation.out), &error);
+
+    if (text.size <= TEXT_MAX && slow_ranges <= SLOW_RANGES_MAX) {
+        translate(&translation);
+        pattern.code = compile(json_text_of(&translation.out), &error);
+        pattern.cost += slow_ranges * COST_OF_SLOW_RANGE;
+    }
     buf_free(&translation.out);
     mem_free(terminated);
 
-    /* Java repeats an anchor, as in ^*, but has nothing to repeat at the very beginning. */
-    bool repeats_nothing = error == PCRE2_ERROR_QUANTIFIER_INVALID && strchr("*+?", text.data[0]);
-    if (!code && (is_malformed(error) || repeats_nothing)) {
+    if (pattern.code) {
+        uint32_t back_reference = 0;
+        size_t size = 0;
+        verify(pcre2_pattern_info(pattern.code, PCRE2_INFO_CAPTURECOUNT, &pattern.group_count) == 0);
+        verify(pcre2_pattern_info(pattern.code, PCRE2_INFO_BACKREFMAX, &back_reference) == 0);
+        verify(pcre2_pattern_info(pattern.code, PCRE2_INFO_SIZE, &size) == 0);
+        pattern.reach = back_reference ? INT32_MAX : translation.reach;
+        pattern.cost += size;
+    } else if (is_malformed(error, text)) {
         PCRE2_UCHAR message[160];
         pcre2_get_error_message(error, message, sizeof message);
         buf_printf(why, "%s", (const char *)message);
         return NULL;
     }
-
-    struct json_pattern *pattern = mem_zalloc(sizeof *pattern);
-    pattern->code = code;
-    if (code) {
-        uint32_t back_reference = 0;
-        verify(pcre2_pattern_info(code, PCRE2_INFO_CAPTURECOUNT, &pattern->group_count) == 0);
-        verify(pcre2_pattern_info(code, PCRE2_INFO_BACKREFMAX, &back_reference) == 0);
-        pattern->reach = back_reference ? INT32_MAX : translation.reach;
-    }
-    return pattern;
+    return mem_copy(&pattern, sizeof pattern);
 }
 
 void json_pattern_free(struct json_pattern *pattern)
@@ -204,11 +236,9 @@ void json_pattern_free(struct json_pattern *pattern)
     mem_free(pattern);
 }
 
-size_t json_pattern_size(const struct json_pattern *pattern)
+size_t json_pattern_cost(const struct json_pattern *pattern)
 {
-    size_t size = 0;
-    verify(!pattern->code || pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &size) == 0);
-    return sizeof *pattern + size;
+    return pattern->cost;
 }
 
 struct meter {

@@ -15,7 +15,9 @@ struct json_pattern;
 /* NULL: it is malformed, and `why` has the reason. */
 struct json_pattern *json_pattern_new(struct str text, struct buf *why);
 void json_pattern_free(struct json_pattern *pattern);
-size_t json_pattern_size(const struct json_pattern *pattern); /* Bytes of memory. */
+
+/* Its bytes of memory, and more if it was slow to compile. */
+size_t json_pattern_cost(const struct json_pattern *pattern);
 
 enum json_match {
     JSON_MATCH_NONE,

@@ -49,6 +49,9 @@ void fuzz_encoding(const uint8_t *data, size_t size);
 void fuzz_json_line(const uint8_t *data, size_t size);
 /* json_doc.c */
 void fuzz_json_doc(const uint8_t *data, size_t size);
+/* json_schema.c */
+void fuzz_json_schema(const uint8_t *data, size_t size);
+void fuzz_json_record(const uint8_t *data, size_t size);
 /* net.c */
 void fuzz_frames(const uint8_t *data, size_t size);
 void fuzz_follow(const uint8_t *data, size_t size);

@@ -38,6 +38,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"encoding", fuzz_encoding},
     {"json_line", fuzz_json_line},
     {"json_doc", fuzz_json_doc},
+    {"json_schema", fuzz_json_schema},
+    {"json_record", fuzz_json_record},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */
