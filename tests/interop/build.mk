@@ -55,6 +55,29 @@ $(I)/franz/done: $(wildcard $(S)/franz/*/*.go) $(I)/go/done
 	$(GO) build -o $(CURDIR)/$(@D) ./...
 	@touch $@
 
+# Clients of the schema registry. Those in JavaScript and Go take minutes, so they need LONG=1.
+$(I)/registry/python/done: $(S)/registry/requirements.txt
+	@rm -rf $(@D)
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
+	@touch $@
+
+$(I)/registry/node/done: $(S)/registry/package.json
+	@rm -rf $(@D) && mkdir -p $(@D) && cp $< $(@D)
+	cd $(@D) && npm install --loglevel=error --fetch-retry-mintimeout=1000 --fetch-retry-maxtimeout=5000 --no-audit --no-fund --no-package-lock --ignore-scripts
+	@touch $@
+
+REGISTRY_GO := cd $(S)/registry && GOPATH=$(CURDIR)/$(I)/go GOFLAGS=-modcacherw go
+
+# `go mod download` would also fetch what only the tests of Confluent's module need.
+$(I)/registry/go/done: $(S)/registry/go.mod $(S)/registry/go.sum
+	$(REGISTRY_GO) list -buildvcs=false -deps . >/dev/null
+	@mkdir -p $(@D) && touch $@
+
+# Confluent's serializers import its binding of librdkafka, so this needs cgo. Optimizing would only take time.
+$(I)/registry/bin/registry: $(wildcard $(S)/registry/*.go) $(I)/registry/go/done
+	$(REGISTRY_GO) build -buildvcs=false $(foreach from,github.com google.golang.org,-gcflags='$(from)/...=-N -l -dwarf=false') \
+		-ldflags='-s -w' -o $(CURDIR)/$@ .
+
 # Speaks for Cairn when messages are compared.
 $(B)/gen/data_messages.inc: $(wildcard protocol/schema/*.schema)
 	@mkdir -p $(@D)
@@ -86,6 +109,8 @@ interop-fetched: $(I)/protobuf/done
 .PHONY: interop interop-fetched interop-built
 interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/avro-classes/done $(I)/franz/done
+interop-fetched: $(I)/registry/python/done $(if $(LONG),$(I)/registry/node/done $(I)/registry/go/done)
+interop-built: $(if $(LONG),$(I)/registry/bin/registry)
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
 	@if $(S)/fetch.sh; then \
