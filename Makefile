@@ -298,7 +298,7 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
 
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
-	build/release/load build/release/crowd $(if $(filter none limits,$(PEER) $(W)),,build/interop/jars/done))
+	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
 bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or Cairn's threads (W=scaling ROWS=help)

@@ -12,6 +12,7 @@ and the report says where the time went.
     W=mirror    a mirror beside MirrorMaker 2, both copying from Apache Kafka (mirror.py)
     W=tiered    reading, uploading, memory and 100,000 segments with tiered storage (tiered.py)
     W=search    a search through 1 GB beside `kcat | grep`, and a producer's p99 meanwhile (search.py)
+    W=registry  the schema registry's look-ups, loading, validation and memory (registry.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
 """
@@ -30,6 +31,7 @@ import importing  # noqa: E402
 import limits  # noqa: E402
 import machine  # noqa: E402
 import mirror  # noqa: E402
+import registry  # noqa: E402
 import scaling  # noqa: E402
 import search  # noqa: E402
 import stall  # noqa: E402
@@ -136,7 +138,7 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
-    tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main)
+    tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables["import"] = importing.main
     tables.update(tiered.TABLES)
     if len(wanted) == 1 and wanted[0] in tables:

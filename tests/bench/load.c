@@ -7,6 +7,7 @@
  *   load commit  BROKERS TOPIC COUNT SIZE RECORDS         COUNT transactions, and how long each commit took
  *
  * Settings of the client may follow as NAME=VALUE; p:NAME and c:NAME are for producers or consumers alone.
+ * With schema.id=N, the records of `produce` begin as those of Confluent's serializers.
  * RATE is records a second, 0 as fast as possible. Times count from when a record was due, not from when the
  * client got round to it, so that a stall is not hidden by what it held up. Prints one JSON object. An error
  * of any record ends it with status 1.
@@ -25,6 +26,7 @@
 struct run {
     const char *topic;
     long count, size, rate;
+    long schema_id;     /* 0: none. */
     uint32_t *times_us; /* One for each record. */
     long timed, failed;
     rd_kafka_t *client;
@@ -87,6 +89,10 @@ static rd_kafka_t *client_of(rd_kafka_type_t type, const char *brokers, char **s
         if (!value)
             fail(settings[i], "not NAME=VALUE");
         snprintf(name, sizeof name, "%.*s", (int)(value - settings[i]), settings[i]);
+        if (strcmp(name, "schema.id") == 0) {
+            run->schema_id = atol(value + 1);
+            continue;
+        }
         bool other = strncmp(name, "c:", 2) == 0 ? type == RD_KAFKA_PRODUCER
                                                  : strncmp(name, "p:", 2) == 0 && type == RD_KAFKA_CONSUMER;
         const char *plain = name[0] && name[1] == ':' ? name + 2 : name;
@@ -161,6 +167,8 @@ static void produce(struct run *run)
         state ^= state << 17;
         payload[i] = (char)(i % 2 ? 'a' : 'a' + state % 26);
     }
+    for (int i = 1; i <= 4; i++)
+        payload[i] = (char)(run->schema_id >> (32 - 8 * i));
     send_one(producer, run, payload, 0, true); /* Finds the leader and connects; is not counted. */
     rd_kafka_flush(producer, 60000);
     run->start_ns = now_ns();
@@ -172,7 +180,7 @@ static void produce(struct run *run)
         if (run->rate && due > now_ns())
             clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME,
                             &(struct timespec){due / 1000000000, due % 1000000000}, NULL);
-        memcpy(payload, &due, run->size >= 8 ? 8 : 0);
+        memcpy(payload, &due, run->size >= 8 && !run->schema_id ? 8 : 0);
         send_one(producer, run, payload, due, !run->rate);
         if (!run->rate && i % 64 == 0)
             rd_kafka_poll(producer, 0);
