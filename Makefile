@@ -214,7 +214,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
-FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
+FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
 	broker/cli/lines.c broker/cli/json_line.c broker/cli/migrate/restore_format.c \

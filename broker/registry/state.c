@@ -144,11 +144,12 @@ static void clear_subjects(struct registry_state *state, struct subject_name sco
     }
 }
 
-static void apply_entry(struct registry_state *state, const struct entry *entry)
+static void apply_entry(struct registry_state *state, const struct entry *entry, bool was_present)
 {
     const struct entry_key *key = &entry->key;
     if (key->kind == ENTRY_SCHEMA) {
-        state_remove_version(state, state_version(state_subject(state, key->subject), key->version));
+        if (was_present)
+            state_remove_version(state, state_version(state_subject(state, key->subject), key->version));
         if (!entry->is_tombstone)
             state_put_version(state, entry);
     } else if (key->kind == ENTRY_DELETE_SUBJECT) {
@@ -177,11 +178,12 @@ bool registry_state_apply(struct registry_state *state, int64_t offset, const st
         if (!entry.is_tombstone)
             clear_subjects(state, entry.key.subject);
     } else if (entry.key.kind != ENTRY_OTHER) {
+        bool was_present = state_has(state, &entry.key);
         note_spelling(state, &entry.key,
                       (struct spelling_change){.text = record->key,
-                                               .was_present = state_has(state, &entry.key),
+                                               .was_present = was_present,
                                                .is_present = !entry.is_tombstone});
-        apply_entry(state, &entry);
+        apply_entry(state, &entry, was_present);
     }
 
     arena_free(&arena);

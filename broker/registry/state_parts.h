@@ -5,6 +5,9 @@
  * change it. Stale keys (spellings.h) and the highest id are the exceptions, and the leader writes records
  * for both before it changes anything else.
  *
+ * LIMIT. CLEAR_SUBJECT acts on what is soft-deleted at its offset. If a subject's DELETE_SUBJECT has several
+ * spellings whose versions fall, compaction can change what that is. No one registry writes such a log.
+ *
  * Replay takes O(log n) for each record, in whatever order they come.
  */
 #ifndef BROKER_REGISTRY_STATE_PARTS_H
@@ -182,8 +185,7 @@ enum subject_mode state_mode_in_scope(const struct registry_state *state, struct
 /* ---- state_versions.c ---- */
 
 void state_put_version(struct registry_state *state, const struct entry *entry);
-void state_remove_version(struct registry_state *state,
-                          const struct registry_version *version); /* Or NULL. */
+void state_remove_version(struct registry_state *state, const struct registry_version *version);
 void state_delete_subject(struct registry_state *state, const struct entry *entry);
 void state_free_subjects(struct registry_state *state);
 void state_release_schema(struct stored_schema *stored); /* On any thread. */

@@ -208,9 +208,6 @@ static struct stored_version *writable(const struct registry_version *version)
 
 void state_remove_version(struct registry_state *state, const struct registry_version *version)
 {
-    if (!version)
-        return;
-
     struct stored_version *stored = writable(version);
     struct stored_subject *subject = stored->subject;
     struct state_position at = state_position_of(version);

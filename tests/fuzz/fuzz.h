@@ -52,6 +52,9 @@ void fuzz_json_doc(const uint8_t *data, size_t size);
 /* json_schema.c */
 void fuzz_json_schema(const uint8_t *data, size_t size);
 void fuzz_json_record(const uint8_t *data, size_t size);
+/* registry.c */
+void fuzz_registry_records(const uint8_t *data, size_t size);
+void fuzz_registry_calls(const uint8_t *data, size_t size);
 /* net.c */
 void fuzz_frames(const uint8_t *data, size_t size);
 void fuzz_follow(const uint8_t *data, size_t size);

@@ -40,6 +40,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"json_doc", fuzz_json_doc},
     {"json_schema", fuzz_json_schema},
     {"json_record", fuzz_json_record},
+    {"registry_records", fuzz_registry_records},
+    {"registry_calls", fuzz_registry_calls},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */
