@@ -126,6 +126,10 @@ static void put_members(const struct decoded *decoded, struct buf *out)
         return;
     if (decoded->result.id >= 0)
         buf_printf(out, ",\"%s_schema_id\":%d", decoded->name, decoded->result.id);
+    if (decoded->result.message.size) {
+        buf_printf(out, ",\"%s_message\":", decoded->name);
+        printable_put_json(out, text_of(&decoded->result.message));
+    }
 
     if (decoded->outcome == SCHEMA_DONE) {
         buf_printf(out, ",\"%s_decoded\":", decoded->name);

@@ -15,7 +15,9 @@ static const char *const HEADER_NAMES[FIELDS] = {SCHEMA_KEY_HEADER, SCHEMA_VALUE
 
 struct field {
     struct schema_choice choice; /* Its subject is null if the field is not encoded. */
-    struct str message;
+    struct str message;          /* From the arguments. */
+    struct str line_message;     /* From the JSON line that is being read. */
+    bool is_protobuf;
     struct schema_result result;
 };
 
@@ -56,8 +58,9 @@ static struct field read_field(const struct args *args, const char *name)
 }
 
 /* A wrong subject ends the command before it creates the topic. All records get the same version. */
-static void fix_version(struct encoder *encoder, struct schema_choice *choice)
+static void fix_version(struct encoder *encoder, struct field *field)
 {
+    struct schema_choice *choice = &field->choice;
     struct buf target = {0};
     buf_printf(&target, "/subjects/");
     schema_put_segment(&target, choice->subject);
@@ -72,6 +75,8 @@ static void fix_version(struct encoder *encoder, struct schema_choice *choice)
     int64_t version = 0;
     client_expect(doc_int64(doc_get(reply.json, "version"), &version));
     choice->version = (int32_t)version;
+    field->is_protobuf =
+        str_is(doc_string(doc_get(reply.json, "schemaType")), schema_type_name(SCHEMA_PROTOBUF));
 }
 
 struct encoder *encoder_new(const struct args *args)
@@ -91,7 +96,7 @@ struct encoder *encoder_new(const struct args *args)
     registry_client_open(&encoder->registry, args);
     for (int i = 0; i < FIELDS; i++)
         if (is_encoded(&encoder->fields[i]))
-            fix_version(encoder, &encoder->fields[i].choice);
+            fix_version(encoder, &encoder->fields[i]);
     return encoder;
 }
 
@@ -115,7 +120,9 @@ static bool encode(struct encoder *encoder, int index, struct bytes *bytes, stru
     if (!is_encoded(field) || bytes->size < 0)
         return true;
 
-    const struct schema_input input = {{(const char *)bytes->data, bytes->size}, field->message};
+    bool line_chooses = str_empty(field->message) && field->is_protobuf;
+    const struct schema_input input = {{(const char *)bytes->data, bytes->size},
+                                       line_chooses ? field->line_message : field->message};
     enum schema_outcome outcome;
     while ((outcome = schema_cache_encode(encoder->cache, &field->choice, &input, &field->result)) ==
            SCHEMA_WANTED)
@@ -181,7 +188,7 @@ static bool put_field_member(const struct encoder *encoder, int index, const str
         return true;
     }
     if (is_named(member, index, "_decoded") || is_named(member, index, "_schema_id") ||
-        is_named(member, index, "_decode_error"))
+        is_named(member, index, "_decode_error") || is_named(member, index, "_message"))
         return true;
 
     bool is_plain = is_named(member, index, "");
@@ -248,10 +255,15 @@ bool encoder_read_line(struct encoder *encoder, struct json_line *line, struct s
     bool is_read = json_line_read(line, plain.size ? text_of(&plain) : text, now_ms, error);
     buf_free(&plain);
     buf_free(&ignored);
-    arena_free(&arena);
-    if (!is_read)
-        return false;
 
-    drop_schema_headers(encoder, line);
-    return encoder_run(encoder, &line->record, error);
+    if (is_read) {
+        encoder->fields[KEY].line_message = doc_string(doc_get(object, "key_message"));
+        encoder->fields[VALUE].line_message = doc_string(doc_get(object, "value_message"));
+        drop_schema_headers(encoder, line);
+        is_read = encoder_run(encoder, &line->record, error);
+    }
+
+    encoder->fields[KEY].line_message = encoder->fields[VALUE].line_message = STR_NULL;
+    arena_free(&arena);
+    return is_read;
 }

@@ -2,6 +2,7 @@
 #include "broker/operations/schema_cache.h"
 
 #include "broker/schema/json_doc.h"
+#include "broker/schema/proto_message_name.h"
 #include "broker/schema/schema_id.h"
 #include "common/map.h"
 #include "common/utf8.h"
@@ -281,12 +282,14 @@ void schema_result_free(struct schema_result *result)
 {
     buf_free(&result->data);
     buf_free(&result->why);
+    buf_free(&result->message);
 }
 
 static void begin_result(struct schema_result *result)
 {
     result->data.size = 0;
     result->why.size = 0;
+    result->message.size = 0;
     result->type = SCHEMA_AVRO;
     result->id = -1;
 }
@@ -336,11 +339,13 @@ enum schema_outcome schema_cache_decode(struct schema_cache *cache, const struct
 
     result->type = entry->source.type;
     struct str payload = has_header ? payload_after_header(cache, id.rest, field->data) : id.rest;
-    if (!schema_decode(entry->parsed, payload, &result->data, &result->why))
-        return SCHEMA_DONE;
+    if (schema_decode(entry->parsed, payload, &result->data, &result->why)) {
+        result->data.size = 0;
+        return SCHEMA_FAILED;
+    }
 
-    result->data.size = 0;
-    return SCHEMA_FAILED;
+    set_text(&result->message, proto_message_name(entry->parsed, payload));
+    return SCHEMA_DONE;
 }
 
 enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct schema_choice *choice,

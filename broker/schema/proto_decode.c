@@ -1,5 +1,6 @@
 /* proto_decode.c - shows a Protobuf record in the JSON form of proto_json.h. */
 #include "broker/schema/proto_json.h"
+#include "broker/schema/proto_message_name.h"
 #include "broker/schema/proto_scan.h"
 #include "broker/schema/proto_steps.h"
 
@@ -398,6 +399,19 @@ static const struct proto_message *read_indexes(struct decoder *decoder, struct 
                         STR_ARG(scope->parent ? scope->full_name : STR("the schema")));
     } while (message && ++level < count);
     return message;
+}
+
+struct str proto_message_name(const struct schema *schema, struct str payload)
+{
+    if (schema->type != SCHEMA_PROTOBUF)
+        return STR("");
+
+    struct buf ignored = {0};
+    struct decoder decoder = {.schema = (const struct proto_schema *)schema, .error = {.why = &ignored}};
+    struct cursor in = proto_cursor(payload);
+    const struct proto_message *message = read_indexes(&decoder, &in);
+    buf_free(&ignored);
+    return message ? message->full_name : STR("");
 }
 
 enum err proto_decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why)

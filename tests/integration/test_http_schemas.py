@@ -102,6 +102,7 @@ def test_json_is_encoded_and_decoded_with_exact_numbers(shared: RegistryCluster,
     assert tombstone["value"] is None and "decodedValue" not in tombstone
     assert proto["value"] == binary(framed(proto_id, b"\x02\x02\x08" + varint(2**64 - 1))) and "decodedKey" not in proto
     assert int(json.loads(proto["decodedValue"]["json"])["n"]) == 2**64 - 1
+    assert proto["decodedValue"]["message"] == "Second"
     assert document["decodedValue"] == {"schemaId": json_id, "schemaType": "JSON", "json": huge}
 
     assert other.get(path)["records"] == without_decoded(records)

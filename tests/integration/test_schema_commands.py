@@ -78,7 +78,7 @@ def test_json_is_produced_by_a_schema_and_decoded_again(case, name):
     decoded = case.lines("--decode")
     assert [(line["value_decoded"], line["value_schema_id"]) for line in decoded] == [(one, registered["id"]) for one in orders]
     assert "\u202e" not in case.consume("--decode", "-o", "json").stdout
-    assert [{key: line[key] for key in line if key not in ("value_decoded", "value_schema_id")} for line in decoded] == case.lines()
+    assert [{key: line[key] for key in line if key not in ("value_decoded", "value_schema_id", "value_message")} for line in decoded] == case.lines()
     assert [line["offset"] for line in case.lines("--decode", "--contains", str(BIG))] == [0]
 
 
@@ -155,6 +155,15 @@ def test_references_keys_and_subjects_with_slashes(case):
     case.produce(case.consume("--decode", "-o", "json", "--count", 1).stdout, "--input", "json", *options)
     assert [(line["key_decoded"], line.get("value_decoded")) for line in case.lines("--decode")] == [
         ("k", value), ("k", value), ("k", None), ("k", value)]
+
+
+def test_a_copy_keeps_each_records_protobuf_message(case):
+    case.register("a.proto", 'syntax = "proto3"; package p; message Created { int64 id = 1; } message Cancelled { int64 id = 1; }')
+    for message in "Cancelled", "Created":
+        case.produce('{"id": 7}\n', "--value-subject", case.subject, "--value-message", message)
+
+    case.produce(case.consume("--decode", "-o", "json").stdout, "--input", "json", "--value-subject", case.subject)
+    assert [line["value_message"] for line in case.lines("--decode")] == ["p.Cancelled", "p.Created"] * 2
 
 
 def test_a_line_that_does_not_fit_stops_the_load_there(case):

@@ -191,6 +191,8 @@ static void put_field(struct json_out *out, const char *name, const struct decod
     if (decoded->outcome == SCHEMA_DONE) {
         struct str whole = text_in(&result->data), shown = utf8_front(whole, max_bytes);
         json_out_text(out, "schemaType", schema_type_name(result->type));
+        if (result->message.size)
+            json_out_str(out, "message", text_in(&result->message));
         json_out_str(out, "json", shown);
         if (shown.size < whole.size)
             json_out_int(out, "jsonSize", whole.size);
