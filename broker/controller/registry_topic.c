@@ -27,11 +27,27 @@ static const char *why_unfit(const struct controller *controller, const struct t
     return NULL;
 }
 
+/* AlterConfigs deletes every config that it does not name, and would turn on retention as it lifts the guard.
+ */
+static int16_t check_release(const struct controller *controller, const struct topic_configs *configs,
+                             struct buf *why)
+{
+    if (!topic_is_registry_managed(controller->image, configs->topic) ||
+        str_is(configs->get(configs, "cleanup.policy"), "compact"))
+        return KE_NONE;
+
+    buf_printf(why,
+               "This request would delete or change both " REGISTRY_MANAGED " and cleanup.policy=compact, so "
+               "retention could delete schemas. Keep cleanup.policy=compact in it, or use "
+               "IncrementalAlterConfigs to change one config at a time.");
+    return KE_INVALID_CONFIG;
+}
+
 int16_t controller_check_registry(const struct controller *controller, const struct topic_configs *configs,
                                   int32_t partition_count, struct buf *why)
 {
     if (!is_true(configs, REGISTRY_MANAGED))
-        return KE_NONE;
+        return check_release(controller, configs, why);
 
     const char *reason = why_unfit(controller, configs, partition_count);
     if (reason) {
