@@ -32,6 +32,8 @@ void json_line_put(struct buf *out, const char *topic, int32_t partition, const 
 /* ---- reading ---- */
 
 static const char as_values[] = "to produce each line as a record's value, leave out --input json";
+static const char as_decoded[] = "the line is from `cairn consume --decode`; add --value-subject to encode "
+                                 "it, or consume without --decode";
 static const char as_lines[] = "for a list of records, use the output of: jq -c '.[]' FILE";
 
 static const char *advice_for(struct str text, const json_error_t *failure)
@@ -86,6 +88,12 @@ static bool is_truncated(const json_t *object)
             json_object_get(object, "headerCount"));
 }
 
+static bool is_decoded(const json_t *object)
+{
+    return json_object_get(object, "key_decoded") || json_object_get(object, "key_decode_error") ||
+           json_object_get(object, "value_decoded") || json_object_get(object, "value_decode_error");
+}
+
 bool json_line_read(struct json_line *line, struct str text, int64_t now_ms, struct buf *error)
 {
     json_line_free(line);
@@ -101,7 +109,9 @@ bool json_line_read(struct json_line *line, struct str text, int64_t now_ms, str
         .arena = &line->arena, .accepts_consumed = true, .record = {.timestamp = now_ms}, .partition = -1};
     if (!record_json_read(&reader, line->tree)) {
         printable_put(error, reader.error);
-        if (reader.has_unknown_member && !json_object_get(line->tree, "value"))
+        if (reader.has_unknown_member && is_decoded(line->tree))
+            buf_printf(error, "; %s", as_decoded);
+        else if (reader.has_unknown_member && !json_object_get(line->tree, "value"))
             buf_printf(error, "; %s", as_values);
         return false;
     }

@@ -162,7 +162,9 @@ def test_a_copy_keeps_each_records_protobuf_message(case):
     for message in "Cancelled", "Created":
         case.produce('{"id": 7}\n', "--value-subject", case.subject, "--value-message", message)
 
-    case.produce(case.consume("--decode", "-o", "json").stdout, "--input", "json", "--value-subject", case.subject)
+    dump = case.consume("--decode", "-o", "json").stdout
+    assert "add --value-subject" in case.produce(dump, "--input", "json", status=1)
+    case.produce(dump, "--input", "json", "--value-subject", case.subject)
     assert [line["value_message"] for line in case.lines("--decode")] == ["p.Cancelled", "p.Created"] * 2
 
 
