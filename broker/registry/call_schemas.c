@@ -5,6 +5,7 @@
  * incompatible is answered there, and only a new version needs the leader, which judges it again.
  */
 #include "broker/registry/call_parts.h"
+#include "broker/registry/state_ids.h"
 
 #include "common/printable.h"
 
@@ -362,10 +363,10 @@ static bool choose_id(struct registry_call *call, struct entry *entry)
         }
     }
 
-    const struct stored_context *context = state_context(call->state, call->subject.context);
-    if (context && context->highest_id == INT32_MAX)
+    int32_t last_id = registry_state_last_id(call->state, call->subject.context);
+    if (last_id == INT32_MAX)
         return call_fail(call, CALL_NOT_PERMITTED, "The context has reached the highest id, 2^31-1.");
-    entry->id = context ? context->highest_id + 1 : 1;
+    entry->id = last_id + 1;
     return true;
 }
 

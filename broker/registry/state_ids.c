@@ -32,12 +32,26 @@ uint64_t registry_state_removals(const struct registry_state *state)
     return state->removals;
 }
 
+int32_t registry_state_last_id(const struct registry_state *state, struct str context)
+{
+    const struct stored_context *own = state_context(state, context);
+    if (own && own->highest_id)
+        return own->highest_id;
+
+    const struct stored_context *global = state_context(state, STR(SUBJECT_GLOBAL_CONTEXT));
+    return global ? global->highest_id : 0;
+}
+
 void registry_state_skip_ids(struct registry_state *state, int32_t count)
 {
     state_add_context(state, STR(""));
+    int32_t before_first = state_add_context(state, STR(SUBJECT_GLOBAL_CONTEXT))->highest_id;
 
     for (struct stored_context *context = state_context_after(state, STR_NULL); context;
          context = state_context_after(state, context->name)) {
+        if (!context->highest_id)
+            context->highest_id = before_first;
+
         int32_t half = (INT32_MAX - context->highest_id) / 2;
         context->highest_id += count < half ? count : half;
     }

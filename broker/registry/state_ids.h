@@ -14,7 +14,13 @@ bool registry_state_has_id(const struct registry_state *state, struct str subjec
 /* It grows whenever a version is deleted or replaced. */
 uint64_t registry_state_removals(const struct registry_state *state);
 
-/* Leaves out the next `count` ids of each context, but at most half of those that are left. */
+/*
+ * The id after which a context continues. One that has none yet begins after the highest id of .__GLOBAL,
+ * which has no schemas and is 0 until a restore.
+ */
+int32_t registry_state_last_id(const struct registry_state *state, struct str context);
+
+/* Leaves out the next `count` ids of each context, also of future ones, but at most half of those left. */
 void registry_state_skip_ids(struct registry_state *state, int32_t count);
 
 #endif

@@ -91,6 +91,8 @@ def test_a_restore_brings_the_schemas_back(clusters, tmp_path):
     assert own_configs(cluster, "_schemas")[MANAGED] == "true"
     assert register(cluster.nodes[2], "orders-value", avro("Order")) == ids[0]
     assert register(cluster.nodes[2], "new", avro("New")) == highest + ID_GAP + 1
+    assert ".__GLOBAL" not in ask(cluster.nodes[2], "GET", "/contexts")
+    assert register(cluster.nodes[2], ":.later:new", avro("New")) == ID_GAP + 1
     assert accept(cluster, "orders", framed(ids[1])) == 2
     assert reject(cluster, "orders", framed(highest))[0] == [0]
 
