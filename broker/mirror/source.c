@@ -33,6 +33,22 @@ struct source_pending {
     const void *request;
 };
 
+/* Some of the brokers in a Metadata response. */
+struct broker_list {
+    struct source_address addresses[SOURCE_BOOTSTRAP_MAX];
+    size_t count;
+};
+
+/*
+ * Each loop and each job of a mirror has a struct source of its own, and may make it while the bootstrap
+ * servers are down. So they share the brokers that were last named to any of them. A loop takes the list out
+ * to read it, so that none waits for another.
+ */
+struct shared_access {
+    struct source_access access;
+    struct broker_list *brokers; /* NULL: none is known, or a loop is reading it. Atomic. */
+};
+
 struct source {
     struct server *server;
     const struct source_access *access;
@@ -45,6 +61,30 @@ struct source {
 };
 
 /* ---- access ---- */
+
+static struct shared_access *shared_of(const struct source_access *access)
+{
+    return container_of(access, struct shared_access, access);
+}
+
+/* Takes `list`, which may be NULL. The caller owns the result. */
+static struct broker_list *swap_brokers(const struct source_access *access, struct broker_list *list)
+{
+    return __atomic_exchange_n(&shared_of(access)->brokers, list, __ATOMIC_ACQ_REL);
+}
+
+static struct broker_list shared_brokers(const struct source_access *access)
+{
+    struct broker_list *list = swap_brokers(access, NULL), *none = NULL;
+    if (!list)
+        return (struct broker_list){0};
+
+    struct broker_list copy = *list;
+    if (!__atomic_compare_exchange_n(&shared_of(access)->brokers, &none, list, false, __ATOMIC_RELEASE,
+                                     __ATOMIC_RELAXED))
+        mem_free(list); /* Another list has taken its place. */
+    return copy;
+}
 
 static void open_tls(struct env *env, const struct config_set *mirror, struct source_access *access)
 {
@@ -64,7 +104,8 @@ static void open_tls(struct env *env, const struct config_set *mirror, struct so
 
 struct source_access *source_access_new(struct env *env, const struct config_set *mirror)
 {
-    struct source_access *access = mem_zalloc(sizeof *access);
+    struct shared_access *shared = mem_zalloc(sizeof *shared);
+    struct source_access *access = &shared->access;
     struct str protocol = str_of(mirror_setting(mirror, "security.protocol"));
     const char *jaas = mirror_setting(mirror, "sasl.jaas.config");
     access->bootstrap_count =
@@ -82,7 +123,8 @@ void source_access_free(struct env *env, struct source_access *access)
         env->ops->close_tls(env, access->tls);
     mem_free(access->jaas);
     mem_free(access->problem);
-    mem_free(access);
+    mem_free(swap_brokers(access, NULL));
+    mem_free(shared_of(access));
 }
 
 /* ---- calls ---- */
@@ -225,26 +267,33 @@ static void on_versions(void *context, enum err err, void *response, struct aren
     send_queue(conn);
 }
 
-/* The bootstrap servers first, then the brokers that the source has named. */
-static const struct source_address *next_address(struct source *source)
+/* The bootstrap servers first, then the shared brokers, then all that were ever named to this source. */
+static struct source_address next_address(struct source *source)
 {
     const struct source_conn *conn;
+    struct broker_list shared = shared_brokers(source->access);
     size_t bootstrap = (size_t)source->access->bootstrap_count;
-    size_t number = source->attempts++ % (bootstrap + source->conns.count);
+    size_t number = source->attempts++ % (bootstrap + shared.count + source->conns.count);
     if (number < bootstrap)
-        return &source->access->bootstrap[number];
-    for (size_t at = 0; map_next(&source->conns, &at, &conn);)
-        if (number-- == bootstrap && conn->address.port)
-            return &conn->address;
-    return &source->access->bootstrap[0];
+        return source->access->bootstrap[number];
+
+    number -= bootstrap;
+    if (number < shared.count)
+        return shared.addresses[number];
+
+    number -= shared.count;
+    for (size_t at = 0, i = 0; map_next(&source->conns, &at, &conn); i++)
+        if (i == number && conn->address.port)
+            return conn->address;
+    return source->access->bootstrap[0];
 }
 
 static void negotiate(struct source_conn *conn)
 {
     struct source *source = conn->source;
     bool any = conn == map_get_int(&source->conns, SOURCE_ANY);
-    const struct source_address *address = any ? next_address(source) : &conn->address;
-    if (source->access->problem || !address->port) {
+    struct source_address address = any ? next_address(source) : conn->address;
+    if (source->access->problem || !address.port) {
         snprintf(source->problem, sizeof source->problem, "%s",
                  source->access->problem ? source->access->problem
                                          : "the source has not told the address of one of its brokers");
@@ -252,7 +301,7 @@ static void negotiate(struct source_conn *conn)
         return;
     }
     conn->negotiating = true;
-    peer_move(&conn->peer, address->host, address->port);
+    peer_move(&conn->peer, address.host, address.port);
     if (!conn->peer.connected)
         conn->peer.login = NULL;
     peer_call(&conn->peer, &(struct call){on_versions, conn, API_API_VERSIONS, 0, SOURCE_TIMEOUT_MS},
@@ -352,6 +401,19 @@ bool source_take_broker(struct source *source, int32_t id, struct str host, int3
     return true;
 }
 
+static void share_brokers(const struct source *source, const struct metadata_response *metadata)
+{
+    struct broker_list list = {0};
+    for (int32_t i = 0; i < metadata->brokers.count && list.count < countof(list.addresses); i++) {
+        const struct source_conn *conn = map_get_int(&source->conns, metadata->brokers.items[i].node_id);
+        if (conn && conn->address.port)
+            list.addresses[list.count++] = conn->address;
+    }
+
+    if (list.count)
+        mem_free(swap_brokers(source->access, mem_copy(&list, sizeof list)));
+}
+
 bool source_take_brokers(struct source *source, const struct metadata_response *metadata)
 {
     for (int32_t i = 0; i < metadata->brokers.count; i++) {
@@ -359,6 +421,8 @@ bool source_take_brokers(struct source *source, const struct metadata_response *
         if (!source_take_broker(source, broker->node_id, broker->host, broker->port))
             return false;
     }
+
+    share_brokers(source, metadata);
     return true;
 }
 

@@ -464,6 +464,20 @@ def test_read_only_until_promoted(source, target, topic, mirror_of):
 
 # ---- throttle, pause and lag ----
 
+def test_copying_begins_while_the_only_bootstrap_server_refuses_connections(mock, clusters, topic):
+    """Only the connection that asks for new topics has heard of the other broker."""
+    target, first = clusters(1), MockSource()
+    first.logs, first.metadata = mock.logs, mock.metadata
+    try:
+        mirror = Mirror(target, "m", first.bootstrap)
+        wait_for(lambda: mirror.describe()["synced"], "the first sync")
+    finally:
+        first.close()
+
+    mock.logs[topic] = Log([batch([b"a", b"b"], epoch=0)])
+    wait_for(lambda: stored(target.nodes[1], topic) == mock.logs[topic].batches, "the records")
+
+
 def test_throttle_limits_the_rate(mock, target, topic, mirror_of):
     rate, begun = 20000, time.monotonic()
     log = mock.logs[topic] = Log(batch([bytes(500)], offset, 0) for offset in range(400))
