@@ -20,15 +20,17 @@ import org.apache.kafka.common.TopicPartition;
 public class Importing {
     private static final int PARTITIONS = 3;
     private static final Duration SHORT = Duration.ofMillis(100);
-    private static final AtomicLong SENT = new AtomicLong(), ACKNOWLEDGED = new AtomicLong();
-    private static volatile boolean producing = true, consuming = true;
-    private static volatile Throwable failure;
+
+    // Not static: the tests share a JVM, and each run begins afresh.
+    private final AtomicLong sent = new AtomicLong(), completed = new AtomicLong();
+    private volatile boolean producing = true, consuming = true;
+    private volatile Throwable failure;
 
     private interface Work {
         void run() throws Exception;
     }
 
-    private static Thread start(Work work) {
+    private Thread start(Work work) {
         Thread thread = new Thread(() -> {
             try {
                 work.run();
@@ -41,14 +43,14 @@ public class Importing {
     }
 
     /** Record N goes to partition N % PARTITIONS, and must get the offset N / PARTITIONS. */
-    private static void produce(String servers) throws Exception {
+    private void produce(String servers) throws Exception {
         try (Producer<String, String> producer = Clients.producer(servers, "enable.idempotence", true, "delivery.timeout.ms", 600000, "max.block.ms", 600000)) {
             while (producing) {
-                long number = SENT.getAndIncrement();
+                long number = sent.getAndIncrement();
                 producer.send(new ProducerRecord<>("live", (int) (number % PARTITIONS), null, Long.toString(number)), (where, error) -> {
                     if (error != null || where.hasOffset() && where.offset() != number / PARTITIONS)
                         failure = new AssertionError("record " + number + " is at " + where, error);
-                    ACKNOWLEDGED.incrementAndGet();
+                    completed.incrementAndGet();
                 });
                 Thread.sleep(30);
             }
@@ -59,7 +61,7 @@ public class Importing {
      * Every record once and in order. After any outage of all brokers the client rejoins its group and would resume at its last commit,
      * so it checks that no acknowledged commit is lost, and then resumes where it was.
      */
-    private static void consume(String servers, String protocol, AtomicLong count) {
+    private void consume(String servers, String protocol, AtomicLong count) {
         Map<Integer, Long> next = new HashMap<>(), acknowledged = new HashMap<>();
         try (Consumer<String, String> consumer = Clients.consumer(servers, "group.id", "live-" + protocol, "group.protocol", protocol,
                                                                   "default.api.timeout.ms", 600000, "max.poll.interval.ms", 600000)) {
@@ -93,7 +95,7 @@ public class Importing {
         }
     }
 
-    private static void await(List<AtomicLong> counts, long least) throws Exception {
+    private void await(List<AtomicLong> counts, long least) throws Exception {
         while (failure == null && counts.stream().anyMatch(count -> count.get() < least))
             Thread.sleep(20);
         if (failure != null)
@@ -101,8 +103,8 @@ public class Importing {
     }
 
     /** Obeys the lines of its input, and echoes each when it is done. */
-    private static void stay(String servers, List<String> protocols) throws Exception {
-        List<AtomicLong> counts = new ArrayList<>(List.of(ACKNOWLEDGED));
+    private void stay(String servers, List<String> protocols) throws Exception {
+        List<AtomicLong> counts = new ArrayList<>(List.of(completed));
         List<Thread> consumers = new ArrayList<>();
         for (String protocol : protocols) {
             AtomicLong count = new AtomicLong();
@@ -120,18 +122,18 @@ public class Importing {
                     transactional.send(new ProducerRecord<>("live-txn", line)).get();
                 if (line.startsWith("commit"))
                     transactional.commitTransaction();
-                await(counts, SENT.get() + 50);
+                await(counts, sent.get() + 50);
             }
             producing = false;
             producer.join();
-            await(counts, SENT.get());
+            await(counts, sent.get());
         } finally {
             producing = consuming = false;
         }
         for (Thread consumer : consumers)
             consumer.join();
-        await(counts, SENT.get());
-        System.out.println("records " + SENT.get());
+        await(counts, sent.get());
+        System.out.println("records " + sent.get());
     }
 
     /** Subscribes by a pattern that the broker resolves, commits, and closes. */
@@ -148,6 +150,6 @@ public class Importing {
         if (args[0].equals("pattern"))
             pattern(args[1]);
         else
-            stay(args[1], List.of(args).subList(2, args.length));
+            new Importing().stay(args[1], List.of(args).subList(2, args.length));
     }
 }
