@@ -12,10 +12,11 @@ from test_sasl import doors
 from test_tokens import STANDARD, Person, holder
 
 TOPICS = ("plain", "compacted", "txn")
+# No log.initial.task.delay.ms=0: Kafka schedules retention before it creates its log cleaner, and logs an error if they overlap.
 SECURED = {"authorizer_class_name": STANDARD, "super_users": "User:ANONYMOUS", "delegation_token_secret_key": "secret",
            "sasl_enabled_mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512", "offsets_topic_num_partitions": 3,
            "transaction_state_log_num_partitions": 2, "share_coordinator_state_topic_num_partitions": 2,
-           "log_cleaner_backoff_ms": 50, "log_cleaner_dedupe_buffer_size": 4 << 20, "log_initial_task_delay_ms": 0}
+           "log_cleaner_backoff_ms": 50, "log_cleaner_dedupe_buffer_size": 4 << 20}
 
 
 def start(cluster):
@@ -42,6 +43,11 @@ def target_of(node):
 def properties_of(directory):
     with open(os.path.join(directory, "server.properties")) as file:
         return dict(line.rstrip("\n").split("=", 1) for line in file if not line.startswith("#"))
+
+
+def kafka_configs():
+    with open(os.path.join(os.path.dirname(__file__), "kafka_configs.txt")) as file:
+        return {line.strip() for line in file if not line.startswith("#")}
 
 
 def checksums(*directories):

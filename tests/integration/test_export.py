@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from clients import kcat, lines_of
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, Cluster, wait_for
-from exporting import SECURED, Contents, checksums, config_of, export_all, log_files, properties_of, run_export, start, target_of
+from exporting import SECURED, Contents, checksums, config_of, export_all, kafka_configs, log_files, properties_of, run_export, start, target_of
 from test_sasl import PLAIN, SCRAM
 from test_tls import Certificates
 from test_tokens import STANDARD
@@ -108,6 +108,21 @@ def test_what_kafka_rejects_is_left_out_and_listed(node):
     configs = node.cluster.cairn("kafka-configs", "--describe", "--entity-type", "topics", "--entity-name", "t")
     assert "compression.type=uncompressed" in configs and "segment.bytes" not in configs
     assert {row["host"] for row in node.cluster.ask("acl", "list")} == {"0:0:0:0:0:0:0:1"}  # The import leaves out the subnet.
+
+
+def test_only_configs_that_kafka_reads_are_written(clusters):
+    """A config that is added to Cairn has to be added to export_configs.c."""
+    theirs = kafka_configs()
+    theirs |= {"super.users", "allow.everyone.if.no.acl.found", "leader.replication.throttled.rate",  # Read without a definition.
+               "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"}
+    rows = json.loads(subprocess.check_output([CAIRN, "config", "explain", "-o", "json"]))
+    own = {row["name"]: row.get("default") or "" for row in rows if row["of"] == "brokers" and row["name"] not in theirs}
+    node = clusters(nodes=1).nodes[1]
+    assert node.stop() == 0
+    node.configure(**own)
+    said = export(node, "-o", "json")  # The text has only the first of the differences.
+    assert [name for name in properties_of(target_of(node)) if name not in theirs] == []
+    assert [name for name in own if name + " is left out" not in said] == ["cluster.id"]
 
 
 def test_the_new_file_has_what_kafka_requires_and_no_resolved_secret(node, tmp_path):

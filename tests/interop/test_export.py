@@ -1,5 +1,4 @@
 """Apache Kafka starts on what `cairn export` wrote, and goes on where Cairn stopped."""
-import json
 import os
 import subprocess
 
@@ -7,7 +6,7 @@ import pytest
 from clients import kcat, lines_of
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 from exporting import SECURED, Contents, config_of, export_all, properties_of, run_export, start, target_of
-from jvm import FLAGS, class_path, java
+from jvm import FLAGS, class_path
 from only_long import ONLY_LONG
 from test_sasl import guarded  # noqa: F401
 from test_tokens import Person
@@ -124,18 +123,3 @@ def test_tls_and_sasl_between_the_nodes_and_no_second_export_over_kafkas_records
     assert lines_of(cluster, "t", "%s") == ["a"] and not kafka_errors(cluster)
     assert node.stop() in (0, 143)
     assert "has been used by Kafka" in run_export(config_of(node), "--to", target_of(node), status=1)
-
-
-def test_only_configs_that_kafka_reads_are_written(clusters):
-    """A config that is added to Cairn has to be added to export_configs.c."""
-    theirs = {line.split("=")[0] for line in java("Settings").communicate(timeout=GUARD_S)[0].splitlines()}
-    theirs |= {"super.users", "allow.everyone.if.no.acl.found", "leader.replication.throttled.rate",  # Read without a definition.
-               "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"}
-    rows = json.loads(subprocess.check_output([CAIRN, "config", "explain", "-o", "json"]))
-    own = {row["name"]: row.get("default") or "" for row in rows if row["of"] == "brokers" and row["name"] not in theirs}
-    node = clusters(nodes=1).nodes[1]
-    assert node.stop() == 0
-    node.configure(**own)
-    said = run_export(config_of(node), "--to", target_of(node))
-    assert properties_of(target_of(node)).keys() <= theirs
-    assert [name for name in own if name + " is left out" not in said] == ["cluster.id"]

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from cluster import CAIRN, GUARD_S
+from exporting import kafka_configs
 from jvm import java
 from transcript import RECORD
 
@@ -15,6 +16,7 @@ pytestmark = pytest.mark.skipif(RECORD, reason="needs no referee")
 def test_each_setting_of_kafka_is_known(clusters):
     theirs = dict(line.split("=", 1) for line in java("Settings").communicate(timeout=GUARD_S)[0].splitlines())
     assert len(theirs) > 300 and "log.initial.task.delay.ms" in theirs
+    assert theirs.keys() == kafka_configs()
     rows = json.loads(subprocess.check_output([CAIRN, "config", "explain", "-o", "json"]))
     ours = {row["name"]: row for row in rows if row["of"] == "brokers"}
     assert theirs.keys() - ours.keys() == {"broker.id"}  # Another name of node.id.

@@ -4,6 +4,7 @@
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
 #include "common/config.h"
+#include "common/store_config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,7 @@ static const char *const not_in_kafka[] = {
     "control.plane.listener.name",
     "controlled.shutdown.max.retries",
     "controlled.shutdown.retry.backoff.ms",
+    "controller.quorum.formation.wait.ms",
     "create.topics",
     "eligible.leader.replicas.enable",
     "group.consumer.assignor.offload.enable",
@@ -123,6 +125,8 @@ static const char *key_fault(const char *key)
     /* No topic is tiered, or the export is refused. Kafka would check these all the same. */
     if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
         return "it has no effect without tiered storage";
+    if (strncmp(key, STORE_AIVEN, strlen(STORE_AIVEN)) == 0)
+        return "it belongs to a tiered storage plug-in";
     return NULL;
 }
 
