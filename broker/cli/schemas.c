@@ -159,7 +159,8 @@ static void print_schema(const struct command_run *run, const struct doc *versio
     struct str text = doc_string(doc_get(version, "schema"));
     client_expect(text.size > 0);
     if (!table.json) {
-        printf("%.*s%s", STR_ARG(text), text.data[text.size - 1] == '\n' ? "" : "\n");
+        text.size -= text.size > 0 && text.data[text.size - 1] == '\n';
+        printf("%.*s\n", STR_ARG(text));
         return;
     }
 
