@@ -43,8 +43,7 @@ const struct command commands[] = {
      "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are;\n"
      "      --input json reads the lines of `consume -o json`, and keeps keys, headers, timestamps and\n"
      "      partitions; with --repartition, the keys choose the partitions;\n"
-     "      with a SUBJECT, the value or key is JSON, and is encoded by its latest schema or by version N;\n"
-     "      NAME chooses a Protobuf message other than the first"},
+     "      with a SUBJECT, the value or key is JSON, and is encoded by its latest schema or by version N"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
      "[--contains TEXT] [--isolation LEVEL] [--decode]",

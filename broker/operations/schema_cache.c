@@ -226,8 +226,10 @@ static enum schema_outcome link_entry(struct schema_cache *cache, struct entry *
     for (; entry->linked_count < entry->source.reference_count; entry->linked_count++) {
         struct str target = entry->targets[entry->linked_count];
         struct entry *referred = map_get_str(&cache->entries, target);
-        enum schema_outcome outcome =
-            referred ? link_entry(cache, referred, depth + 1, why) : want(cache, target, why);
+        if (!referred)
+            return want(cache, target, why);
+
+        enum schema_outcome outcome = link_entry(cache, referred, depth + 1, why);
         if (outcome != SCHEMA_DONE)
             return outcome;
 

@@ -89,9 +89,9 @@ static int by_text(const void *a, const void *b)
 static void put_set(struct buf *out, struct layers sets)
 {
     VEC(struct str) items = {0};
-    for (uint32_t i = 0; i < count_of(sets.lower); i++)
+    for (uint32_t i = 0; sets.lower && i < sets.lower->count; i++)
         vec_push(&items, scalar_text(&sets.lower->items[i]));
-    for (uint32_t i = 0; i < count_of(sets.upper); i++)
+    for (uint32_t i = 0; sets.upper && i < sets.upper->count; i++)
         vec_push(&items, scalar_text(&sets.upper->items[i]));
     sort_array(&items, by_text);
 
@@ -109,15 +109,17 @@ static void put_set(struct buf *out, struct layers sets)
 /* A member that is null in the upper map removes the lower one. */
 static void put_map(struct buf *out, struct layers maps)
 {
-    uint32_t lower = 0, upper = 0;
     text_put(out, "{");
-    while (lower < count_of(maps.lower) || upper < count_of(maps.upper)) {
-        int order = lower < count_of(maps.lower) ? -1 : 1;
-        if (lower < count_of(maps.lower) && upper < count_of(maps.upper))
-            order = str_cmp(maps.lower->sorted[lower]->name, maps.upper->sorted[upper]->name);
+    for (uint32_t lower = 0, upper = 0;;) {
+        const struct doc *below = maps.lower && lower < maps.lower->count ? maps.lower->sorted[lower] : NULL;
+        const struct doc *above = maps.upper && upper < maps.upper->count ? maps.upper->sorted[upper] : NULL;
+        if (!below && !above)
+            break;
 
-        const struct doc *member = order < 0 ? maps.lower->sorted[lower] : maps.upper->sorted[upper++];
-        lower += order <= 0;
+        bool takes_below = below && (!above || str_cmp(below->name, above->name) < 0);
+        const struct doc *member = takes_below ? below : above;
+        lower += below && str_eq(below->name, member->name);
+        upper += !takes_below;
         if (member->kind == DOC_NULL)
             continue;
 
@@ -142,17 +144,17 @@ static struct str rule_name(const struct doc *rule)
 static void put_rules(struct buf *out, struct layers lists)
 {
     struct map replaced = {0};
-    for (uint32_t i = 0; i < count_of(lists.upper); i++)
+    for (uint32_t i = 0; lists.upper && i < lists.upper->count; i++)
         map_put_str(&replaced, rule_name(&lists.upper->items[i]), out);
 
     text_put(out, "[");
-    for (uint32_t i = 0; i < count_of(lists.lower); i++) {
+    for (uint32_t i = 0; lists.lower && i < lists.lower->count; i++) {
         if (map_get_str(&replaced, rule_name(&lists.lower->items[i])))
             continue;
         text_put_comma(out);
         put_object(out, RULE_FIELDS, (struct layers){.upper = &lists.lower->items[i]});
     }
-    for (uint32_t i = 0; i < count_of(lists.upper); i++) {
+    for (uint32_t i = 0; lists.upper && i < lists.upper->count; i++) {
         text_put_comma(out);
         put_object(out, RULE_FIELDS, (struct layers){.upper = &lists.upper->items[i]});
     }

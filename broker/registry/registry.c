@@ -115,7 +115,9 @@ static void take_metadata(struct registry *registry)
     bool has_use = registry->has_listener || registry->is_wanted || topic->is_managed;
     registry->is_following = has_use && topic->partition_count == 1;
 
-    bool is_new = !uuid_eq(old.id, topic->id) || was_following != registry->is_following;
+    /* Retention, DeleteRecords or a mirror may have removed records that the state still has. */
+    bool has_new_writer = (topic->is_managed && !old.is_managed) || old.is_mirrored != topic->is_mirrored;
+    bool is_new = !uuid_eq(old.id, topic->id) || was_following != registry->is_following || has_new_writer;
     if (is_new && (was_following || registry->is_following))
         follow_reset(registry);
     if (has_use && topic->partition_count > 1 && old.partition_count <= 1)

@@ -62,7 +62,7 @@ static void print(const struct schema *schema, enum schema_form form, struct buf
 static struct str name(const struct schema *schema)
 {
     const struct avro_type *root = avro_of(schema)->root;
-    return avro_is_named(root) ? root->name.full : STR("");
+    return root->kind == AVRO_UNION ? STR("") : avro_type_name(root);
 }
 
 static void compare(struct schema_comparison *comparison)

@@ -97,7 +97,7 @@ def check_compose_command(block):
     assert "build" in first, "the README does not run `make image`"
 
     readme = (pages.ROOT / "README.md").read_text()
-    named = {re.search(r"`localhost:(\d+)`", readme)[1], re.search(r"http://127\.0\.0\.1:(\d+)", readme)[1]}
+    named = {re.search(r"`localhost:(\d+)`", readme)[1], *re.findall(r"http://127\.0\.0\.1:(\d+)", readme)}
     assert named == {mapping.split(":")[-2] for mapping in first["ports"]}
 
 

@@ -118,6 +118,21 @@ def test_the_topic_of_another_registry_is_read_only_until_it_is_taken_over(clust
     assert [tunnel.register("a", record(f"by {tunnel.host}")) for tunnel in tunnels(cluster)] == [13, 14]
 
 
+def test_a_takeover_forgets_what_the_log_has_lost(cluster):
+    cluster.create(TOPIC)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for schema_id in 1, 2:
+        write(producer, f"s{schema_id}", 1, schema_id)
+    assert producer.flush(GUARD_S) == 0
+    assert [tunnel.ok("GET", "/subjects") for tunnel in tunnels(cluster)] == [["s1", "s2"]] * 2
+
+    cut = call(cluster.leader(TOPIC), "delete_records", 0, timeout_ms=GUARD_S * 1000,
+               topics=[{"name": TOPIC, "partitions": [{"offset": 1}]}])
+    assert cut["topics"][0]["partitions"][0]["error_code"] == 0
+    cluster.cairn("config", "set", MANAGED + "=true", "cleanup.policy=compact", "--topic", TOPIC)
+    assert [tunnel.ok("GET", "/subjects") for tunnel in tunnels(cluster)] == [["s2"]] * 2
+
+
 def test_a_topic_whose_start_was_deleted_is_read_from_there(cluster):
     cluster.create(TOPIC, partitions=2)
     for tunnel in tunnels(cluster):

@@ -75,6 +75,7 @@ Test(avro_schema, normalizes_properties_aliases_and_defaults)
 Test(avro_schema, has_the_full_name_of_a_named_type)
 {
     cr_expect(str_is(schema_name(avro_new(RECORD("a.b.R", ""))), "a.b.R"));
+    cr_expect(str_is(schema_name(avro_new("'string'")), "string"));
     cr_expect(str_is(schema_name(avro_new("['null','int']")), ""));
 }
 

@@ -116,7 +116,7 @@ static bool is_of_topic(struct str name, struct str topic)
 {
     if (str_empty(topic))
         return true;
-    if (name.size < topic.size + 2 || memcmp(name.data, topic.data, (size_t)topic.size) != 0)
+    if (!name.data || name.size < topic.size + 2 || memcmp(name.data, topic.data, (size_t)topic.size) != 0)
         return false;
 
     const char *rest = name.data + topic.size;
