@@ -205,6 +205,7 @@ bool task_take_back(struct registry_task *task)
         return false;
     }
 
+    verify(task->registry != NULL);
     task_move(task, TASK_STEPPING);
     return true;
 }
