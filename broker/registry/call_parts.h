@@ -109,20 +109,20 @@ struct registry_call {
     /* From the method, the path and the query. */
     call_handler *handler;
     const char *change;
-    bool has_context; /* The path begins with /contexts/NAME. */
     struct str context;
     struct subject_name named;
     struct str named_text;
     struct str segment; /* The version, the id or the GUID. */
     struct call_parameter *parameters;
     int parameter_count;
+    bool has_context; /* The path begins with /contexts/NAME. */
 
     /* Of one step. */
     const struct registry_moment *moment;
     const struct registry_state *state;
-    enum registry_step next;
     size_t effort;
     struct subject_name subject; /* The named one, or what its alias stands for. */
+    enum registry_step next;
 
     bool is_answered;
     bool is_continued;  /* A part of the change has been appended, and the response is written. */

@@ -96,7 +96,7 @@ Test(json_schema, ignores_what_confluent_ignores)
         "{'$schema':'https://example.com/mine','x':{'type':1},'definitions':{'a':{'$ref':'missing'}}}",
         "{'$ref':'#/definitions/a','type':1,'definitions':{'a':{}}}",
         "{'properties':{'$id':'#/properties'},'prefixItems':1,'id':2}",
-        "{" IN_DRAFT_4 "'contains':1,'if':2}",
+        ("{" IN_DRAFT_4 "'contains':1,'if':2}"),
         "{'pattern':'(?<=a+)\\\\p{InGreek}^*'}",
         "{'$ref':'#'}",
     };
