@@ -383,6 +383,8 @@ static bool check_dynamic_ref(struct validator *validator, const struct frame *f
                               struct str name)
 {
     struct json_subschema target = json_schema_target(validator->schema, ref);
+    verify(frame != NULL);
+    verify(target.doc != NULL);
     if (find_dynamic(validator, target.resource, name).doc != target.doc)
         return apply_at(validator, frame, target);
 
