@@ -183,6 +183,8 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
     buf_put_u64(out, (uint64_t)checkpoint->stamp.written_ms);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.interval_ms);
     verify(out->size - start == HEADER_BYTES);
+    if (has_schemas && checkpoint->kind < CHECKPOINT_RENEWAL)
+        buf_put_u64(out, checkpoint->renews[CHECKPOINT_SCHEMAS]);
     if (checkpoint->kind == CHECKPOINT_METADATA)
         image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint->image, out});
     if (checkpoint->kind == CHECKPOINT_STATE)
@@ -321,7 +323,7 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     struct cursor in = cursor_of(data + sizeof(uint32_t), size - sizeof(uint32_t) - CRC_BYTES);
     uint16_t version = cursor_u16(&in);
     uint8_t kind = cursor_u8(&in);
-    bool is_known = version == SCHEMAS_VERSION ? kind == CHECKPOINT_RENEWAL || kind == CHECKPOINT_SCHEMAS
+    bool is_known = version == SCHEMAS_VERSION ? kind <= CHECKPOINT_SCHEMAS
                                                : version == FORMAT_VERSION && kind <= CHECKPOINT_RENEWAL;
     if (!is_known)
         return ERR_UNSUPPORTED;
@@ -330,6 +332,10 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     checkpoint->stamp.metadata_offset = take_number(&in, 0);
     checkpoint->stamp.written_ms = take_number(&in, 0);
     checkpoint->stamp.interval_ms = take_number(&in, 0);
+    if (version == SCHEMAS_VERSION && kind < CHECKPOINT_RENEWAL)
+        checkpoint->renews[CHECKPOINT_SCHEMAS] = cursor_u64(&in);
+    if (in.bad)
+        return ERR_CORRUPT;
     if (kind == CHECKPOINT_METADATA) {
         checkpoint->image = image_new();
         checkpoint->image->next_offset = checkpoint->stamp.metadata_offset;

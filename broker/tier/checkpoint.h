@@ -77,9 +77,13 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     VEC(struct checkpoint_topic) topics; /* These three are of CHECKPOINT_STATE. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;
-    uint64_t renews[CHECKPOINT_KINDS]; /* Of CHECKPOINT_RENEWAL: an id for each other kind; 0: none. */
-    struct uuid schemas_topic;         /* These two are of CHECKPOINT_SCHEMAS: the id of _schemas, */
-    struct cursor schemas;             /* and its records. */
+    /*
+     * The ids of the objects that are current as of the stamp; 0: none. A renewal names any kind. Metadata
+     * and state name the schemas, since they advance the cut even if their round ends before its renewal.
+     */
+    uint64_t renews[CHECKPOINT_KINDS];
+    struct uuid schemas_topic; /* These two are of CHECKPOINT_SCHEMAS: the id of _schemas, */
+    struct cursor schemas;     /* and its records. */
 };
 
 /* "CLUSTER/GENERATION/checkpoints/" */

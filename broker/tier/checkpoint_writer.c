@@ -186,8 +186,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         renewal.renews[CHECKPOINT_METADATA] = writer->last[CHECKPOINT_METADATA].id;
     if (may_renew(writer, CHECKPOINT_STATE) && checkpoint_same_content(&round->state, &writer->last_state))
         renewal.renews[CHECKPOINT_STATE] = writer->last[CHECKPOINT_STATE].id;
-    if (round->has_schemas && !round->schemas)
-        renewal.renews[CHECKPOINT_SCHEMAS] = writer->last[CHECKPOINT_SCHEMAS].id;
+    if (!round->schemas)
+        renewal.renews[CHECKPOINT_SCHEMAS] = round->schemas_id;
     writer->why.size = 0;
     enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
     writer->sequence++;
@@ -195,8 +195,10 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         err = put_schemas(writer, round);
     if (!err && round->image) {
         err = put_encoded(writer, round,
-                          &(struct tier_checkpoint){
-                              .kind = CHECKPOINT_METADATA, .stamp = round->stamp, .image = round->image});
+                          &(struct tier_checkpoint){.kind = CHECKPOINT_METADATA,
+                                                    .stamp = round->stamp,
+                                                    .image = round->image,
+                                                    .renews[CHECKPOINT_SCHEMAS] = round->schemas_id});
         writer->last_metadata_offset = err ? -1 : round->stamp.metadata_offset;
     }
     if (!err && !renewal.renews[CHECKPOINT_STATE])

@@ -39,8 +39,8 @@ struct checkpoint_round {
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
 
-    bool has_schemas;                  /* The registry is current as of the stamp... */
-    struct registry_snapshot *schemas; /* ...and this is it; NULL: the last one is still current. */
+    uint64_t schemas_id;               /* The object that has the registry as of the stamp; 0: none has. */
+    struct registry_snapshot *schemas; /* Its content, if this round is to write it. */
     struct schemas_revision schemas_revision;
     struct uuid schemas_topic;
 };

@@ -244,15 +244,16 @@ static void start_writing(struct tiers *tiers)
         (struct checkpoint_stamp){self->confirmed_ms, image->next_offset, wall_ms(tiers), interval_ms(tiers)};
     env->ops->random(env, &round->id, sizeof round->id);
     round->id |= 1;
+    schema_backup_take(tiers, round);
 
-    struct tier_checkpoint state = {.kind = CHECKPOINT_STATE, .stamp = round->stamp};
+    struct tier_checkpoint state = {
+        .kind = CHECKPOINT_STATE, .stamp = round->stamp, .renews[CHECKPOINT_SCHEMAS] = round->schemas_id};
     add_topics(tiers, &state);
     add_partitions(tiers, &state);
     add_groups(tiers, &state);
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
-    schema_backup_take(tiers, round);
     round->prunes = fence_may_delete(tiers);
     round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
                           self->wants_extra || self->is_stopping;

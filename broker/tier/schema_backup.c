@@ -51,10 +51,11 @@ void schema_backup_take(struct tiers *tiers, struct checkpoint_round *round)
     struct schema_backup *self = &tiers->checkpoints.schemas;
     const struct image *image = tiers->view->image;
 
-    round->has_schemas = self->phase == BACKUP_CURRENT && is_wanted(image) &&
-                         self->generation == registry_generation(tiers->registry);
+    bool is_current = self->phase == BACKUP_CURRENT && is_wanted(image) &&
+                      self->generation == registry_generation(tiers->registry);
     schema_backup_cancel(self);
-    if (!round->has_schemas)
+    round->schemas_id = 0;
+    if (!is_current)
         return;
 
     round->schemas_topic = image_topic(image, STR(REGISTRY_TOPIC))->id;
@@ -62,6 +63,7 @@ void schema_backup_take(struct tiers *tiers, struct checkpoint_round *round)
         (struct schemas_revision){self->generation, registry_status_of(tiers->registry).next_offset};
     if (checkpoint_writer_wants_schemas(&tiers->checkpoints.writer, round->schemas_revision))
         round->schemas = registry_snapshot_take(registry_state_of(tiers->registry));
+    round->schemas_id = round->schemas ? round->id : tiers->checkpoints.writer.last[CHECKPOINT_SCHEMAS].id;
 }
 
 void schema_backup_cancel(struct schema_backup *self)

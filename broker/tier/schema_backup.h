@@ -2,12 +2,11 @@
  * schema_backup.h - the schema registry's part in a round of checkpoints; see checkpoints.h.
  *
  * _schemas is compacted, so it cannot be tiered. While it is managed, each broker catches up with its leader
- * in each round, and writes or renews the registry before its other objects. So the store has every schema
- * that was registered before a round's confirmed time. A round whose catch-up fails goes on without the
- * registry, and `cairn restore` then reports that its schemas are older than the cut.
+ * in each round, and writes a changed registry before its other objects, which name it. So the store has
+ * every schema that was registered before any object's confirmed time. A round whose catch-up fails goes on
+ * without the registry, and `cairn restore` then reports that its schemas are older than the cut.
  *
- *     BACKUP_IDLE --a round--> BACKUP_CATCHING_UP --> BACKUP_CURRENT or BACKUP_FAILED --it writes-->
- * BACKUP_IDLE
+ *     IDLE --a round--> CATCHING_UP --> CURRENT or FAILED --it writes--> IDLE
  *
  * OWNER: struct checkpoints. THREAD: the control loop.
  */

@@ -56,8 +56,7 @@ def restore(node, *options):
     return json.loads(done.stdout)[0]
 
 
-def lose(cluster):
-    """Once the store has all that was done so far."""
+def wait_until_stored(cluster):
     now_ms = time.time() * 1000
 
     def is_stored():
@@ -65,6 +64,11 @@ def lose(cluster):
         return (report["cut_ms"] or 0) > now_ms and report["bytes"] and "caught up" not in str(report["differences"])
 
     wait_for(is_stored, "a checkpoint")
+
+
+def lose(cluster):
+    """Once the store has all that was done so far."""
+    wait_until_stored(cluster)
     for node in cluster.nodes.values():
         node.kill()
     for node in cluster.nodes.values():
@@ -104,8 +108,9 @@ def test_unchanged_schemas_are_renewed_and_lost_ones_are_reported(clusters, tmp_
     cluster = tiered_cluster(clusters, 1, tmp_path)
     node = cluster.nodes[1]
     fill(cluster, TIERED)
+    wait_until_stored(cluster)
+    wait_for(lambda: rounds("schemas")[-1:] < rounds("renewal")[-1:], "a round that only renews the schemas")
     lose(cluster)
-    assert rounds("schemas")[-1] < rounds("renewal")[-1]
     assert restore(node, "--dry-run")["missing"] == []
 
     max(tmp_path.glob("*/*/checkpoints/1/*.schemas")).unlink()
@@ -117,6 +122,19 @@ def test_unchanged_schemas_are_renewed_and_lost_ones_are_reported(clusters, tmp_
     cluster.start()
     assert ask(node, "GET", "/subjects") == []
     assert register(node, "new", avro("New")) > 1000 * ID_GAP
+
+
+def test_a_round_that_ends_before_its_renewal_lacks_no_schemas(clusters, tmp_path):
+    cluster = tiered_cluster(clusters, 1, tmp_path)
+    node = cluster.nodes[1]
+    ids, _ = fill(cluster, TIERED)
+    wait_until_stored(cluster)
+    accept(cluster, "orders", framed(ids[0]))
+    lose(cluster)
+
+    for path in tmp_path.glob("*/*/checkpoints/1/*.renewal"):
+        path.unlink()
+    assert restore(node, "--dry-run")["missing"] == []
 
 
 # ---- cairn export and cairn import ----

@@ -87,6 +87,10 @@ static bool is_newer(const struct checkpoint_stamp *stamp, const struct checkpoi
 
 static void find_newest(struct restore_source *source)
 {
+    /* Metadata and state vouch for schemas as of their own round, so they go before they are renewed. */
+    for (size_t i = 0; i < source->checkpoints.count; i++)
+        if (source->checkpoints.items[i].name.kind < CHECKPOINT_RENEWAL)
+            apply_renewal(source, &source->checkpoints.items[i].content);
     for (size_t i = 0; i < source->checkpoints.count; i++)
         if (source->checkpoints.items[i].name.kind == CHECKPOINT_RENEWAL)
             apply_renewal(source, &source->checkpoints.items[i].content);
