@@ -3,9 +3,50 @@
 
 #include "broker/metadata/levels.h"
 
+#include <stdlib.h>
+
 static bool is_true(const struct topic_configs *configs, const char *key)
 {
     return str_is(configs->get(configs, key), "true");
+}
+
+/* Returns 0 for a config that the topic does not have. */
+static long long number_of(struct str value)
+{
+    char text[64];
+
+    if (value.size <= 0)
+        return 0;
+    text_join(text, sizeof text, value, "");
+    return strtoll(text, NULL, 10);
+}
+
+static long long number_before(const struct image *image, const char *key)
+{
+    const char *value = image_config(image, RESOURCE_TOPIC, STR(REGISTRY_TOPIC), key);
+    return value ? number_of(str_of(value)) : 0;
+}
+
+/* With two replicas, min.insync.replicas=1 is the only way to take changes while a broker is down. */
+static const char *why_less_durable(const struct image *image, const struct topic_configs *configs)
+{
+    const struct topic *topic = image_topic(image, configs->topic);
+    const char *flush = "flush.messages", *min_isr = "min.insync.replicas";
+
+    if (!topic || !topic_is_registry_managed(image, configs->topic))
+        return NULL;
+
+    if (number_before(image, flush) == 1 && number_of(configs->get(configs, flush)) != 1)
+        return "keeps flush.messages=1, because a power failure could lose a schema id. To change it anyway, "
+               "first delete " REGISTRY_MANAGED;
+
+    bool has_spare_replica = topic->partitions[0].replicas.count > 2;
+    if (has_spare_replica && number_before(image, min_isr) > 1 &&
+        number_of(configs->get(configs, min_isr)) < 2)
+        return "keeps min.insync.replicas above 1, because one failed disk could lose a schema id. To change "
+               "it "
+               "anyway, first delete " REGISTRY_MANAGED;
+    return NULL;
 }
 
 /* The topic's own cleanup.policy counts, since a broker's default can change. It also rules out tiering. */
@@ -24,7 +65,7 @@ static const char *why_unfit(const struct controller *controller, const struct t
         return "needs the topic config cleanup.policy=compact, because retention would delete schemas";
     if (is_true(configs, "unclean.leader.election.enable"))
         return "needs unclean.leader.election.enable=false, because a schema id could be given twice";
-    return NULL;
+    return why_less_durable(controller->image, configs);
 }
 
 /* AlterConfigs deletes every config that it does not name, and would turn on retention as it lifts the guard.

@@ -17,12 +17,12 @@ static const struct meta_partition *partition(void)
     return image_topic(cluster.controller->image, STR(REGISTRY_TOPIC))->partitions;
 }
 
-static void begin(void)
+static void begin(int16_t brokers)
 {
     const struct create_topics_request_topic topic = {
-        .name = STR(REGISTRY_TOPIC), .num_partitions = 1, .replication_factor = 2};
+        .name = STR(REGISTRY_TOPIC), .num_partitions = 1, .replication_factor = brokers};
 
-    cluster_begin(2, NULL);
+    cluster_begin(brokers, NULL);
     cr_assert_eq(cluster_create(topic).error_code, KE_NONE);
     cr_assert_eq(set("cleanup.policy", "compact"), KE_NONE);
 }
@@ -49,7 +49,7 @@ static int16_t register_old_broker(int32_t id)
 
 Test(registry_controller, an_old_broker_blocks_the_config_and_cannot_join_after_it)
 {
-    begin();
+    begin(2);
     cr_assert_eq(register_old_broker(3), KE_NONE);
     int64_t offset = cluster.controller->image->next_offset;
     cr_expect_eq(set(REGISTRY_MANAGED, "true"), KE_INVALID_CONFIG);
@@ -68,7 +68,7 @@ Test(registry_controller, an_old_broker_blocks_the_config_and_cannot_join_after_
 
 Test(registry_controller, the_config_is_refused_while_the_topic_is_mirrored)
 {
-    begin();
+    begin(2);
     controller_set_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR(REGISTRY_TOPIC),
                           STR(MIRRORED_KEY_MIRROR), STR("m"));
     cr_expect_eq(set(REGISTRY_MANAGED, "true"), KE_INVALID_CONFIG);
@@ -77,7 +77,7 @@ Test(registry_controller, the_config_is_refused_while_the_topic_is_mirrored)
 
 Test(registry_controller, no_unclean_election_happens_until_the_config_is_removed)
 {
-    begin();
+    begin(2);
     cr_assert_eq(set(REGISTRY_MANAGED, "true"), KE_NONE);
     cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "unclean.leader.election.enable", CONFIG_SET, "true"),
                  KE_NONE);
@@ -91,5 +91,38 @@ Test(registry_controller, no_unclean_election_happens_until_the_config_is_remove
 
     cr_assert_eq(set(REGISTRY_MANAGED, "false"), KE_NONE);
     cr_expect_eq(partition()->leader, follower);
+    cluster_end();
+}
+
+static void begin_durable(int16_t brokers)
+{
+    begin(brokers);
+    cr_assert_eq(set("flush.messages", "1"), KE_NONE);
+    cr_assert_eq(set("min.insync.replicas", "3"), KE_NONE);
+    cr_assert_eq(set(REGISTRY_MANAGED, "true"), KE_NONE);
+}
+
+Test(registry_controller, the_topic_stays_durable_until_the_config_is_removed)
+{
+    const char *const weaker[][2] = {{"flush.messages", "2"}, {"min.insync.replicas", "1"}};
+
+    begin_durable(3);
+    cr_expect_eq(set("min.insync.replicas", "2"), KE_NONE);
+    for (size_t i = 0; i < countof(weaker); i++) {
+        cr_expect_eq(set(weaker[i][0], weaker[i][1]), KE_INVALID_CONFIG);
+        cr_expect_eq(cluster_config(RESOURCE_TOPIC, REGISTRY_TOPIC, weaker[i][0], CONFIG_DELETE, ""),
+                     KE_INVALID_CONFIG);
+    }
+
+    cr_assert_eq(set(REGISTRY_MANAGED, "false"), KE_NONE);
+    for (size_t i = 0; i < countof(weaker); i++)
+        cr_expect_eq(set(weaker[i][0], weaker[i][1]), KE_NONE);
+    cluster_end();
+}
+
+Test(registry_controller, two_replicas_may_tolerate_a_broker_that_is_down)
+{
+    begin_durable(2);
+    cr_expect_eq(set("min.insync.replicas", "1"), KE_NONE);
     cluster_end();
 }
