@@ -30,7 +30,7 @@ dist) wanted="$build $dist nasm" ;;
 dist-arm64) wanted="$build $dist gcc-aarch64-linux-gnu libc6-dev-arm64-cross libstdc++-12-dev-arm64-cross" ;;
 release) wanted="$build $tests $debian clang fish git iproute2 lintian man-db musl-tools qemu-user zsh" ;; # tests/release/
 interop)
-    wanted="$build $tests python3-jsonschema python3-pip"
+    wanted="$build $tests python3-pip"
     wanted="$wanted libprotobuf-dev libprotoc-dev grpc-proto golang-github-gogo-googleapis-dev" # For their .proto files.
     command -v javac >/dev/null || wanted="$wanted openjdk-17-jdk-headless"
     command -v mvn >/dev/null || wanted="$wanted maven"
