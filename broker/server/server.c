@@ -18,6 +18,7 @@
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
 #include "broker/shell/http_parser.h"
+#include "broker/shell/loader_tables.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/log_output.h"
 #include "broker/shell/store.h"
@@ -418,6 +419,7 @@ static void watch(struct process *process)
     event_add(&process->term, NULL);
     event_add(&process->interrupt, NULL);
     heap_raise_thresholds();
+    loader_tables_release();
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* A write beyond `ulimit -f` fails then, and that is told. */
     process->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
