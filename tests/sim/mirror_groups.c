@@ -87,14 +87,15 @@ struct mover {
 static void check_offset(struct mover *mover, int64_t offset)
 {
     struct world *world = mover->client.process.world;
-    int64_t end = world->source->topics[0].partitions[0].end;
+    const struct source_partition *source = &world->source->topics[0].partitions[0];
+    bool is_at_end = offset >= 0 && source_ends_at(source, offset);
 
     if (mover->reset[mover->group] && offset != 0)
         world_fail(world, "L4", "group %s was reset to 0 and is at %lld", ids[mover->group],
                    (long long)offset);
-    if (mover->group == RUNNING_SHARE && mover->promoted && mover->planned && offset != end)
+    if (mover->group == RUNNING_SHARE && mover->promoted && mover->planned && !is_at_end)
         world_fail(world, "L4", "the share group starts at %lld, and at %lld at the source",
-                   (long long)offset, (long long)end);
+                   (long long)offset, (long long)source->end);
     mover->checked[mover->group] |= mover->promoted;
 }
 
