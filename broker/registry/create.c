@@ -7,15 +7,15 @@
 #include "broker/registry/parts.h"
 
 #include "broker/controller/decommission.h"
-#include "broker/metadata/registry_topic.h"
 #include "broker/quorum/channel.h"
+#include "broker/registry/topic_configs.h"
 
 /* The connection is shared with heartbeats, and a timeout would close it. */
 enum { CREATE_MS = 30000, CREATE_VERSION = 7 };
 
 static int16_t replication_factor(const struct registry *registry)
 {
-    const char *key = "offsets.topic.replication.factor";
+    const char *key = REGISTRY_REPLICAS_CONFIG;
     const struct config *config = registry->parts.runtime->config;
     const struct image *image = registry->parts.view->image;
     const struct image_broker *broker;
@@ -63,17 +63,11 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
 
 static void ask_controller(struct registry *registry)
 {
-    const char *min_isr = config_text(registry->parts.runtime->config, "transaction.state.log.min.isr");
-    struct create_topics_request_config configs[] = {{STR(REGISTRY_MANAGED), STR("true")},
-                                                     {STR("cleanup.policy"), STR("compact")},
-                                                     {STR("flush.messages"), STR("1")},
-                                                     {STR("max.message.bytes"), STR("2097152")},
-                                                     {STR("min.insync.replicas"), str_of(min_isr)},
-                                                     {STR("unclean.leader.election.enable"), STR("false")}};
+    struct registry_topic_configs configs = registry_topic_configs(registry->parts.runtime->config);
     struct create_topics_request_topic topic = {.name = STR(REGISTRY_TOPIC),
                                                 .num_partitions = 1,
                                                 .replication_factor = replication_factor(registry),
-                                                .configs = {configs, countof(configs)}};
+                                                .configs = {configs.items, countof(configs.items)}};
 
     registry->is_creating = true;
     channel_call(registry->parts.quorum,

@@ -319,6 +319,40 @@ def test_a_single_node_does_not_reuse_a_plan_that_its_source_has_outrun(single, 
     assert values_of(copy.start(), "events") == ["one", "two"]
 
 
+def test_a_plan_is_not_reused_once_its_cluster_has_made_a_claim(single, tmp_path):
+    node = single.nodes[1]
+    lose(single)
+    first = restore(node)["generation"]
+    single.start()
+    wait_for(lambda: checkpoints(tmp_path, "metadata", first), "the restored cluster's checkpoint")
+    lose(single)
+    shutil.rmtree(next(tmp_path.glob("*/%s/checkpoints" % first)))
+
+    assert restore(node)["generation"] != first
+
+
+@pytest.mark.parametrize("was_started", [False, True])
+def test_a_plan_is_not_reused_once_another_generation_has_gone_on(single, clusters, tmp_path, was_started):
+    node = single.nodes[1]
+    lose(single)
+    first = restore(node)["generation"]
+    if was_started:
+        single.start()
+        wait_for(lambda: checkpoints(tmp_path, "metadata", first), "the restored cluster's checkpoint")
+    lose(single)
+
+    elsewhere = clusters(nodes=1, start=False, **settings(tmp_path))
+    second = restore(elsewhere.nodes[1])["generation"]
+    write(elsewhere.start(), "events", ["two"])
+    wait_for_cut(elsewhere.nodes[1])
+    lose(elsewhere)
+    for directory in list(tmp_path.glob("*/" + first)):
+        shutil.rmtree(directory)
+
+    assert restore(node)["source_generation"] == second
+    assert values_of(single.start(), "events") == ["one", "two"]
+
+
 def test_the_report_names_a_dynamic_guard_that_is_not_applied(single):
     single.cairn("config", "set", "--broker", 1, "ssl.client.auth=required")
     wait_for(lambda: any("ssl.client.auth of broker 1 is not applied" in note for note in wait_for_cut(single.nodes[1])["differences"]), "the note")

@@ -9,6 +9,7 @@
  *   restore_image.c    the new cluster's metadata
  *   restore_guards.c   the protection that dynamic configs gave the listeners
  *   restore_plan.c     how all nodes come to use the same plan
+ *   restore_history.c  what has happened since the last plan
  *   restore_format.c   the plan's bytes
  *   restore_target.c   the node's directories
  *   restore_report.c   text and JSON
@@ -47,6 +48,16 @@ struct restore_source {             /* One generation of one cluster. */
     VEC(int32_t) writers;                      /* Brokers that have written any object there. */
     int64_t newest_ms;
     struct findings findings; /* Damaged objects, as differences. */
+    int32_t other_copies;     /* Of the chosen one: its cluster's generations that it does not continue. */
+};
+
+typedef VEC(struct restore_source) source_list;
+
+struct restore_history { /* Since the plan was made. */
+    bool started;        /* Its cluster has written any object, even if only a claim. */
+    bool took_part;      /* This node has used it, or was in its cluster. */
+    bool stale;          /* Its cluster or its source has gone on for long. */
+    int64_t missed_ms;   /* For how long its source has gone on; 0: it has not. */
 };
 
 struct restore_plan {
@@ -80,6 +91,7 @@ struct restore_draft {
     struct findings findings;
     struct restore_plan plan;
     struct buf schemas; /* The records of plan.schemas. */
+    bool adds_registry; /* No checkpoint has _schemas: see restore_schemas_add_topic(). */
 };
 
 /* ---- restore.c ---- */
@@ -88,11 +100,17 @@ bool restore_store_failed(struct restore *restore, enum err err, struct buf *why
 bool restore_voters_are_stopped(struct restore *restore);
 
 /* ---- restore_source.c ---- */
+bool restore_source_list(struct restore *restore, source_list *sources); /* It sets only their names. */
 bool restore_source_load(struct restore *restore, struct restore_source *source); /* Its name is set. */
 bool restore_source_choose(struct restore *restore, struct restore_source *source);
 /* Do cluster.id and --from allow it? */
 bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation);
+/* Is it that generation, or has it inherited that one? */
+bool restore_source_continues(const struct restore_source *source, uint64_t generation);
 void restore_source_free(struct restore_source *source);
+
+/* ---- restore_history.c ---- */
+bool restore_history_read(struct restore *restore, struct restore_history *history); /* It needs `plan`. */
 
 /* ---- restore_cut.c ---- */
 bool restore_is_tiered(const struct image *image, const struct topic *topic);
@@ -110,6 +128,8 @@ void restore_missing_segments(struct findings *findings, const struct restored_p
 void restore_missing_checkpoints(struct findings *findings, const struct restore_source *source);
 
 /* ---- restore_schemas.c ---- */
+/* Adds _schemas to the source's metadata if it may have been created after that, and then returns true. */
+bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source);
 void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets plan.schemas. */
 
 /* ---- restore_image.c ---- */

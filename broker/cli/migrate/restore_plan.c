@@ -19,7 +19,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-enum { CLAIM_TRIES = 40, CLAIM_PAUSE_MS = 500, STALE_MS = 3600000 };
+enum { CLAIM_TRIES = 40, CLAIM_PAUSE_MS = 500 };
 
 static uint64_t random_number(void)
 {
@@ -144,7 +144,9 @@ static bool make_plan(struct restore *restore)
     restore->joined = false;
     if (!restore_source_choose(restore, &source))
         return false;
+    bool adds_registry = restore_schemas_add_topic(restore, &source);
     struct restore_draft draft = {.source = &source,
+                                  .adds_registry = adds_registry,
                                   .image = image_clone(source.metadata->image),
                                   .findings = source.findings,
                                   .plan = {.generation = random_number(),
@@ -195,33 +197,6 @@ static bool publish_plan(struct restore *restore)
 }
 
 /* ---- an earlier plan ---- */
-
-struct history {       /* Since the plan was made. */
-    bool started;      /* Its cluster has written checkpoints. */
-    bool took_part;    /* This node has used it, or was in its cluster. */
-    bool stale;        /* Its source has gone on for long. */
-    int64_t missed_ms; /* For how long its source has gone on; 0 or less: it has not. */
-};
-
-static bool read_history(struct restore *restore, struct history *history)
-{
-    const struct restore_plan *plan = &restore->plan;
-    struct restore_source source = {.generation = plan->generation};
-    struct tier_place place;
-    tier_place_cluster(&place, plan->metadata.image->cluster_id);
-    memcpy(source.cluster, place.cluster, sizeof source.cluster);
-    bool good = restore_source_load(restore, &source);
-    history->started = source.writers.count > 0;
-    for (size_t i = 0; i < source.writers.count; i++)
-        history->took_part |= source.writers.items[i] == restore->node.node_id;
-    history->stale = source.newest_ms - plan->made_ms > STALE_MS;
-    source.generation = plan->source_generation;
-    good = good && restore_source_load(restore, &source);
-    history->stale |= source.newest_ms - plan->made_ms > STALE_MS;
-    history->missed_ms = source.newest_ms - plan->made_ms;
-    restore_source_free(&source);
-    return good;
-}
 
 /* Otherwise another node may be using the plan at this moment, so only --new replaces it. */
 static bool is_only_node(const struct restore *restore)
@@ -280,12 +255,12 @@ static bool fits_node(struct restore *restore)
 bool restore_plan_get(struct restore *restore)
 {
     struct rounds rounds;
-    struct history history = {0};
+    struct restore_history history = {0};
     name_plans(restore);
     if (!list_rounds(restore, &rounds))
         return false;
     history.took_part = rounds.latest && rounds.used == rounds.latest;
-    if (rounds.latest && (!read_plan(restore, &rounds) || !read_history(restore, &history)))
+    if (rounds.latest && (!read_plan(restore, &rounds) || !restore_history_read(restore, &history)))
         return false;
     /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
     bool is_own = history.took_part || restore->plan.metadata.node_id == restore->node.node_id;

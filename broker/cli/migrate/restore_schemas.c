@@ -2,13 +2,65 @@
  * restore_schemas.c - the schema registry; see restore.h.
  *
  * Records that were uploaded after the last checkpoint may carry ids that no checkpoint has. So the restored
- * registry leaves a gap, and such a record never passes for one of a later schema.
+ * registry leaves a gap, and such a record never passes for one of a later schema. Each other copy of the
+ * cluster in the store may have been restored from the same checkpoint, and adds one more gap.
  */
 #include "broker/cli/migrate/restore.h"
-#include "broker/metadata/registry_topic.h"
+#include "broker/metadata/levels.h"
 #include "broker/registry/state_ids.h"
+#include "broker/registry/topic_configs.h"
 
-enum { ID_GAP = 1000000, UNKNOWN_ID_GAP = 1000000000 };
+enum { ID_GAP = 1000000, UNKNOWN_ID_GAP = 1000000000, COPIES_MAX = 1000 };
+
+/* ---- a registry that is newer than the last checkpoint ---- */
+
+static bool may_have_had_registry(const struct config *config, const struct image *image)
+{
+    const char *listeners = config_text(config, "schema.registry.listeners");
+    struct str first;
+
+    return listeners && list_next(&listeners, &first) && image->brokers.count &&
+           image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS &&
+           brokers_support_level(image, CAIRN_SCHEMAS);
+}
+
+static struct id_list choose_replicas(const struct config *config, const struct image *image)
+{
+    struct id_list replicas = {0};
+    const struct image_broker *broker;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        if (replicas.count < config_int(config, REGISTRY_REPLICAS_CONFIG) &&
+            replicas.count < (int32_t)countof(replicas.ids))
+            ids_add(&replicas, broker->info.id);
+    return replicas;
+}
+
+bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source)
+{
+    const struct config *config = &restore->node.config;
+    struct image *image = source->metadata->image;
+    if (image_topic(image, STR(REGISTRY_TOPIC)) || !may_have_had_registry(config, image))
+        return false;
+
+    struct uuid id = restore_directory_id(source->generation, source->other_copies, REGISTRY_TOPIC);
+    struct meta_partition partition = {
+        .topic_id = id, .replicas = choose_replicas(config, image), .leader = -1};
+    image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {id, STR(REGISTRY_TOPIC)}});
+    image_apply(image, &(struct meta_record){.type = META_PARTITION, .partition = partition});
+
+    struct registry_topic_configs configs = registry_topic_configs(config);
+    for (size_t i = 0; i < countof(configs.items); i++)
+        restore_image_set(image, RESOURCE_TOPIC, REGISTRY_TOPIC, configs.items[i].name.data,
+                          configs.items[i].value.data);
+
+    if (image_feature(image, CAIRN_FEATURE) < CAIRN_SCHEMAS)
+        image_apply(image, &(struct meta_record){.type = META_FEATURE,
+                                                 .feature = {STR(CAIRN_FEATURE), CAIRN_SCHEMAS}});
+    return true;
+}
+
+/* ---- its records ---- */
 
 static const struct tier_checkpoint *find_newest(const struct restore_source *source, struct uuid topic_id)
 {
@@ -42,14 +94,14 @@ static void load(struct findings *findings, const struct tier_checkpoint *checkp
 }
 
 static void describe(struct restore_draft *draft, const struct tier_checkpoint *checkpoint,
-                     const struct registry_state *state)
+                     const struct registry_state *state, int32_t gap)
 {
     char time[TIME_TEXT];
 
     restore_time_print(checkpoint->stamp.confirmed_ms, time);
     findings_differ(&draft->findings,
                     "the schema registry has %lld versions, as of %s. New schema ids continue %d higher",
-                    (long long)registry_state_counts(state).versions, time, ID_GAP);
+                    (long long)registry_state_counts(state).versions, time, gap);
     if (checkpoint->stamp.confirmed_ms < draft->plan.cut_ms)
         findings_differ(&draft->findings,
                         RESTORE_MISSING "no checkpoint has the schemas that were registered after %s, so "
@@ -76,17 +128,24 @@ void restore_schemas_choose(struct restore_draft *draft)
 
     const struct tier_checkpoint *newest = find_newest(draft->source, topic->id);
     struct registry_state *state = registry_state_new();
+    int32_t copies = draft->source->other_copies < COPIES_MAX ? draft->source->other_copies : COPIES_MAX;
+    int32_t gap = (newest || draft->adds_registry ? ID_GAP : UNKNOWN_ID_GAP) + copies * ID_GAP;
+
     if (newest) {
         load(&draft->findings, newest, state);
-        describe(draft, newest, state);
+        describe(draft, newest, state, gap);
+    } else if (draft->adds_registry) {
+        findings_differ(&draft->findings,
+                        "the schema registry was empty at the last checkpoint. New schema ids begin above %d",
+                        gap);
     } else {
         findings_differ(&draft->findings,
                         RESTORE_MISSING "no checkpoint has the schema registry, so it is empty. New schema "
                                         "ids begin above %d",
-                        UNKNOWN_ID_GAP);
+                        gap);
     }
 
-    registry_state_skip_ids(state, newest ? ID_GAP : UNKNOWN_ID_GAP);
+    registry_state_skip_ids(state, gap);
     registry_state_export(state, put_record, &draft->schemas);
     registry_state_free(state);
     draft->plan.schemas =

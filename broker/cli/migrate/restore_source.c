@@ -6,8 +6,6 @@
 
 enum { LOAD_TRIES = 4, GENERATION_DIGITS = 16, HEX = 16 };
 
-typedef VEC(struct restore_source) source_list;
-
 /* ---- one generation ---- */
 
 struct listing {
@@ -176,6 +174,28 @@ static enum err list_generations(struct store *store, source_list *sources, stru
     }
 }
 
+bool restore_source_list(struct restore *restore, source_list *sources)
+{
+    struct buf why = {0};
+    enum err err = list_generations(restore->store, sources, &why);
+    bool good = !err || restore_store_failed(restore, err, &why);
+
+    buf_free(&why);
+    return good;
+}
+
+bool restore_source_continues(const struct restore_source *source, uint64_t generation)
+{
+    struct tier_generations inherited = {0};
+    if (source->metadata)
+        inherited = image_tier_generations(source->metadata->image);
+
+    for (int i = 0; i < inherited.count; i++)
+        if (inherited.ids[i] == generation)
+            return true;
+    return source->generation == generation;
+}
+
 static bool is_spelled(const char *cluster_id, const char *spelling)
 {
     struct tier_place a, b;
@@ -276,6 +296,8 @@ static void note_others(const source_list *sources, struct restore_source *chose
     char time[TIME_TEXT];
     for (const struct restore_source *other = sources->items; other < sources->items + sources->count;
          other++) {
+        chosen->other_copies += strcmp(other->cluster, chosen->cluster) == 0 &&
+                                !restore_source_continues(chosen, other->generation);
         if (other == chosen || (!other->metadata && !other->writers.count))
             continue;
         findings_differ(&chosen->findings, "the store also has generation %016llx of cluster %s (%s%s)",
@@ -296,16 +318,14 @@ static bool find_segment(void *context, const struct store_object *object)
 static bool note_unrestorable(struct restore *restore, const struct restore_source *other,
                               struct restore_source *chosen)
 {
-    struct tier_generations inherited = image_tier_generations(chosen->metadata->image);
     char prefix[STORE_KEY_MAX];
     struct buf why = {0};
     bool has_segment = false;
 
     if (other->metadata || !restore_source_is_wanted(restore, other->cluster, other->generation))
         return true;
-    for (int i = 0; i < inherited.count; i++)
-        if (inherited.ids[i] == other->generation)
-            return true;
+    if (restore_source_continues(chosen, other->generation))
+        return true;
 
     snprintf(prefix, sizeof prefix, "%s/%016llx/", other->cluster, (unsigned long long)other->generation);
     enum err err = restore->store->ops->list(restore->store, prefix, "", find_segment, &has_segment, &why);
@@ -325,10 +345,8 @@ bool restore_source_choose(struct restore *restore, struct restore_source *sourc
 {
     source_list sources = {0};
     struct restore_source *chosen = NULL;
-    struct buf why = {0};
     size_t candidates = 0;
-    enum err err = list_generations(restore->store, &sources, &why);
-    bool good = !err || restore_store_failed(restore, err, &why);
+    bool good = restore_source_list(restore, &sources);
     for (size_t i = 0; good && i < sources.count; i++)
         if (restore_source_is_wanted(restore, sources.items[i].cluster, sources.items[i].generation))
             good = restore_source_load(restore, &sources.items[i]);
@@ -352,6 +370,5 @@ bool restore_source_choose(struct restore *restore, struct restore_source *sourc
     for (size_t i = 0; i < sources.count; i++)
         restore_source_free(&sources.items[i]);
     vec_free(&sources);
-    buf_free(&why);
     return good;
 }
