@@ -1,8 +1,12 @@
 /* call_batch.c - when a call may change the state, and the records by which it does. See call_parts.h. */
 #include "broker/registry/call_parts.h"
+#include "broker/registry/state_ids.h"
 
 /* What a record with a schema leaves free for those that go with it, which have at most a subject's size. */
 enum { BATCH_RESERVE = 10000 };
+
+/* It is less than the gap that a restore leaves, so that a restore skips these ids too. */
+enum { PROMOTION_ID_GAP = 100000 };
 
 void call_free_batch(struct call_batch *batch)
 {
@@ -62,7 +66,8 @@ bool call_add_tombstone(struct registry_call *call, struct entry_key key)
 static bool add_highest_id(struct registry_call *call, const struct stored_context *context)
 {
     return call_add_entry(call, &(struct entry){.key = {ENTRY_HIGHEST_ID, {context->name, STR("")}, 0},
-                                                .id = context->highest_id});
+                                                .id = context->highest_id,
+                                                .promoted_epoch = context->promoted_epoch});
 }
 
 void call_keep_highest_id(struct registry_call *call)
@@ -100,6 +105,24 @@ bool call_may_change(struct registry_call *call)
     if (call->batch.records.count)
         call->next = REGISTRY_APPEND_PART;
     return !call->batch.records.count;
+}
+
+bool call_may_take_id(struct registry_call *call)
+{
+    const struct stored_context *context = state_context(call->state, call->subject.context);
+    int32_t epoch = call->moment->forced_epoch;
+
+    if (!epoch || (context && context->promoted_epoch == epoch))
+        return true;
+    if (!call_may_change(call))
+        return false;
+
+    int32_t last_id = registry_state_last_id(call->state, call->subject.context);
+    call_add_entry(call, &(struct entry){.key = {ENTRY_HIGHEST_ID, {call->subject.context, STR("")}, 0},
+                                         .id = registry_id_after_gap(last_id, PROMOTION_ID_GAP),
+                                         .promoted_epoch = epoch});
+    call->next = REGISTRY_APPEND_PART;
+    return false;
 }
 
 bool call_check_writable(struct registry_call *call)

@@ -223,6 +223,11 @@ bool call_add_entry(struct registry_call *call, const struct entry *entry);
 bool call_add_tombstone(struct registry_call *call, struct entry_key key); /* If the state has the key. */
 
 void call_keep_highest_id(struct registry_call *call); /* Before a version of `subject` is removed. */
+/*
+ * After a forced promotion, copied records may carry ids whose schemas were not copied. So each context skips
+ * some ids before it gives the first new one. false: the call takes another step, or has failed.
+ */
+bool call_may_take_id(struct registry_call *call);
 bool call_check_size(struct registry_call *call, const struct entry *entry);
 
 void call_append(struct registry_call *call); /* The response must be written. */

@@ -363,6 +363,9 @@ static bool choose_id(struct registry_call *call, struct entry *entry)
         }
     }
 
+    if (!call_may_take_id(call))
+        return false;
+
     int32_t last_id = registry_state_last_id(call->state, call->subject.context);
     if (last_id == INT32_MAX)
         return call_fail(call, CALL_NOT_PERMITTED, "The context has reached the highest id, 2^31-1.");

@@ -144,7 +144,9 @@ static const char *read_value(const struct doc *value, struct arena *arena, stru
         return NULL;
     case ENTRY_DELETE_SUBJECT:
         return text_int32(doc_get(value, "version"), 0, &entry->deleted_up_to) ? NULL : "it has no version";
-    case ENTRY_HIGHEST_ID: return text_int32(doc_get(value, "id"), 0, &entry->id) ? NULL : "it has no id";
+    case ENTRY_HIGHEST_ID:
+        text_int32(doc_get(value, "promotedEpoch"), 0, &entry->promoted_epoch);
+        return text_int32(doc_get(value, "id"), 0, &entry->id) ? NULL : "it has no id";
     default: return NULL;
     }
 }
@@ -308,7 +310,11 @@ void entry_put_value(struct buf *out, const struct entry *entry)
     case ENTRY_CONFIG: settings_put(out, &entry->config, settings_name(SETTING_LEVEL)); break;
     case ENTRY_MODE: text_put_string(out, "mode", str_of(settings_mode_name(entry->mode))); break;
     case ENTRY_DELETE_SUBJECT: text_put_number(out, "version", entry->deleted_up_to); break;
-    case ENTRY_HIGHEST_ID: text_put_number(out, "id", entry->id); break;
+    case ENTRY_HIGHEST_ID:
+        text_put_number(out, "id", entry->id);
+        if (entry->promoted_epoch)
+            text_put_number(out, "promotedEpoch", entry->promoted_epoch);
+        break;
     default: break;
     }
     text_put(out, "}");

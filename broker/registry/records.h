@@ -6,6 +6,9 @@
  *
  *     {"keytype":"NOOP","magic":0,"highestIdOf":"."} -> {"id":17}
  *
+ * The value also has "promotedEpoch" once the context has skipped the ids that a forced promotion may have
+ * missed.
+ *
  * PURE.
  */
 #ifndef BROKER_REGISTRY_RECORDS_H
@@ -42,7 +45,8 @@ struct entry {
     struct registry_schema schema;
     struct settings config;
     enum subject_mode mode;
-    int32_t deleted_up_to; /* The version of ENTRY_DELETE_SUBJECT. */
+    int32_t deleted_up_to;  /* The version of ENTRY_DELETE_SUBJECT. */
+    int32_t promoted_epoch; /* Of ENTRY_HIGHEST_ID; 0: none. */
 };
 
 /* false: `why` has the reason. The entry is then a tombstone if its key can be read, and else ENTRY_OTHER. */

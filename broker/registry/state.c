@@ -104,6 +104,7 @@ static void apply_to_context(struct registry_state *state, const struct entry *e
     } else {
         context->has_id_record = !entry->is_tombstone;
         context->recorded_id = entry->id;
+        context->promoted_epoch = entry->is_tombstone ? 0 : entry->promoted_epoch;
     }
 }
 

@@ -42,6 +42,12 @@ int32_t registry_state_last_id(const struct registry_state *state, struct str co
     return global ? global->highest_id : 0;
 }
 
+int32_t registry_id_after_gap(int32_t last_id, int32_t count)
+{
+    int32_t half = (INT32_MAX - last_id) / 2;
+    return last_id + (count < half ? count : half);
+}
+
 void registry_state_skip_ids(struct registry_state *state, int32_t count)
 {
     state_add_context(state, STR(""));
@@ -51,8 +57,6 @@ void registry_state_skip_ids(struct registry_state *state, int32_t count)
          context = state_context_after(state, context->name)) {
         if (!context->highest_id)
             context->highest_id = before_first;
-
-        int32_t half = (INT32_MAX - context->highest_id) / 2;
-        context->highest_id += count < half ? count : half;
+        context->highest_id = registry_id_after_gap(context->highest_id, count);
     }
 }

@@ -20,7 +20,10 @@ uint64_t registry_state_removals(const struct registry_state *state);
  */
 int32_t registry_state_last_id(const struct registry_state *state, struct str context);
 
-/* Leaves out the next `count` ids of each context, also of future ones, but at most half of those left. */
+/* Returns the last id once `count` more are left out, but at most half of those that remain. */
+int32_t registry_id_after_gap(int32_t last_id, int32_t count);
+
+/* Leaves such a gap in each context, also in future ones. */
 void registry_state_skip_ids(struct registry_state *state, int32_t count);
 
 #endif

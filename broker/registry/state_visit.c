@@ -82,8 +82,9 @@ static void export_contexts(struct exporter *exporter, const struct registry_sta
          context = state_context_after(state, context->name)) {
         struct subject_name name = {context->name, STR("")};
         if (context->highest_id)
-            export_entry(exporter,
-                         &(struct entry){.key = {ENTRY_HIGHEST_ID, name, 0}, .id = context->highest_id});
+            export_entry(exporter, &(struct entry){.key = {ENTRY_HIGHEST_ID, name, 0},
+                                                   .id = context->highest_id,
+                                                   .promoted_epoch = context->promoted_epoch});
         if (context->has_record)
             export_entry(exporter, &(struct entry){.key = {ENTRY_CONTEXT, name, 0}});
     }

@@ -7,6 +7,7 @@ import time
 import types
 from pathlib import Path
 
+import pytest
 from clients import packed
 from cluster import CAIRN, GUARD_S, wait_for
 from exporting import export_all, target_of
@@ -18,7 +19,7 @@ from tiered_tools import SMALL
 from validation_tools import accept, ask, avro, cairn_level, framed, record_batch, register, reject, rest, start_registry, strategy
 
 MANAGED, TIERED = "schema.registry.managed", "remote.storage.enable=true"
-READ_ONLY, ID_GAP = 42205, 1000000
+READ_ONLY, ID_GAP, PROMOTION_GAP = 42205, 1000000, 100000
 
 
 def fill(cluster, *config):
@@ -137,6 +138,43 @@ def test_a_round_that_ends_before_its_renewal_lacks_no_schemas(clusters, tmp_pat
     assert restore(node, "--dry-run")["missing"] == []
 
 
+def test_two_restores_from_one_checkpoint_give_different_ids(clusters, tmp_path):
+    cluster = tiered_cluster(clusters, 1, tmp_path)
+    node = cluster.nodes[1]
+    _, highest = fill(cluster, TIERED)
+    lose(cluster)
+
+    for count in 1, 2:
+        generation = restore(node)["generation"]
+        cluster.start()
+        assert register(node, "new", avro(f"New{count}")) == highest + count * ID_GAP + 1
+
+        wait_for(lambda generation=generation: list(tmp_path.glob(f"*/{generation}/claims/[0-9]*")), "a claim")
+        node.kill()
+        for lost in node.disks[0], *tmp_path.glob(f"*/{generation}/checkpoints"):
+            shutil.rmtree(lost)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_registry_that_no_checkpoint_knows_repeats_no_id(clusters, tmp_path, nodes):
+    cluster = tiered_cluster(clusters, nodes, tmp_path)
+    node = cluster.nodes[1]
+    cluster.place("orders", "1", TIERED)
+    accept(cluster, "orders", framed(1))
+    lose(cluster)
+    assert "schema" not in str(restore(node, "--dry-run")["differences"])
+
+    for each in cluster.nodes.values():
+        report = restore(each, "--override", f"schema.registry.listeners=http://{each.host}:{REGISTRY_PORT}")
+        assert report["missing"] == [] and "registry was empty" in str(report["differences"])
+    cluster.start()
+
+    assert [register(node, subject, avro("New")) for subject in ("new", ":.later:new")] == [ID_GAP + 1] * 2
+    assert len(cluster.partition("_schemas")["replicas"]) == nodes
+    assert own_configs(cluster, "_schemas")["flush.messages"] == "1"
+    assert cairn_level(cluster) == 5
+
+
 # ---- cairn export and cairn import ----
 
 def set_in_kafka(metadata, topic, configs):
@@ -206,4 +244,25 @@ def test_a_mirror_carries_the_registry_and_the_validation(clusters):
     assert reject(target, "orders", b"plain")[0] == [0]
     take_over(target)
     assert register(node, "orders-value", avro("Order")) == ids[0]
-    assert register(node, "new", avro("New")) == highest + 1
+    assert register(node, "new", avro("New")) == highest + PROMOTION_GAP + 1
+
+
+@pytest.mark.parametrize("gap", [0, PROMOTION_GAP])
+def test_only_a_forced_promotion_skips_ids_and_only_once(clusters, gap):
+    source, target = clusters(1), clusters(1)
+    node = target.nodes[1]
+    _, highest = fill(source)
+    mirror = Mirror(target, "m", source.bootstrap)
+    mirror.wait_for_state("_schemas", "MIRRORING")
+    wait_for(lambda: offsets(target, "_schemas") == offsets(source, "_schemas"), "the schemas")
+    mirror.run("promote", *["--force"] * bool(gap))
+    take_over(target)
+
+    assert register(node, "new", avro("New")) == highest + gap + 1
+    assert register(node, ":.later:new", avro("New")) == gap + 1
+
+    ask(node, "DELETE", "/subjects/new")
+    ask(node, "DELETE", "/subjects/new?permanent=true")
+    node.kill()
+    target.start()
+    assert register(node, "next", avro("Next")) == highest + gap + 2
