@@ -73,13 +73,19 @@ static const char *why_unfit(const struct controller *controller, const struct t
 static int16_t check_release(const struct controller *controller, const struct topic_configs *configs,
                              struct buf *why)
 {
-    if (!topic_is_registry_managed(controller->image, configs->topic) ||
-        str_is(configs->get(configs, "cleanup.policy"), "compact"))
+    if (!topic_is_registry_managed(controller->image, configs->topic))
         return KE_NONE;
+
+    if (str_is(configs->get(configs, "cleanup.policy"), "compact")) {
+        const char *reason = why_less_durable(controller->image, configs);
+        if (reason)
+            buf_printf(why, REGISTRY_MANAGED "=true %s, in a request of its own.", reason);
+        return reason ? KE_INVALID_CONFIG : KE_NONE;
+    }
 
     buf_printf(why,
                "This request would delete or change both " REGISTRY_MANAGED " and cleanup.policy=compact, so "
-               "retention could delete schemas. Keep cleanup.policy=compact in it, or use "
+               "retention could delete schemas. Keep the topic's other configs in it, or use "
                "IncrementalAlterConfigs to change one config at a time.");
     return KE_INVALID_CONFIG;
 }

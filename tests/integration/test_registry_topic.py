@@ -71,6 +71,9 @@ def test_the_first_change_creates_a_topic_that_nobody_else_changes(cluster):
     replaced = call(cluster.nodes[1], "alter_configs", 0, resources=[
         {"resource_type": 2, "resource_name": TOPIC, "configs": [{"name": "min.insync.replicas", "value": "2"}]}])
     assert "retention could delete schemas" in replaced["responses"][0]["error_message"]
+    replaced = call(cluster.nodes[1], "alter_configs", 0, resources=[
+        {"resource_type": 2, "resource_name": TOPIC, "configs": [{"name": "cleanup.policy", "value": "compact"}]}])
+    assert "keeps flush.messages=1" in replaced["responses"][0]["error_message"]
 
     grown = call(cluster.nodes[1], "create_partitions", 0, topics=[{"name": TOPIC, "count": 2, "assignments": None}])
     assert "one partition" in grown["results"][0]["error_message"]
