@@ -93,6 +93,20 @@ static void load(struct findings *findings, const struct tier_checkpoint *checkp
     buf_free(&why);
 }
 
+/* An object that names the schemas has also renewed them, unless they are absent. */
+static bool names_later_schemas(const struct restore_source *source, const struct tier_checkpoint *newest)
+{
+    for (size_t i = 0; i < source->checkpoints.count; i++) {
+        const struct tier_checkpoint *other = &source->checkpoints.items[i].content;
+
+        /* Metadata is renewed even in a round that goes without the registry. */
+        if (other->kind != CHECKPOINT_METADATA && other->renews[CHECKPOINT_SCHEMAS] &&
+            other->stamp.confirmed_ms > newest->stamp.confirmed_ms)
+            return true;
+    }
+    return false;
+}
+
 static void describe(struct restore_draft *draft, const struct tier_checkpoint *checkpoint,
                      const struct registry_state *state, int32_t gap)
 {
@@ -107,6 +121,12 @@ static void describe(struct restore_draft *draft, const struct tier_checkpoint *
                         RESTORE_MISSING "no checkpoint has the schemas that were registered after %s, so "
                                         "records from before the cut may name unknown ids",
                         time);
+    else if (names_later_schemas(draft->source, checkpoint))
+        findings_differ(
+            &draft->findings,
+            RESTORE_MISSING
+            "the newest checkpoint of the schema registry, so records from after %s may name unknown ids",
+            time);
 }
 
 static void put_record(void *context, const struct registry_record *record)
