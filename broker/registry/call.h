@@ -56,7 +56,7 @@ struct registry_moment {
     const struct registry_state *state;
     bool is_current; /* The state has all that was acknowledged before the call began. */
     bool may_decide; /* This node leads _schemas, the state has all of the log, and no other call decides. */
-    int32_t forced_epoch;      /* The leader epoch in which _schemas was promoted by force; 0: it was not. */
+    int32_t promoted_epoch;    /* The leader epoch in which _schemas was promoted; 0: it was not. */
     const char *why_read_only; /* Not NULL: changes are refused with this reason. */
     int64_t wall_ms;
 };

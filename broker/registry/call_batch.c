@@ -110,7 +110,7 @@ bool call_may_change(struct registry_call *call)
 bool call_may_take_id(struct registry_call *call)
 {
     const struct stored_context *context = state_context(call->state, call->subject.context);
-    int32_t epoch = call->moment->forced_epoch;
+    int32_t epoch = call->moment->promoted_epoch;
 
     if (!epoch || (context && context->promoted_epoch == epoch))
         return true;

@@ -224,8 +224,10 @@ bool call_add_tombstone(struct registry_call *call, struct entry_key key); /* If
 
 void call_keep_highest_id(struct registry_call *call); /* Before a version of `subject` is removed. */
 /*
- * After a forced promotion, copied records may carry ids whose schemas were not copied. So each context skips
- * some ids before it gives the first new one. false: the call takes another step, or has failed.
+ * Mirrored records may carry ids whose schemas were not copied, if the promotion of _schemas was forced or
+ * came before that of their topic. So each context skips some ids before it gives the first new one.
+ *
+ * false: the call takes another step, or has failed.
  */
 bool call_may_take_id(struct registry_call *call);
 bool call_check_size(struct registry_call *call, const struct entry *entry);

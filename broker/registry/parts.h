@@ -89,7 +89,7 @@ struct registry_topic { /* By the committed metadata. */
     struct uuid id;     /* Zero: there is none. */
     int32_t partition_count;
     int32_t leader, leader_epoch;
-    int32_t forced_epoch; /* See struct registry_moment. */
+    int32_t promoted_epoch; /* See struct registry_moment. */
     bool is_managed, is_mirrored;
 };
 

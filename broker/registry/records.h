@@ -6,8 +6,7 @@
  *
  *     {"keytype":"NOOP","magic":0,"highestIdOf":"."} -> {"id":17}
  *
- * The value also has "promotedEpoch" once the context has skipped the ids that a forced promotion may have
- * missed.
+ * The value also has "promotedEpoch" once the context has skipped the ids that a promotion may have missed.
  *
  * PURE.
  */

@@ -66,7 +66,7 @@ static struct registry_topic read_topic(const struct image *image)
                                    .partition_count = topic->partition_count,
                                    .leader = topic->partitions[0].leader,
                                    .leader_epoch = topic->partitions[0].leader_epoch,
-                                   .forced_epoch = mirrored.forced ? mirrored.promoted_epoch : 0,
+                                   .promoted_epoch = mirrored.promoted_epoch,
                                    .is_managed = topic_is_registry_managed(image, STR(REGISTRY_TOPIC)),
                                    .is_mirrored = mirrored_is_read_only(&mirrored)};
 }

@@ -65,7 +65,7 @@ struct stored_context {
     struct str name;
     struct map ids; /* An id -> the root of the versions that have it. */
     int32_t highest_id, recorded_id;
-    int32_t promoted_epoch; /* Of the last forced promotion after which it has skipped ids. */
+    int32_t promoted_epoch; /* Of the last promotion after which it has skipped ids. */
     bool has_record, has_id_record;
     char text[];
 };

@@ -332,7 +332,7 @@ static void step_call(struct registry_task *task)
                                            .is_current = task_is_current(task),
                                            .may_decide = registry->decider == task && task_is_current(task) &&
                                                          lead_may_decide(registry),
-                                           .forced_epoch = registry->topic.forced_epoch,
+                                           .promoted_epoch = registry->topic.promoted_epoch,
                                            .why_read_only = registry_why_read_only(registry),
                                            .wall_ms = env_wall(registry->parts.runtime->env)};
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from clients import packed
 from cluster import CAIRN, GUARD_S, wait_for
+from confluent_kafka import Producer
 from exporting import export_all, target_of
 from imported import new_dir, run_import, start_imported
 from mirror_tools import Mirror, fetched, offsets
@@ -138,6 +139,29 @@ def test_a_round_that_ends_before_its_renewal_lacks_no_schemas(clusters, tmp_pat
     assert restore(node, "--dry-run")["missing"] == []
 
 
+def test_lost_schemas_from_after_the_cut_are_reported(clusters, tmp_path):
+    cluster = tiered_cluster(clusters, 1, tmp_path)
+    node = cluster.nodes[1]
+    fill(cluster, TIERED)
+    cluster.place("held", "1", TIERED)
+    wait_until_stored(cluster)
+
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "open", "transaction.timeout.ms": 600000})
+    producer.init_transactions(GUARD_S)
+    producer.begin_transaction()
+    producer.produce("held", "holds the cut")
+    assert producer.flush(GUARD_S) == 0
+
+    # A broker keeps two, so the older one is from after the cut too.
+    for count in 3, 4:
+        register(node, f"late{count}", avro("Late"))
+        wait_for(lambda count=count: f"has {count} versions" in str(restore(node, "--dry-run")), "a checkpoint")
+    assert node.stop() == 0
+
+    max(tmp_path.glob("*/*/checkpoints/1/*.schemas")).unlink()
+    assert "schema" in restore(node, "--dry-run")["missing"][0]
+
+
 def test_two_restores_from_one_checkpoint_give_different_ids(clusters, tmp_path):
     cluster = tiered_cluster(clusters, 1, tmp_path)
     node = cluster.nodes[1]
@@ -247,22 +271,22 @@ def test_a_mirror_carries_the_registry_and_the_validation(clusters):
     assert register(node, "new", avro("New")) == highest + PROMOTION_GAP + 1
 
 
-@pytest.mark.parametrize("gap", [0, PROMOTION_GAP])
-def test_only_a_forced_promotion_skips_ids_and_only_once(clusters, gap):
+def test_a_promotion_skips_the_ids_that_its_source_may_give_and_only_once(clusters):
     source, target = clusters(1), clusters(1)
     node = target.nodes[1]
     _, highest = fill(source)
     mirror = Mirror(target, "m", source.bootstrap)
     mirror.wait_for_state("_schemas", "MIRRORING")
     wait_for(lambda: offsets(target, "_schemas") == offsets(source, "_schemas"), "the schemas")
-    mirror.run("promote", *["--force"] * bool(gap))
+    mirror.run("promote", "_schemas")
     take_over(target)
 
-    assert register(node, "new", avro("New")) == highest + gap + 1
-    assert register(node, ":.later:new", avro("New")) == gap + 1
+    assert register(source.nodes[1], "late", avro("Late")) == highest + 1
+    assert register(node, "new", avro("New")) == highest + PROMOTION_GAP + 1
+    assert register(node, ":.later:new", avro("New")) == PROMOTION_GAP + 1
 
     ask(node, "DELETE", "/subjects/new")
     ask(node, "DELETE", "/subjects/new?permanent=true")
     node.kill()
     target.start()
-    assert register(node, "next", avro("Next")) == highest + gap + 2
+    assert register(node, "next", avro("Next")) == highest + PROMOTION_GAP + 2
