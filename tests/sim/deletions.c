@@ -234,7 +234,7 @@ static const struct history *find_owner(const struct world *world, const struct 
     const struct inode *file = dir ? map_get_str(&dir->names, STR("partition.metadata")) : NULL;
     const struct history *history;
     struct uuid id;
-    if (!file || file->cache.size < strlen(prefix) + UUID_TEXT ||
+    if (!file || file->cache.size < strlen(prefix) + UUID_TEXT - 1 ||
         !uuid_parse((struct str){(const char *)file->cache.data + strlen(prefix), UUID_TEXT - 1}, &id))
         return NULL;
 
