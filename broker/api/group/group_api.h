@@ -9,6 +9,7 @@ struct group_api {
     struct cluster_view *view;
     struct api_common *common;
     struct coordinators *coordinators;
+    int64_t mirror_metadata_offset; /* The highest that a CommitMirrorOffsets request has named. */
 };
 
 static inline struct group_api *group_api_of(const struct request *request)

@@ -348,14 +348,35 @@ static int16_t lower_all(struct delivery *self)
     return error;
 }
 
+/*
+ * A network partition may hold a request until its sender has restarted, or has lost its role and got it
+ * back. Its offsets would then look like a move at the source. A broker's epoch is the offset of its
+ * registration.
+ */
+static bool is_late(const struct group_api *api, const struct commit_mirror_offsets_request *body)
+{
+    const struct meta_broker *sender = image_broker(api->view->image, body->broker_id);
+
+    if (body->metadata_offset < 0) /* A sender of an older version does not tell it. */
+        return false;
+    return !sender || body->metadata_offset <= sender->epoch ||
+           body->metadata_offset < api->mirror_metadata_offset;
+}
+
 static int16_t check_sender(struct group_api *api, const struct commit_mirror_offsets_request *body)
 {
     const struct image *image = api->view->image;
     const struct config_set *mirror = image_mirror(image, body->name);
     if (!mirror || !uuid_eq(mirror_id(mirror), body->mirror_id))
         return KE_RESOURCE_NOT_FOUND;
-    if (body->broker_id != mirror_sync_broker(image))
+    if (body->broker_id != mirror_sync_broker(image) || is_late(api, body))
         return KE_STALE_BROKER_EPOCH;
+
+    /* A wrong offset must not lock out all later requests. */
+    if (body->metadata_offset >= 0)
+        api->mirror_metadata_offset =
+            body->metadata_offset < image->next_offset ? body->metadata_offset : image->next_offset;
+
     if (!image_topic(image, str_of(group_kind.topic))) {
         struct str name = str_of(group_kind.topic);
         create_missing_topics(api->common, NULL, &name, 1);
