@@ -54,6 +54,10 @@ static bool knows_more(const struct plog *a, const struct plog *b)
     if (!a || !b)
         return a != NULL;
     int32_t epoch_a = epochs_last(&a->epochs), epoch_b = epochs_last(&b->epochs);
+
+    /* A log whose records are all deleted may name no epoch, and must not go back to an earlier end. */
+    if ((epoch_a < 0 || epoch_b < 0) && a->end_offset != b->end_offset)
+        return a->end_offset > b->end_offset;
     return epoch_a != epoch_b ? epoch_a > epoch_b : a->end_offset > b->end_offset;
 }
 
