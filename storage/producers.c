@@ -140,7 +140,8 @@ bool producers_note(struct producers *producers, const struct record_batch *batc
     if (batch->producer_id < 0 || (is_control && !txn_marker_read(batch, &marker)))
         return false;
     struct producer *producer = find_or_add(producers, batch->producer_id);
-    producer->last_ms = batch->max_timestamp;
+    if (!is_control || batch->max_timestamp >= 0) /* A marker that a mirror puts into a gap has no time. */
+        producer->last_ms = batch->max_timestamp;
     producer->heard_ms = heard_ms;
     producer->outdated = false;
     if (!is_control) {
