@@ -3,6 +3,7 @@
  * nodes must have the same metadata (R6) and all replicas the same bytes (P10).
  */
 #include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
 #include "tests/sim/truth.h"
 
@@ -175,20 +176,29 @@ bool truth_is_well(struct world *world, struct buf *why)
     return true;
 }
 
+static bool has_full_isrs(const struct image *image)
+{
+    const struct topic *topic;
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (topic->partitions[i].isr.count != topic->partitions[i].replicas.count)
+                return false;
+    return true;
+}
+
 bool truth_is_redundant(struct world *world)
 {
     const struct node *leader;
-    struct topic *topic;
     struct buf why = {0};
     bool good = nodes_are_well(world, &leader, &why);
     buf_free(&why);
     for (int i = 1; good && i <= world->plan.nodes; i++) /* Or it slept, and knows only how things were. */
         good =
             broker_node(&world->machines[i])->quorum.raft.durable.epoch <= leader->quorum.raft.durable.epoch;
-    for (size_t at = 0; good && map_next(&leader->view.image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++)
-            good &= topic->partitions[i].isr.count == topic->partitions[i].replicas.count;
-    return good;
+
+    /* A leader with a blocked loop commits metadata that it does not apply. */
+    return good && has_full_isrs(leader->view.image) && has_full_isrs(brokers_image(world));
 }
 
 int64_t truth_stored(struct world *world)
