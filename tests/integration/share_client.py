@@ -7,6 +7,7 @@ from cluster import GUARD_S, wait_for
 from schemas import Codec, api_keys, call
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
+COORDINATOR_NOT_READY = 14, 15, 16
 REJECTED, EXCEEDED = "Offset rejected by client.", "Offset delivery count exceeded the threshold."
 
 
@@ -38,8 +39,11 @@ class ShareConsumer:
         if found["error_code"] or leader < 0:
             return
         with socket.create_connection((found["host"], found["port"]), GUARD_S) as coordinator:
-            self._send(coordinator, "share_group_heartbeat", 1,
-                       {"group_id": self.group, "member_id": "A" * 22, "subscribed_topic_names": [self.topic]})
+            joined = self._send(coordinator, "share_group_heartbeat", 1,
+                                {"group_id": self.group, "member_id": "A" * 22, "subscribed_topic_names": [self.topic]})
+        # The error code follows the header's tags and the throttle time.
+        if struct.unpack_from(">5xh", joined)[0] in COORDINATOR_NOT_READY:
+            return
         self.topic_id = topic["topic_id"]
         self.connection = socket.create_connection((nodes[leader].host, nodes[leader].port), GUARD_S)
 
