@@ -126,3 +126,11 @@ Test(registry_controller, two_replicas_may_tolerate_a_broker_that_is_down)
     cr_expect_eq(set("min.insync.replicas", "1"), KE_NONE);
     cluster_end();
 }
+
+Test(registry_controller, a_sign_does_not_hide_a_config_from_the_guard)
+{
+    begin_durable(3);
+    cr_assert_eq(set("flush.messages", "+1"), KE_NONE);
+    cr_expect_eq(set("flush.messages", "2"), KE_INVALID_CONFIG);
+    cluster_end();
+}
