@@ -49,6 +49,7 @@ struct log_dir {
     bool points_unsaved;  /* or the last with recovery points: those on disk may be too high. */
     _Atomic bool full;    /* No records are taken in until there is room again... */
     int64_t room;         /* ...for so many bytes. */
+    int64_t writing;      /* See log_dir_begin_write(). Atomic. */
     int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
     int64_t refused;      /* Bytes for which there was no room, until there is. */
     enum ballast ballast;
@@ -88,6 +89,12 @@ NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint
 void log_dir_measure(struct log_dir *dir);
 void log_dir_trim_ballast(struct log_dir *dir); /* Takes or drops it. Now and then, before measuring. */
 NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any loop. */
+/*
+ * The same for a data loop, which may still be writing when the disk is measured. If it succeeds, the bytes
+ * count as used until log_dir_end_write().
+ */
+NODISCARD enum err log_dir_begin_write(struct log_dir *dir, size_t size);
+void log_dir_end_write(struct log_dir *dir, size_t size);
 /*
  * For who needs some room to make more, like compaction. He stops where records do, or they would be refused
  * for him; but once they are, he may use half of what they have left, or most of the ballast. ERR_FULL: there

@@ -62,6 +62,8 @@ void log_dir_trim_ballast(struct log_dir *dir)
 void log_dir_measure(struct log_dir *dir)
 {
     int64_t free_bytes;
+    int64_t room_before = __atomic_load_n(&dir->room, __ATOMIC_SEQ_CST);
+    int64_t writing = __atomic_load_n(&dir->writing, __ATOMIC_SEQ_CST);
     if (!find_free(dir, &free_bytes))
         return;
     int64_t reserve = dir->reserve;
@@ -72,7 +74,8 @@ void log_dir_measure(struct log_dir *dir)
     /* Once full it takes some more until there is room, or each record that is deleted would change it. */
     bool full = free_bytes <= reserve + (dir->full ? reserve / 8 : 0);
     int64_t room = free_bytes - reserve;
-    __atomic_store_n(&dir->room, room, __ATOMIC_RELAXED);
+    /* The disk may not show the writes that were under way, nor those that have taken room since. */
+    __atomic_add_fetch(&dir->room, room - writing - room_before, __ATOMIC_SEQ_CST);
     /* Records stop short of the reserve. But one giant among them does not make a disk full. */
     full |= room < __atomic_load_n(&dir->refused, __ATOMIC_RELAXED) && room < reserve;
     if (!full)
@@ -89,12 +92,27 @@ enum err log_dir_take_room(struct log_dir *dir, size_t size)
 {
     int64_t room = __atomic_load_n(&dir->room, __ATOMIC_RELAXED);
     while (!dir->full && room >= (int64_t)size)
-        if (__atomic_compare_exchange_n(&dir->room, &room, room - (int64_t)size, true, __ATOMIC_RELAXED,
+        if (__atomic_compare_exchange_n(&dir->room, &room, room - (int64_t)size, true, __ATOMIC_SEQ_CST,
                                         __ATOMIC_RELAXED))
             return OK;
     if (!dir->full)
         __atomic_store_n(&dir->refused, (int64_t)size, __ATOMIC_RELAXED);
     return ERR_FULL;
+}
+
+enum err log_dir_begin_write(struct log_dir *dir, size_t size)
+{
+    __atomic_add_fetch(&dir->writing, (int64_t)size, __ATOMIC_SEQ_CST);
+    enum err err = log_dir_take_room(dir, size);
+    if (err)
+        log_dir_end_write(dir, size);
+    return err;
+}
+
+void log_dir_end_write(struct log_dir *dir, size_t size)
+{
+    int64_t left = __atomic_sub_fetch(&dir->writing, (int64_t)size, __ATOMIC_SEQ_CST);
+    verify(left >= 0);
 }
 
 enum err log_dir_lend_room(struct log_dir *dir, int64_t size)

@@ -48,9 +48,11 @@ static int16_t write_batch(struct partition *partition, const struct append_how 
     struct plog *log = partition->log;
     result->base_offset = log->end_offset;
     batch_stamp(data, log->end_offset, partition->state.leader_epoch);
-    enum err err = log_dir_take_room(partition->dir, size);
-    if (!err)
+    enum err err = log_dir_begin_write(partition->dir, size);
+    if (!err) {
         err = plog_append(log, data, size, how->now_ms);
+        log_dir_end_write(partition->dir, size);
+    }
     result->disk = err;
     if (err)
         return refuse(result, KE_KAFKA_STORAGE_ERROR, err_text(err));

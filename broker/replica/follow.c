@@ -77,7 +77,8 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
     if (intake->ask_again)
         return OK;
     if (!err && whole)
-        err = log_dir_take_room(partition->dir, whole);
+        err = log_dir_begin_write(partition->dir, whole);
+    bool writes = !err && whole;
     /*
      * The leader has deleted all that this log has. It may have been another history, which nobody can tell
      * any more, so no file keeps it: a power failure could take the log back to an earlier start.
@@ -88,6 +89,8 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
         err = begin_with_batch(partition, data, whole);
     if (!err && whole)
         err = plog_append(log, data, whole, now_ms);
+    if (writes)
+        log_dir_end_write(partition->dir, whole);
     intake->taken_size = whole;
     intake->taken_count = log->end_offset - end;
     return err;

@@ -170,14 +170,12 @@ bool mirrored_awaits_repeat(struct partition *partition, const uint8_t *data, si
 
 /* ---- appending ---- */
 
-static enum err append_run(struct partition *partition, const uint8_t *data, size_t size, int64_t now_ms)
+static enum err write_run(struct partition *partition, const uint8_t *data, size_t size, int64_t now_ms)
 {
     struct plog *log = partition->log;
     struct record_batch first;
     int64_t start = log->start_offset, end = log->end_offset;
     enum err err = batch_view(data, size, &first);
-    if (!err)
-        err = log_dir_take_room(partition->dir, size);
     if (!err && first.base_offset < end) { /* The log begins inside this batch. */
         err = plog_restart(log, first.base_offset);
         partition->flushed_end = log->recovery_point;
@@ -194,6 +192,17 @@ static enum err append_run(struct partition *partition, const uint8_t *data, siz
     isr_on_append(&partition->isr, end, now_ms);
     traffic_count(&partition->traffic->bytes_in, size);
     return OK;
+}
+
+static enum err append_run(struct partition *partition, const uint8_t *data, size_t size, int64_t now_ms)
+{
+    enum err err = log_dir_begin_write(partition->dir, size);
+    if (err)
+        return err;
+
+    err = write_run(partition, data, size, now_ms);
+    log_dir_end_write(partition->dir, size);
+    return err;
 }
 
 void mirrored_put_filler(int64_t offset, int32_t epoch, struct buf *out)

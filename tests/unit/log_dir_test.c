@@ -306,3 +306,23 @@ Test(log_dir, lends_what_it_keeps_back_once_it_is_full)
     cr_assert_eq(log_dir_take_room(&dir, 1), ERR_FULL);
     disk_end();
 }
+
+Test(log_dir, a_write_under_way_keeps_its_room_when_the_disk_is_measured)
+{
+    struct disk_ops ops = *disk_begin(1)->ops;
+    ops.space = space;
+    struct disk disk = {.ops = &ops};
+    struct log_dir dir = {.disk = &disk, .logger = &quiet, .path = (char *)(uintptr_t) "/d"};
+    left = 3000; /* 500 are kept back. */
+    log_dir_measure(&dir);
+
+    cr_assert_eq(log_dir_begin_write(&dir, 1000), OK);
+    log_dir_measure(&dir);
+    cr_assert_eq(log_dir_begin_write(&dir, 1501), ERR_FULL);
+
+    left = 2000;
+    log_dir_end_write(&dir, 1000);
+    log_dir_measure(&dir);
+    cr_assert_eq(log_dir_begin_write(&dir, 1500), OK);
+    disk_end();
+}
