@@ -6,6 +6,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/quotas.h"
+#include "broker/api/coordinator_routes.h"
 #include "broker/api/late_loops.h"
 #include "broker/api/requests.h"
 #include "broker/api/routing.h"
@@ -114,8 +115,9 @@ static inline void handle(struct apis *all, const struct api *api, struct reques
         return;
     }
     int64_t begin_ns = env_now_ns(all->common.runtime->env);
+    struct usage_report *report = usage_report_new(&all->common, request, QUOTA_REQUEST);
     api->handle(all, request);
-    charge_time(&all->common, rate, begin_ns);
+    charge_time(&all->common, rate, begin_ns, report);
 }
 
 /* Authorizes it, and hands it to its handler, to the controller or to another loop. */
@@ -148,11 +150,11 @@ static inline __attribute__((always_inline)) void dispatch(struct apis *all, con
         conn_end_visit(request->conn);
     bool is_data = request->key == API_PRODUCE || request->key == API_FETCH;
     int loop = all->common.loop->number;
-    if (all->common.loop->loops->started && is_data && !from_controller)
-        loop = route_data_request(&all->common, request);
+    if (all->common.loop->loops->started && !from_controller)
+        loop = is_data ? route_data_request(&all->common, request) : coordinator_route(&all->common, request);
     if (loop == all->common.loop->number)
         handle(all, api, request);
-    else
+    else if (loop != PASSED_ON)
         conn_migrate(request, loop);
 }
 

@@ -42,7 +42,6 @@ void api_free(struct apis *all);  /* After the last call to another node has end
 /* The same for a data loop, which has only the requests of routing.h, and the parts that those need. */
 struct apis *api_new_for_loop(const struct api_parts *parts);
 void api_close_loop(struct apis *all);
-void api_settle_loop(struct apis *all);
 void api_check_loop(const struct apis *all);
 
 bool api_must_wait(const struct request *last, int16_t key); /* The server's callbacks. */

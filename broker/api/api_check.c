@@ -24,4 +24,5 @@ void api_check_loop(const struct apis *all)
     verify((all->common.txn_questions.count > 0) == (all->common.txn_question_bytes > 0));
     produce_api_check(&all->produce);
     fetch_api_check(&all->fetch);
+    share_api_check(&all->share);
 }

@@ -6,6 +6,7 @@
 #include "broker/api/common/first_topics.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/common/seekers.h"
+#include "broker/api/coordinator_routes.h"
 #include "broker/api/data/id_checks.h"
 #include "broker/api/security/sasl_steps.h"
 #include "broker/quorum/quorum.h"
@@ -99,12 +100,16 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     parts->server->must_wait = api_must_wait;
     parts->server->on_request = api_on_request;
     parts->server->on_reply = throttle_reply;
+    parts->server->route_own_call = coordinator_route_own_call;
     parts->server->loop->api = &all->common;
     all->metadata.control = parts->server->loop->loops->control.api->families.metadata;
     produce_init(&all->produce);
     fetch_init(&all->fetch);
     offsets_init(&all->fetch);
     record_searches_init(&all->fetch);
+    producer_ids_init(&all->txn);
+    listings_init(&all->txn);
+    sharing_init(&all->share);
     return all;
 }
 
@@ -115,9 +120,6 @@ struct apis *api_new(const struct api_parts *parts)
     all->produce.id_checks = id_checks_new(parts->runtime, parts->server->loop, parts->registry);
     parts->server->on_open = on_open;
     parts->quorum->channel.peer.is_wanted = forward_is_wanted;
-    producer_ids_init(&all->txn);
-    listings_init(&all->txn);
-    sharing_init(&all->share);
     return all;
 }
 
@@ -125,24 +127,27 @@ void api_close_loop(struct apis *all)
 {
     fetch_free(&all->fetch);
     offsets_free(&all->fetch);
+    seekers_free(&all->common);
+    listings_free(&all->txn);
+    sharing_close(&all->share);
 }
 
 void api_close(struct apis *all)
 {
     id_checks_close(all->produce.id_checks);
-    fetch_free(&all->fetch);
-    offsets_free(&all->fetch);
+    api_close_loop(all);
     record_searches_free(&all->fetch);
     metadata_free(&all->metadata);
-    unmade_free(&all->common);
-    seekers_free(&all->common);
     retries_free(&all->common);
-    listings_free(&all->txn);
-    sharing_free(&all->share);
+    producer_ids_fail(&all->txn);
 }
 
 void api_free(struct apis *all)
 {
+    unmade_free(&all->common);
+    sharing_free(&all->share);
+    verify(all->fetch.idle_watches.count == 0);
+    map_free(&all->fetch.idle_watches);
     map_free(&all->security.password_verdicts);
     map_free(&all->security.password_checks);
     map_free(&all->common.txn_questions); /* Each has had its answer now, if only that there is none. */
@@ -156,10 +161,9 @@ void api_free(struct apis *all)
 void api_on_closed(struct apis *all, struct conn *conn)
 {
     fetch_conn_closed(&all->fetch, conn);
-    if (all->common.loop->number != CONTROL_LOOP)
-        return;
     sharing_conn_closed(&all->share, conn);
-    sasl_step_cancel(conn);
+    if (all->common.loop->number == CONTROL_LOOP)
+        sasl_step_cancel(conn);
 }
 
 void api_on_metadata(struct apis *all, const struct meta_record *record)
@@ -190,9 +194,4 @@ void api_settle(struct apis *all)
     seekers_settle(&all->common);
     listings_settle(&all->txn);
     sharing_settle(&all->share);
-}
-
-void api_settle_loop(struct apis *all)
-{
-    fetch_settle(&all->fetch);
 }

@@ -2,6 +2,7 @@
 #include "broker/api/late_loops.h"
 
 #include "broker/api/common/seekers.h"
+#include "broker/coordinator/owners.h"
 #include "broker/replica/ownership.h"
 #include "messages.h"
 
@@ -86,6 +87,18 @@ static void need_mirrored(struct pause_wait *wait)
             need_loop(wait, partition->loop);
 }
 
+/* The transactions of a loop that hangs are reported as not examined. */
+static void need_transactions(struct pause_wait *wait, const struct request *request)
+{
+    bool needed[DATA_LOOPS_MAX + 1] = {false};
+    if (((const struct describe_node_request *)request->body)->include_health)
+        coordinator_loops(api_common_of(request)->coordinators, COORDINATOR_TXN, needed);
+
+    for (int number = 1; number <= DATA_LOOPS_MAX; number++)
+        if (needed[number] && !loop_hangs(wait->replicas->loops->at[number]))
+            need_loop(wait, number);
+}
+
 static bool try_pause(struct pause_wait *wait, const struct request *request)
 {
     wait->late = CONTROL_LOOP;
@@ -97,6 +110,7 @@ static bool try_pause(struct pause_wait *wait, const struct request *request)
     case API_INCREMENTAL_ALTER_CONFIGS: need_changes(wait, request->body); break;
     case API_VERIFY_MIRROR: need_verified(wait, request->body); break;
     case API_DESCRIBE_MIRRORS: need_mirrored(wait); break;
+    case API_DESCRIBE_NODE: need_transactions(wait, request); break;
     case API_ALTER_REPLICA_LOG_DIRS: need_loop(wait, ALL_LOOPS); break;
     default: break;
     }
@@ -107,7 +121,8 @@ static bool try_pause(struct pause_wait *wait, const struct request *request)
 
 static bool only_describes(const struct request *request)
 {
-    return request->key == API_DESCRIBE_PRODUCERS || request->key == API_DESCRIBE_MIRRORS;
+    return request->key == API_DESCRIBE_PRODUCERS || request->key == API_DESCRIBE_MIRRORS ||
+           request->key == API_DESCRIBE_NODE;
 }
 
 /* The late loop comes first, so that the others are not paused in vain in each iteration. */

@@ -2,6 +2,7 @@
 #include "broker/api/routing.h"
 
 #include "broker/api/common/quotas.h"
+#include "broker/api/coordinator_routes.h"
 #include "broker/api/data/astray.h"
 #include "broker/api/data/fetch_sessions.h"
 #include "broker/api/security/security_api.h"
@@ -37,7 +38,8 @@ bool route_needs_control(const struct request *request, bool is_keep_alive)
     struct migration *migration = &conn->migration;
     if (conn->sasl && conn->sasl->state == SASL_TALKING && sasl_needs_control(request))
         return true;
-    if (request->key == API_PRODUCE || request->key == API_FETCH || is_keep_alive)
+    if (request->key == API_PRODUCE || request->key == API_FETCH || is_keep_alive ||
+        coordinator_route_is_direct(request->key))
         return false;
     if (!works_on_any_loop(request)) {
         migration->data_credit = 0;
@@ -147,6 +149,13 @@ static bool is_behind_slow_request(const struct request *request)
            container_of(before, struct request, link)->key != API_PRODUCE;
 }
 
+/* Its connection may also carry EndTxn, and would then move there and back for each transaction. */
+static bool is_transactional(const struct request *request)
+{
+    return request->key == API_PRODUCE &&
+           ((const struct produce_request *)request->body)->transactional_id.size > 0;
+}
+
 static int loop_of_partitions(const struct api_common *common, const struct request *request)
 {
     const struct partition *partition = named_partition(common, request, false);
@@ -160,6 +169,8 @@ static int loop_of_partitions(const struct api_common *common, const struct requ
         return common->loop->number;
     const struct partition *last = named_partition(common, request, true);
     bool is_mixed = last && last->loop != partition->loop;
+    if (is_mixed && common->loop->number != CONTROL_LOOP && is_transactional(request))
+        return common->loop->number;
     int loop = loop_of_client(common->loop->loops, request, is_mixed ? NO_LOOP : partition->loop);
     return is_reachable(common, loop) ? loop : common->loop->number;
 }

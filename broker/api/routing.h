@@ -2,8 +2,9 @@
  * routing.h - which event loop handles a request; its connection moves there (net/migration.h).
  *
  * ApiVersions, Metadata, PLAIN and SCRAM are answered where the connection is, unless they need state of the
- * control loop. A connection that seldom produces or fetches returns to the control loop afterwards. All
- * other requests but Produce and Fetch are for the control loop.
+ * control loop. A connection that seldom produces or fetches returns to the control loop afterwards.
+ * coordinator_routes.h has the requests of groups and transactions. All others but Produce and Fetch are for
+ * the control loop.
  *
  * Produce and Fetch work on any loop, and cost least on the one that owns their partitions. No connection
  * moves to a stalled loop. Otherwise, in this order:

@@ -2,6 +2,7 @@
 #include "broker/cluster/peers.h"
 
 #include "broker/net/conn.h"
+#include "broker/net/local_call.h"
 #include "broker/net/login.h"
 #include "broker/sasl/providers.h"
 #include "messages.h"
@@ -104,6 +105,13 @@ void peer_to_broker(struct peers *peers, struct peer *peer, int32_t id)
 void ask_broker(void *context, int32_t id, const struct call *call, const void *request)
 {
     struct peers *peers = context;
+    int loop =
+        id == peers->runtime->id ? peers->server->route_own_call(peers->server, call->key, request) : -1;
+    if (loop >= 0) {
+        local_call(peers->server, &(struct local_target){.loop = loop}, call, request);
+        return;
+    }
+
     int64_t line = 2 * (int64_t)id + (call->key == API_WRITE_TXN_MARKERS);
     if (call->key == API_PRODUCE || call->key == API_CREATE_TOPICS)
         line += INT64_C(1) << 40;

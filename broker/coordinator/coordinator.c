@@ -1,6 +1,7 @@
 /* coordinator.c - see coordinator.h. */
 #include "broker/coordinator/coordinator.h"
 
+#include "broker/coordinator/owners.h"
 #include "common/bugs.h"
 #include "messages.h"
 
@@ -34,6 +35,12 @@ int32_t coordinator_partition(struct str key, int32_t partitions)
 
 /* ---- life of a shard ---- */
 
+static void set_loading(struct shard *shard, bool loading)
+{
+    __atomic_add_fetch(&shard->coordinators->loading, loading - shard->loading, __ATOMIC_RELAXED);
+    shard->loading = loading;
+}
+
 static void drop_shard(struct shard *shard)
 {
     struct coordinators *coordinators = shard->coordinators;
@@ -46,6 +53,7 @@ static void drop_shard(struct shard *shard)
         wait->done(wait, KE_NOT_COORDINATOR);
     }
     shard->kind->destroy(shard, shard->state);
+    set_loading(shard, false);
     buf_free(&shard->batch.records);
     mem_free(shard);
 }
@@ -130,7 +138,7 @@ static void replay_some(struct timer *timer)
         timer_set(coordinators->timers, timer, env_now(coordinators->env) + (err ? 1000 : 0));
         return;
     }
-    shard->loading = false;
+    set_loading(shard, false);
     shard->last_offset = log->end_offset;
     if (shard->kind->loaded)
         shard->kind->loaded(shard->state);
@@ -167,7 +175,7 @@ void coordinators_on_role(struct coordinators *coordinators, struct partition *p
         shard->partition = partition;
         shard->leader_epoch = partition->state.leader_epoch;
         shard->codec = codec_of(coordinators, shard->type);
-        shard->loading = true;
+        set_loading(shard, true);
         shard->timer.fire = replay_some;
         list_init(&shard->replies);
         shard->state = kind->create(shard);
@@ -220,7 +228,7 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
     enum { LEAST = 64 * 1024 * 1024, COMPLAIN_MS = 60 * 1000 };
     static const char *const names[LASTING_KINDS] = {"committed offsets", "offsets of open transactions",
                                                      "transactional ids", "partitions of share groups"};
-    int64_t used = coordinators->lasting_bytes[what];
+    int64_t used = coordinators->lasting_bytes[what] + coordinators_used_elsewhere(coordinators, (int)what);
     if (used / quarters < LEAST || used / quarters < budget_whole(coordinators->budget) / 4)
         return true;
     int64_t now = env_now(coordinators->env);

@@ -11,7 +11,8 @@
  * READS wait as well: a reply that shows what is not committed yet could show what never happened (G1). So
  * every reply goes through coordinator_reply().
  *
- * THREAD: the node's. A kind is a pure core: it gets events with the time, and yields records.
+ * THREAD: the partition's loop, see owners.h. A kind is a pure core: it gets events with the time, and yields
+ * records.
  */
 #ifndef BROKER_COORDINATOR_COORDINATOR_H
 #define BROKER_COORDINATOR_COORDINATOR_H
@@ -65,7 +66,10 @@ enum lasting {
     LASTING_KINDS
 };
 
-struct coordinators {
+enum { MEMBER_MEMORY = LASTING_KINDS, MEMORY_KINDS };
+
+struct coordinators {  /* Of one event loop. */
+    struct loop *loop; /* NULL: there are no others. */
     struct env *env;
     struct timers *timers;
     const struct logger *logger;
@@ -79,10 +83,13 @@ struct coordinators {
     int64_t told_bytes;                /* In memory, of members of groups: see group/room.h, */
     int64_t complain_ms;               /* which says until then no more that there is none. */
     int64_t lasting_bytes[LASTING_KINDS];
-    struct map dlq_counts; /* For metrics; see share/dlq.h. */
+    int64_t published_bytes[MEMORY_KINDS]; /* This loop's part of the next. */
+    int64_t total_bytes[MEMORY_KINDS];     /* Only the control loop's are used. Atomic. */
+    int loading;                           /* Shards. Atomic. */
+    struct map dlq_counts;                 /* For metrics; see share/dlq.h. */
     /* Asks another broker, or this one. */
     void (*ask_broker)(void *node, int32_t id, const struct call *call, const void *request);
-    /* Why a mirror keeps a topic from being auto-created; NULL: none does. */
+    /* Why a mirror keeps a topic from being auto-created; NULL: none does. For the control loop. */
     struct mirrors *mirrors;
     const char *(*creation_refusal)(struct mirrors *mirrors, struct str topic);
     const struct coordinator_kind *kinds[COORDINATOR_TYPES]; /* NULL: not built. */

@@ -11,6 +11,7 @@ static void check_leadership(const struct shard *shard)
     verify(strcmp(partition->topic, shard->kind->topic) == 0);
     verify(partition->role == PARTITION_LEADER);
     verify(partition->log != NULL);
+    verify(partition->loop == shard->coordinators->loop->number);
     verify(partition->state.leader_epoch == shard->leader_epoch);
 }
 

@@ -222,7 +222,7 @@ struct match *match_take(struct coordinators *coordinators, struct str text, str
     struct pattern *pattern = match ? NULL : pattern_new(text, why);
     if (pattern) {
         match = mem_zalloc(sizeof *match);
-        match->job = (struct job){.work = work, .done = done, .lane = matches};
+        match->job = (struct job){.work = work, .done = done, .lane = coordinators->settings};
         match->matches = matches;
         match->text = mem_copy_str(text);
         match->pattern = pattern;

@@ -1,6 +1,7 @@
 /* room.c - see room.h. */
 #include "broker/group/room.h"
 
+#include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
 
 /* The last is what memory for a short text costs. */
@@ -25,7 +26,8 @@ bool room_lacks(const struct groups *groups, size_t counted, size_t bytes)
         return false;
     int64_t more = (int64_t)(bytes - counted), most = budget_whole(coordinators->budget) / 4;
     most = most < LEAST ? LEAST : most; /* Who bounds requests tightly has groups all the same. */
-    if (coordinators->told_bytes + more <= (more <= MODEST ? 2 * most : most))
+    int64_t used = coordinators->told_bytes + coordinators_used_elsewhere(coordinators, MEMBER_MEMORY);
+    if (used + more <= (more <= MODEST ? 2 * most : most))
         return false;
     int64_t now = env_now(coordinators->env);
     if (now >= coordinators->complain_ms) {
@@ -33,7 +35,7 @@ bool room_lacks(const struct groups *groups, size_t counted, size_t bytes)
         log_event(coordinators->logger, LOG_WARN, "group",
                   "the memory limit for group members is reached, so new members and larger metadata are "
                   "rejected; raise queued.max.request.bytes",
-                  "used=%lld wanted=%lld", (long long)coordinators->told_bytes, (long long)more);
+                  "used=%lld wanted=%lld", (long long)used, (long long)more);
     }
     return true;
 }

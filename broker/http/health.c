@@ -4,6 +4,7 @@
  * Only what another node would do better makes a node unready: taking one out of service since a disk of its
  * own has failed, or while it loads the groups of a neighbour that has just died, would make things worse.
  */
+#include "broker/coordinator/owners.h"
 #include "broker/http/admin.h"
 #include "broker/http/node_health.h"
 #include "broker/sasl/provider.h"
@@ -133,11 +134,7 @@ static void check_records(struct report *report, const struct admin *admin)
 static void check_coordinators(struct report *report, const struct admin *admin)
 {
     char problem[96] = "";
-    const struct shard *shard;
-    int loading = 0;
-    for (int type = 0; type < COORDINATOR_TYPES; type++)
-        for (size_t at = 0; map_next(&admin->coordinators->shards[type], &at, &shard);)
-            loading += shard->loading;
+    int loading = coordinators_loading(admin->coordinators);
     if (loading)
         snprintf(problem, sizeof problem, "coordinator partitions still loading groups or transactions: %d",
                  loading);

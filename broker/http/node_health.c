@@ -1,6 +1,7 @@
 /* node_health.c - see node_health.h. */
 #include "broker/http/node_health.h"
 
+#include "broker/coordinator/owners.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 #include "broker/txn/txn.h"
@@ -78,16 +79,16 @@ static void describe_partitions(const struct admin *admin, struct arena *arena,
 static void describe_coordinators(const struct admin *admin, struct arena *arena,
                                   struct describe_node_response *response)
 {
-    const struct map *shards = &admin->coordinators->shards[COORDINATOR_TXN];
     const struct topic *topic = image_topic(admin->view->image, str_of(txn_kind.topic));
     response->txn_partitions = topic ? topic->partition_count : 0;
-    if (!shards->count || !quorum_is_fresh(admin->quorum))
+    if (!topic || !quorum_is_fresh(admin->quorum))
         return;
 
     VEC(int64_t) producers = {0};
     const struct shard *shard;
-    response->txn_loaded.items = arena_alloc(arena, shards->count * sizeof(int32_t));
-    for (size_t at = 0; map_next(shards, &at, &shard);) {
+    response->txn_loaded.items = arena_alloc(arena, (size_t)topic->partition_count * sizeof(int32_t));
+    for (struct shard_cursor at = {0};
+         (shard = coordinators_next(admin->coordinators, COORDINATOR_TXN, &at));) {
         const struct txns *txns = shard->state;
         const struct txn *txn;
         if (shard->loading || shard->lost || !txns)

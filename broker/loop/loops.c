@@ -51,11 +51,21 @@ bool loops_may_use(const struct loops *loops, int number)
 
 /* ---- stalls ---- */
 
+static bool is_busy_for(const struct loop *loop, int64_t ms)
+{
+    int64_t since_ms = loop->number == CONTROL_LOOP ? -1 : loop->env->ops->busy_since_ms(loop->env);
+    return since_ms >= 0 && env_now(loop->env) - since_ms >= ms;
+}
+
 bool loop_is_stalled(const struct loop *loop)
 {
     enum { STALLED_MS = 200 };
-    int64_t since_ms = loop->number == CONTROL_LOOP ? -1 : loop->env->ops->busy_since_ms(loop->env);
-    return since_ms >= 0 && env_now(loop->env) - since_ms >= STALLED_MS;
+    return is_busy_for(loop, STALLED_MS);
+}
+
+bool loop_hangs(const struct loop *loop)
+{
+    return is_busy_for(loop, LOOP_STALL_REPORTED_MS);
 }
 
 /* It counts intervals and not the clock, so that a process that was suspended blames no loop. */
@@ -94,6 +104,14 @@ void loop_post(struct loop *from, int to, struct job *job)
     job->next = NULL;
     *(loops->undelivered ? &loops->last_undelivered->next : &loops->undelivered) = job;
     loops->last_undelivered = job;
+}
+
+void loop_run(struct loop *from, int to, struct job *job)
+{
+    if (to == from->number)
+        job->done(job);
+    else
+        loop_post(from, to, job);
 }
 
 void loop_call_control(struct loop *loop)

@@ -1,9 +1,9 @@
 /*
  * loops.h - the event loops of a node: one control loop, and data loops that scale with the cores.
  *
- * A data loop owns some connections and some partitions, and runs Produce, Fetch and the replica fetchers for
- * them. The control loop runs everything else, and owns the internal topics. With num.io.threads=1 there is
- * no data loop: the control loop owns everything, and nothing here has any effect.
+ * A data loop owns some connections and some partitions. It runs Produce, Fetch, the replica fetchers, the
+ * share-partitions and the coordinators for them. The control loop runs everything else. With
+ * num.io.threads=1 there is no data loop: the control loop owns everything, and nothing here has any effect.
  *
  * There are two ways to reach what another loop owns, and no lock:
  *
@@ -38,6 +38,7 @@ enum { ALL_LOOPS = -1, CONTROL_LOOP = 0, DATA_LOOPS_MAX = 64 };
 enum { LOOP_STALL_REPORTED_MS = 2000 }; /* A stall this long shows in the log and in health checks. */
 
 struct api_common;
+struct coordinators;
 struct replication;
 struct server;
 
@@ -53,6 +54,7 @@ struct loop {
     struct env *env;
     struct server *server;
     struct replication *replication;
+    struct coordinators *coordinators;
     struct api_common *api;
 
     /* Only the control loop uses these. */
@@ -140,6 +142,8 @@ void loops_resume(struct loops *loops); /* At the end of each iteration of the c
 
 /* For any loop: has this one been in one iteration for so long that it should get no new work? */
 bool loop_is_stalled(const struct loop *loop);
+bool loop_hangs(
+    const struct loop *loop); /* For so long that a request should fail rather than wait for it? */
 /* Updates `stalled_ms` of each loop. The control loop calls it every `interval_ms`. */
 void loops_watch(struct loops *loops, int64_t interval_ms);
 /* The data loop that has been in one iteration for longest; NULL: loops_watch() has seen none. */
@@ -147,6 +151,7 @@ const struct loop *loops_most_stalled(const struct loops *loops);
 
 /* job->done() runs on the loop `to`. The caller may use `from`. */
 void loop_post(struct loop *from, int to, struct job *job);
+void loop_run(struct loop *from, int to, struct job *job); /* The same, but at once if `to` is `from`. */
 /* Makes the control loop pause this one soon, and so look at what it has reported. */
 void loop_call_control(struct loop *loop);
 void loops_drain(struct loops *loops); /* While `closing`: delivers messages until there are none. */

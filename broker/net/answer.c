@@ -29,9 +29,14 @@ static void give_up(struct request *request)
     request_turn_down(request, KE_INVALID_REQUEST);
 }
 
+bool request_is_too_large(const struct request *request)
+{
+    return request->arena.total + request->apart_bytes > ANSWER_MAX;
+}
+
 bool request_outgrows(struct request *request)
 {
-    if (request->arena.total <= ANSWER_MAX)
+    if (!request_is_too_large(request))
         return false;
     give_up(request);
     return true;

@@ -3,9 +3,15 @@
 
 #include "messages.h"
 
-enum { UNCOUNTED_MAX = 128, SHARED_PER_BROKER = 3 * DATA_LOOPS_MAX };
+enum { UNCOUNTED_MAX = 128, SHARED_PER_BROKER = 4 * DATA_LOOPS_MAX };
 enum { CHECK_MS = 100, FIRST_REQUEST_MS = 1000 };
 enum { CLIENT_ID_POS = 10 };
+
+bool broker_conns_is_proof(int key)
+{
+    return key == API_FETCH || key == API_ADD_PARTITIONS_TO_TXN || key == API_WRITE_TXN_MARKERS ||
+           (key >= API_INITIALIZE_SHARE_GROUP_STATE && key <= API_READ_SHARE_GROUP_STATE_SUMMARY);
+}
 
 bool broker_conns_is_claimed(const struct conn *conn, const struct frame *frame)
 {
@@ -14,7 +20,7 @@ bool broker_conns_is_claimed(const struct conn *conn, const struct frame *frame)
 
     int key = get_be16(frame->data);
     bool logs_in = key == API_API_VERSIONS || key == API_SASL_HANDSHAKE || key == API_SASL_AUTHENTICATE;
-    if (!logs_in && key != API_FETCH && key != API_ADD_PARTITIONS_TO_TXN)
+    if (!logs_in && !broker_conns_is_proof(key))
         return false;
 
     const uint8_t *id = frame->data + CLIENT_ID_POS;

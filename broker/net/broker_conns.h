@@ -42,7 +42,8 @@ struct broker_conns {
 void broker_conns_init(struct server *server);
 void broker_conns_free(struct server *server);
 
-/* For any loop. Does a broker seem to send this, to log in, replicate or verify a transaction? */
+bool broker_conns_is_proof(int key); /* Can a request with this key be authorized as a broker's? */
+/* For any loop. Does a broker seem to send this, to log in or as such a request? */
 bool broker_conns_is_claimed(const struct conn *conn, const struct frame *frame);
 
 /* May this listener accept a connection beyond max.connections? */

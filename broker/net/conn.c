@@ -2,6 +2,7 @@
 #include "broker/net/conn.h"
 
 #include "broker/net/header.h"
+#include "broker/net/local_call.h"
 #include "broker/net/migration.h"
 #include "broker/net/pace.h"
 #include "broker/sasl/sasl.h"
@@ -26,6 +27,7 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     list_init(&server->gathered);
     list_init(&server->dead);
     migration_init(server);
+    local_calls_init(server);
     broker_conns_init(server);
     for (size_t i = 0; i < countof(server->visitors); i++)
         list_init(&server->visitors[i]);
@@ -193,12 +195,28 @@ void server_flush(struct server *server)
 
 /* ---- the end of a request ---- */
 
+static void return_local(struct request *request, bool has_response)
+{
+    struct conn *conn = request->conn;
+    if (!has_response)
+        buf_free(&request->reply);
+    else if (conn->origin == ORIGIN_NODE && !request->server->loop->loops->closing)
+        note_time(request, env_now_ns(request->server->env));
+
+    struct buf reply = request->reply;
+    request->reply = (struct buf){0};
+    request_free(request);
+    local_call_return(conn, &reply);
+}
+
 void request_done(struct request *request)
 {
     struct server *server = request->server;
     request->answered = true;
     timer_cancel(server->timers, &request->timer);
-    if (request->conn) {
+    if (request->conn && request->conn->origin != ORIGIN_SOCKET) {
+        return_local(request, true);
+    } else if (request->conn) {
         drop_question(request);
         request->conn->ready_bytes += request->reply.size;
         flush_replies(request->conn);
@@ -218,7 +236,9 @@ void request_abort(struct request *request)
 {
     request->answered = true;
     timer_cancel(request->server->timers, &request->timer);
-    if (request->conn)
+    if (request->conn && request->conn->origin != ORIGIN_SOCKET)
+        return_local(request, false);
+    else if (request->conn)
         conn_close(
             request->conn); /* Frees it, and sends no answer that was prepared: it did not come true. */
     else
@@ -309,6 +329,7 @@ void server_reap(struct server *server)
         mem_free(conn->software);
         mem_free(conn->software_version);
         sasl_free(conn->sasl);
+        sender_status_unref(conn->status);
         mem_free(conn);
     }
 }
@@ -474,7 +495,7 @@ static void handle_with_checks(struct request *request, const struct sender *sen
         return;
     }
 
-    bool must_prove = request->key == API_FETCH || request->key == API_ADD_PARTITIONS_TO_TXN;
+    bool must_prove = broker_conns_is_proof(request->key);
     conn_handle(request);
     if (conn->standing == CONN_PENDING && must_prove) {
         server_log_crowded_address(conn->server, conn->peer);

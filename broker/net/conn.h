@@ -49,6 +49,15 @@ enum dropped {
 /* Fetches of followers are counted apart, behind all others. */
 enum { REQUESTS_OF_FOLLOWERS = WIRE_API_COUNT, REQUEST_KINDS };
 
+struct local_calls {     /* See local_call.h. */
+    struct list waiting; /* Calls from this loop that have no response yet. */
+    struct list own;     /* Calls and responses from this loop to itself. */
+    struct list clients; /* Calls of clients that have arrived. */
+};
+
+/* Where a connection's requests come from. The last two have no socket: see local_call.h. */
+enum conn_origin { ORIGIN_SOCKET, ORIGIN_LOOP, ORIGIN_NODE };
+
 /* All connections of one event loop. Only that of the control loop uses `senders`, `admission` and
  * `broker_conns`. */
 struct server {
@@ -90,6 +99,9 @@ struct server {
     int64_t
         open_conns[ADMISSION_LISTENERS_MAX]; /* By listener. The control loop counts those of all loops. */
     struct audit audit;
+    struct local_calls local;
+    /* The loop that handles this request of the node to itself; -1: it has to go through a socket. */
+    int (*route_own_call)(struct server *server, int16_t key, const void *body);
 };
 
 struct migration { /* See migration.h. */
@@ -154,6 +166,9 @@ struct conn {
     uint64_t due_moved;    /* Of the stream, when that was set. */
     bool was_paused;       /* Since then, so that it is not to blame. */
     struct migration migration;
+    enum conn_origin origin;
+    struct sender_status *status; /* NULL: it is not a node's. */
+    uint64_t share_loops;         /* Bit N - 1: it has opened a share session on data loop N. */
 };
 
 /* Of a request that a broker passes on for a client (KIP-590). */
@@ -251,6 +266,7 @@ void request_drop_bytes(struct request *request);
 /* An answer can be a thousand times larger than its question. true: this one became too large, and the
  * request has ended. To be asked wherever a client can name the same thing again and again. */
 bool request_outgrows(struct request *request);
+bool request_is_too_large(const struct request *request); /* The same without ending it. */
 /* Does so much wait for the client that this answer need not be made yet? There is a turn when he takes it.
  */
 bool request_is_early(const struct request *request);

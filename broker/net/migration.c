@@ -197,6 +197,7 @@ static void close_superseded(struct job *job)
 void conn_close_anywhere(struct server *control, struct conn *conn)
 {
     conn->broker_id = -1;
+    sender_status_end(conn->status);
     __atomic_store_n(&conn->migration.superseded, true, __ATOMIC_SEQ_CST);
     int loop = __atomic_load_n(&conn->migration.loop, __ATOMIC_SEQ_CST);
     if (loop != CONTROL_LOOP) {

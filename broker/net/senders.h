@@ -27,4 +27,14 @@ struct sender {
 bool senders_admit(struct conn *conn, const struct sender *sender);
 void senders_leave(struct server *control, struct conn *conn);
 
+/*
+ * Whether a node's connection still counts. Work that it has left for another event loop holds a reference,
+ * and is dropped there if it does not. Any loop may call these, also with NULL.
+ */
+struct sender_status;
+struct sender_status *sender_status_ref(struct sender_status *status);
+void sender_status_unref(struct sender_status *status);
+void sender_status_end(struct sender_status *status);
+bool sender_has_left(const struct sender_status *status);
+
 #endif

@@ -3,9 +3,15 @@
 
 #include "broker/api/api.h"
 #include "broker/cluster/limits.h"
+#include "broker/coordinator/coordinator_check.h"
+#include "broker/coordinator/owners.h"
+#include "broker/group/group_check.h"
+#include "broker/group/matches.h"
+#include "broker/net/local_call.h"
 #include "broker/net/migration.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/visits.h"
+#include "broker/txn/txn_check.h"
 
 #include <stdio.h>
 
@@ -16,6 +22,7 @@ struct data_loop {
     struct server server;
     struct peers peers;
     struct replication replication;
+    struct coordinators coordinators;
     struct visits visits;
     struct apis *apis;
 };
@@ -31,7 +38,7 @@ static void settle_parts(struct data_loop *self)
 {
     do {
         replicas_settle_loop(&self->loop);
-        api_settle_loop(self->apis);
+        api_settle(self->apis);
     } while (!list_empty(&self->loop.touched));
     server_flush(&self->server);
 }
@@ -44,12 +51,16 @@ static int64_t settle(struct loop_body *body)
     __atomic_store_n(&self->loop.iterations, self->loop.iterations + 1, __ATOMIC_RELAXED);
     if (timers_next(timers) <= now)
         timers_fire(timers, now);
+    local_calls_serve_client(&self->server);
     settle_parts(self);
     if (turns_go_on(&self->server))
         settle_parts(self);
+    while (local_calls_deliver(&self->server))
+        settle_parts(self);
+    coordinators_publish(&self->coordinators);
     migration_settle(&self->server);
     server_reap(&self->server);
-    return turns_wait(&self->server.turns) ? 0 : timers_next(timers);
+    return turns_wait(&self->server.turns) || local_calls_are_due(&self->server) ? 0 : timers_next(timers);
 }
 
 /* ---- the start ---- */
@@ -66,6 +77,23 @@ static void meet(struct env *env, const struct meta_broker *broker)
         (void)snprintf(host, sizeof host, "%.*s", STR_ARG(broker->endpoints[i].host));
         env_meet(env, host);
     }
+}
+
+static void wire_coordinators(struct data_loop *self, const struct coordinators *control)
+{
+    self->coordinators = (struct coordinators){.loop = &self->loop,
+                                               .env = self->runtime.env,
+                                               .timers = &self->runtime.timers,
+                                               .logger = &self->runtime.logger,
+                                               .replicas = control->replicas,
+                                               .settings = control->settings,
+                                               .acl_rules = control->acl_rules,
+                                               .budget = &self->server.budget,
+                                               .last_epoch = control->last_epoch,
+                                               .node = &self->peers,
+                                               .ask_broker = ask_broker};
+    memcpy(self->coordinators.kinds, control->kinds, sizeof control->kinds);
+    self->loop.coordinators = &self->coordinators;
 }
 
 static void wire(struct data_loop *self, struct node *node, struct env *env)
@@ -88,10 +116,12 @@ static void wire(struct data_loop *self, struct node *node, struct env *env)
                                              .loop = &self->loop};
     self->loop.server = &self->server;
     self->loop.replication = &self->replication;
+    wire_coordinators(self, &node->coordinators);
     self->apis = api_new_for_loop(&(struct api_parts){.runtime = runtime,
                                                       .view = &node->view,
                                                       .server = &self->server,
                                                       .auth = &node->auth,
+                                                      .coordinators = &self->coordinators,
                                                       .replication = &self->replication,
                                                       .peers = &self->peers,
                                                       .replicas = &node->replicas});
@@ -128,7 +158,8 @@ void data_loops_init(struct node *node)
     node->loops.start = start;
     node->loops.control.server = &node->server;
     node->loops.control.replication = &node->replication;
-    node->server.loop = node->replication.loop = &node->loops.control;
+    node->loops.control.coordinators = &node->coordinators;
+    node->server.loop = node->replication.loop = node->coordinators.loop = &node->loops.control;
     node->replicas.loops = &node->loops;
 }
 
@@ -173,6 +204,7 @@ void data_loops_settle(struct node *node)
         self->runtime.logger.env = self->runtime.env;
         self->runtime.logger.budget = NULL;
     }
+    coordinators_publish(&node->coordinators);
     loops_resume(loops);
 }
 
@@ -189,6 +221,14 @@ void data_loops_close_conns(struct node *node)
     loops_drain(&node->loops);
 }
 
+void data_loops_fail_calls(struct node *node)
+{
+    loops_drain(&node->loops);
+    for (int number = 0; number <= node->loops.started; number++)
+        local_calls_close(node->loops.at[number]->server);
+    loops_drain(&node->loops);
+}
+
 void data_loops_close(struct node *node)
 {
     for (int number = 1; number <= node->loops.started; number++) {
@@ -197,13 +237,15 @@ void data_loops_close(struct node *node)
         api_close_loop(self->apis);
         fetchers_free(&self->replication);
         colleagues_free(&self->peers);
+        coordinators_free(&self->coordinators);
+        matches_free(&self->coordinators);
     }
     loops_drain(&node->loops);
 }
 
 void data_loops_free(struct node *node)
 {
-    loops_drain(&node->loops);
+    data_loops_fail_calls(node);
     for (int number = 1; number <= node->loops.started; number++) {
         struct data_loop *self = data_loop_at(node, number);
         peers_close(&self->peers);
@@ -223,5 +265,9 @@ void data_loop_check(const struct loop *loop)
     verify(list_empty(&self->server.dead));
     migration_check(&self->server);
     replication_check(&self->replication);
+    local_calls_check(&self->server);
+    coordinators_check(&self->coordinators);
+    groups_check(&self->coordinators);
+    txns_check(&self->coordinators);
     api_check_loop(self->apis);
 }

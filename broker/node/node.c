@@ -13,6 +13,7 @@
 #include "broker/http/metrics/metrics.h"
 #include "broker/http/routes/rest_routes.h"
 #include "broker/mirror/names.h"
+#include "broker/net/local_call.h"
 #include "broker/net/migration.h"
 #include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
@@ -45,7 +46,7 @@ static void on_role(struct replicas *replicas, struct partition *partition)
 {
     struct node *node = replicas->owner;
     fetcher_on_role(node->loops.at[partition->loop]->replication, partition);
-    coordinators_on_role(&node->coordinators, partition);
+    coordinators_on_role(node->loops.at[partition->loop]->coordinators, partition);
     mirrors_on_role(&node->mirrors, partition);
 }
 
@@ -404,6 +405,7 @@ void node_destroy(struct node *node)
     node->runtime.closing = true;
     data_loops_close_conns(node);
     server_close_all(&node->server);
+    data_loops_fail_calls(node);
     registry_close(node->registry);
     admin_free(node->admin);
     api_close(node->apis);
@@ -415,6 +417,7 @@ void node_destroy(struct node *node)
     colleagues_free(&node->peers);
     coordinators_free(&node->coordinators);
     matches_free(&node->coordinators);
+    data_loops_fail_calls(node);
     replicas_free(&node->replicas);
     tiers_free(&node->tiers);
     data_loops_free(node);
@@ -450,11 +453,21 @@ static void settle_parts(struct node *node)
     server_flush(&node->server);
 }
 
+static void settle_local_calls(struct node *node)
+{
+    if (!node->runtime.failed && local_calls_serve_client(&node->server))
+        settle_parts(node);
+    while (!node->runtime.failed && local_calls_deliver(&node->server))
+        settle_parts(node);
+}
+
 void node_settle(struct node *node)
 {
     settle_parts(node);
     if (!node->runtime.failed && turns_go_on(&node->server))
         settle_parts(node);
+    if (local_calls_are_due(&node->server))
+        settle_local_calls(node);
     if (node->loops.started)
         migration_settle(&node->server);
     server_reap(&node->server);
@@ -465,5 +478,6 @@ void node_settle(struct node *node)
 
 int64_t node_next_ms(const struct node *node)
 {
-    return turns_wait(&node->server.turns) ? 0 : timers_next(&node->runtime.timers);
+    bool has_work = turns_wait(&node->server.turns) || local_calls_are_due(&node->server);
+    return has_work ? 0 : timers_next(&node->runtime.timers);
 }

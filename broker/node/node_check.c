@@ -4,6 +4,7 @@
 #include "broker/coordinator/coordinator_check.h"
 #include "broker/group/group_check.h"
 #include "broker/http/admin.h"
+#include "broker/net/local_call.h"
 #include "broker/net/migration.h"
 #include "broker/node/node.h"
 #include "broker/registry/registry.h"
@@ -17,6 +18,7 @@ void node_check(const struct node *node)
     runtime_check(&node->runtime);
     loops_check(&node->loops);
     migration_check(&node->server);
+    local_calls_check(&node->server);
     ownership_check(&node->replicas);
     view_check(&node->view);
     dirs_check(&node->log_dirs);

@@ -57,6 +57,14 @@ static bool only_controls(const struct node *node)
     return node->runtime.roles.controller && !node->runtime.roles.broker;
 }
 
+static void forget_topic(struct node *node, const struct topic *topic)
+{
+    for (int number = 0; number <= node->loops.started; number++) {
+        groups_topic_gone(node->loops.at[number]->coordinators, topic);
+        ledgers_topic_gone(node->loops.at[number]->coordinators, topic->id);
+    }
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
     loops_pause_all(&node->loops);
@@ -91,8 +99,7 @@ void node_apply(struct node *node, const struct meta_record *record)
         case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
         case META_TOPIC_GONE:
             replicas_topic_gone(&node->replicas, gone);
-            groups_topic_gone(&node->coordinators, gone);
-            ledgers_topic_gone(&node->coordinators, gone->id);
+            forget_topic(node, gone);
             break;
         case META_BROKER:
             fetchers_readdress(&node->replication);
@@ -143,8 +150,7 @@ void node_adopt(struct node *node, struct image *image)
         for (size_t at = 0; map_next(&old->topics, &at, &topic);)
             if (!image_topic_by_id(image, topic->id)) {
                 strays_topic_missing(&node->replicas, topic);
-                groups_topic_gone(&node->coordinators, topic);
-                ledgers_topic_gone(&node->coordinators, topic->id);
+                forget_topic(node, topic);
             }
         for (size_t at = 0; map_next(&image->topics, &at, &topic);)
             for (int32_t i = 0; i < topic->partition_count && !has_bug(BUG_SNAPSHOT_UNTOLD); i++)

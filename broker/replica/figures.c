@@ -138,6 +138,17 @@ struct partition_figures partition_figures(const struct partition *partition)
     return figures;
 }
 
+struct visible_offsets partition_published_offsets(const struct partition *partition)
+{
+    const struct partition_figures *published = &partition->published.figures;
+    struct visible_offsets figures;
+    LOAD(latest_epoch);
+    LOAD(start_offset);
+    LOAD(stable_offset);
+    LOAD(high_watermark);
+    return figures;
+}
+
 void figures_check(const struct partition *partition)
 {
     const struct partition_figures *published = &partition->published.figures;

@@ -39,6 +39,13 @@ struct published_figures {
     int64_t active_base, closed_size; /* The owner's own, so that an append does not visit all segments. */
 };
 
+struct visible_offsets { /* What a consumer's Fetch needs of them. */
+    int64_t start_offset, stable_offset, high_watermark;
+    int32_t latest_epoch;
+};
+
+/* For any loop. The partition must have a log, and be on a data loop. */
+struct visible_offsets partition_published_offsets(const struct partition *partition);
 /* For the control loop. The partition must have a log. */
 struct partition_figures partition_figures(const struct partition *partition);
 /* For its data loop, or with that paused. It does nothing for a partition of the control loop. */

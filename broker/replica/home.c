@@ -22,8 +22,8 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
     struct partition *partition = mem_zalloc(sizeof *partition);
     replicas_pause_all(replicas);
     partition->replicas = replicas;
-    /* The schema registry reads and appends on the control loop, as the coordinators do. */
-    partition->internal = topic_is_internal(topic) || str_is(topic, REGISTRY_TOPIC);
+    partition->on_control = str_is(topic, REGISTRY_TOPIC); /* The schema registry reads and appends there. */
+    partition->internal = topic_is_internal(topic) || partition->on_control;
     partition->dir = dir;
     partition->topic = mem_copy_text(topic.data, (size_t)topic.size);
     partition->topic_id = topic_id;
@@ -34,8 +34,6 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
     list_init(&partition->waits);
     list_init(&partition->start_waits);
     list_init(&partition->watches);
-    list_init(&partition->control_waits);
-    list_init(&partition->control_watches);
     scrubbing_join(partition);
     dir->partition_count++;
     struct partition_key key = {topic_id, index};

@@ -166,40 +166,7 @@ static void take_report(struct partition *partition)
         partition_review_flush(partition);
     if (report.may_compact)
         compaction_consider(partition);
-    if (report.moved)
-        partition_wake_control(partition);
     partition_touch(partition);
-}
-
-/* ---- the control loop's waits and watches ---- */
-
-void partition_wait_on_control(struct partition *partition, struct commit_wait *wait)
-{
-    partition_wait_in(partition->loop == CONTROL_LOOP ? &partition->waits : &partition->control_waits, wait);
-    partition->observed = true;
-    partition_touch(partition);
-}
-
-void partition_watch_on_control(struct partition *partition, struct partition_watch *watch)
-{
-    verify(loops_may_use(partition->replicas->loops, partition->loop));
-    list_push(partition->loop == CONTROL_LOOP ? &partition->watches : &partition->control_watches,
-              &watch->link);
-    partition->observed = true;
-}
-
-void partition_wake_control(struct partition *partition)
-{
-    if (partition->loop == CONTROL_LOOP || !partition->observed)
-        return;
-    if (partition_defers(partition)) {
-        partition->report.moved = true;
-        return;
-    }
-    list_each_safe(&partition->control_watches, link) {
-        struct partition_watch *watch = container_of(link, struct partition_watch, link);
-        watch->moved(watch, true);
-    }
 }
 
 /* ---- the end of an iteration ---- */
@@ -265,12 +232,15 @@ static bool is_busy(const struct partition *partition)
         if (partition->warmth[kind].at_work)
             return true;
     return partition->pins || partition->flushing || partition->report.link.next ||
-           !list_empty(&partition->waits) || !list_empty(&partition->control_waits);
+           !list_empty(&partition->waits);
 }
 
 static int wanted_loop(const struct partition *partition)
 {
-    int used = partition->internal ? 0 : loops_used(partition->replicas->loops);
+    if (partition->internal && partition->role == PARTITION_LEADER) /* See coordinator/owners.h. */
+        return partition->loop;
+
+    int used = partition->on_control ? 0 : loops_used(partition->replicas->loops);
     return used ? 1 + (int)(partition->rank % (uint32_t)used) : CONTROL_LOOP;
 }
 
@@ -279,8 +249,10 @@ void partition_place(struct partition *partition)
     struct loops *loops = partition->replicas->loops;
     if (!loops || !partition->ranked || !(loops->wanted || partition->loop))
         return;
-    bool starts = loops->started < loops->wanted && !partition->internal;
-    if ((!starts && wanted_loop(partition) == partition->loop) || !loops_try_pause(loops, ALL_LOOPS))
+    bool starts = loops->started < loops->wanted && !partition->on_control;
+    bool stays =
+        wanted_loop(partition) == partition->loop || __atomic_load_n(&partition->pins, __ATOMIC_RELAXED);
+    if ((!starts && stays) || !loops_try_pause(loops, ALL_LOOPS))
         return;
 
     if (starts)
@@ -305,12 +277,10 @@ void ownership_check(const struct replicas *replicas)
 {
     const struct partition *partition;
     for (size_t at = 0; loops_exist(replicas->loops) && map_next(&replicas->partitions, &at, &partition);) {
-        bool waits = !list_empty(&partition->control_waits) || !list_empty(&partition->control_watches);
         verify(partition->loop >= CONTROL_LOOP && partition->loop <= replicas->loops->started);
         verify(partition->pins >= 0);
         verify((partition->owned.next != NULL) == (partition->loop != CONTROL_LOOP));
         figures_check(partition);
-        verify(implies(partition->internal, partition->loop == CONTROL_LOOP));
-        verify(implies(waits, partition->observed && partition->loop != CONTROL_LOOP));
+        verify(implies(partition->on_control, partition->loop == CONTROL_LOOP));
     }
 }

@@ -9,8 +9,8 @@
  * a rule, so a follower's loop usually fetches from one loop of the leader. Nothing but speed depends on
  * that.
  *
- * INVARIANTS (ownership_check). Internal topics are on the control loop. A partition changes loops only
- * while nothing is pinned to it and no background job of its loop is under way.
+ * INVARIANTS (ownership_check). The schema registry's topic is on the control loop. A partition changes loops
+ * only while nothing is pinned to it and no background job of its loop is under way.
  */
 #ifndef BROKER_REPLICA_OWNERSHIP_H
 #define BROKER_REPLICA_OWNERSHIP_H
@@ -39,8 +39,7 @@ void partition_fail_dir(struct partition *partition, enum err err);
 bool partition_defers(struct partition *partition);
 /* true: the directory is given up later, when the control loop has paused all loops. */
 bool replicas_defer_dir_failure(struct replicas *replicas, struct log_dir *dir, enum err err);
-void partition_wake_control(struct partition *partition); /* Its waits and watches may be satisfied. */
-void replicas_settle_loop(struct loop *loop);             /* At the end of each iteration of a data loop. */
+void replicas_settle_loop(struct loop *loop); /* At the end of each iteration of a data loop. */
 
 /* ---- for the control loop ---- */
 
@@ -50,9 +49,6 @@ NODISCARD bool partition_defer_job(const struct partition *partition, struct job
 NODISCARD bool partition_defer_timer(const struct partition *partition, struct timer *timer);
 void partition_pause(const struct partition *partition);
 void replicas_pause_all(const struct replicas *replicas);
-/* Their callbacks run on the control loop, which may unlink them at any time. The owner must be paused. */
-void partition_wait_on_control(struct partition *partition, struct commit_wait *wait);
-void partition_watch_on_control(struct partition *partition, struct partition_watch *watch);
 void replicas_settle_paused(struct replicas *replicas);
 bool replicas_have_work(const struct replicas *replicas); /* replicas_settle() has more to do. */
 

@@ -73,17 +73,12 @@ int16_t partition_peek_leader(const struct partition *partition, int32_t leader_
     return leader_error(partition, leader_epoch);
 }
 
-void partition_wait_in(struct list *waits, struct commit_wait *wait)
-{
-    struct list *before = waits->prev;
-    while (before != waits && ((struct commit_wait *)(void *)before)->offset > wait->offset)
-        before = before->prev;
-    list_push(before->next, &wait->link); /* In front of the one behind it. */
-}
-
 void partition_wait(struct partition *partition, struct commit_wait *wait)
 {
-    partition_wait_in(&partition->waits, wait);
+    struct list *before = partition->waits.prev;
+    while (before != &partition->waits && ((struct commit_wait *)(void *)before)->offset > wait->offset)
+        before = before->prev;
+    list_push(before->next, &wait->link); /* In front of the one behind it. */
     partition_touch(partition);
 }
 
@@ -96,8 +91,7 @@ static void fail_waits(struct list *waits, int16_t error)
     }
 }
 
-/* May the caller use the lists that are the control loop's? If not, and they may have something, it is told.
- */
+/* May the caller use `start_waits`? If not, and it may have something, the control loop is told. */
 static bool reaches_control(struct partition *partition)
 {
     return partition->loop == CONTROL_LOOP || (partition->observed && !partition_defers(partition));
@@ -108,7 +102,6 @@ void partition_fail_waits(struct partition *partition, int16_t error)
     fail_waits(&partition->waits, error);
     if (!reaches_control(partition))
         return;
-    fail_waits(&partition->control_waits, error);
     while (!list_empty(&partition->start_waits)) {
         struct start_wait *wait = (struct start_wait *)(void *)partition->start_waits.next;
         list_unlink(&wait->link);
@@ -141,25 +134,12 @@ static void complete_waits(struct partition *partition, struct list *waits)
     }
 }
 
-static void complete_control_waits(struct partition *partition)
+void partition_end_watches(struct partition *partition)
 {
-    if (partition->loop != CONTROL_LOOP)
-        complete_waits(partition, &partition->control_waits);
-    complete_start_waits(partition);
-}
-
-static void end_watches(struct list *watches)
-{
-    list_each_safe(watches, link) {
+    list_each_safe(&partition->watches, link) {
         list_unlink(link);
         ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
     }
-}
-
-void partition_end_watches(struct partition *partition)
-{
-    end_watches(&partition->watches);
-    end_watches(&partition->control_watches);
 }
 
 static void wake_watches(struct partition *partition)
@@ -180,8 +160,6 @@ static void wake_watches(struct partition *partition)
         if (visible || watch->follower)
             watch->moved(watch, more || !watch->follower);
     }
-    if (visible && partition->observed)
-        partition_wake_control(partition);
 }
 
 void partition_able_replicas(const struct partition *partition, struct id_list *able)
@@ -259,7 +237,6 @@ void partition_tell_role(struct partition *partition)
     partition->seen_end = partition->seen_stable = -1;
     list_each_safe(&partition->watches, link) /* Readers learn at once that they have to go elsewhere. */
         ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
-    partition_wake_control(partition);
     if (replicas->on_role)
         replicas->on_role(replicas, partition);
 }
@@ -312,15 +289,13 @@ void partition_settle(struct partition *partition)
     if (partition->role == PARTITION_LEADER) {
         complete_waits(partition, &partition->waits);
         if (reaches_control(partition))
-            complete_control_waits(partition);
+            complete_start_waits(partition);
     } else {
         partition_fail_waits(partition, KE_NOT_LEADER_OR_FOLLOWER);
     }
     wake_watches(partition);
     if (partition->observed && !loops_on_data_loop(partition->replicas->loops))
-        partition->observed = !list_empty(&partition->control_waits) ||
-                              !list_empty(&partition->control_watches) ||
-                              !list_empty(&partition->start_waits);
+        partition->observed = !list_empty(&partition->start_waits);
 }
 
 static int32_t codec_level(const struct settings *settings, struct str topic, int codec)

@@ -94,7 +94,6 @@ struct partition_report {             /* What a data loop leaves to the control 
     enum err complaint;               /* For replicas_complain(). */
     int64_t suspect_from, suspect_to; /* For partition_suspect(). */
     bool reader_waits;                /* For scrubbing_hurry(). */
-    bool moved;                       /* For the control loop's watches. */
     bool lags, flush_stalls;          /* For partition_review_lag() and partition_review_flush(). */
     bool may_compact;
 };
@@ -150,16 +149,17 @@ struct partition {
     int32_t codec_level;
     bool throttled[COPY_KINDS];
 
-    struct list waits;                          /* struct commit_wait */
-    struct list start_waits;                    /* struct start_wait */
-    struct list watches;                        /* struct partition_watch */
-    struct list control_waits, control_watches; /* The same as above for a data loop's: see ownership.h. */
-    bool observed;         /* The control loop may have something in those two or in `start_waits`. */
-    int loop;              /* The number of its owner. */
-    int pins;              /* See partition_pin(). Atomic. */
-    uint64_t first_number; /* What `number` was at first. */
-    uint32_t rank;         /* See replicas_draw_rank()... */
-    bool ranked, internal; /* ...once the metadata has told of it. */
+    struct list waits;       /* struct commit_wait */
+    struct list start_waits; /* struct start_wait */
+    struct list watches;     /* struct partition_watch */
+    bool observed;           /* The control loop may have something in `start_waits`. */
+    int loop;                /* The number of its owner. */
+    int pins;                /* See partition_pin(). Atomic. */
+    uint64_t first_number;   /* What `number` was at first. */
+    uint32_t rank;           /* See replicas_draw_rank()... */
+    bool ranked;             /* ...once the metadata has told of it. */
+    bool internal;           /* It is the coordinators' or the schema registry's. */
+    bool on_control;         /* The control loop always owns it. */
     const struct log_dir
         *_Atomic failed_dir; /* Its owner has seen this one fail: see partition_fail_dir(). */
     struct partition_report report;
@@ -285,7 +285,6 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
                         struct append_result *result);
 void partition_written(struct partition *partition, const struct append_result *result);
 void partition_wait(struct partition *partition, struct commit_wait *wait); /* For its owner. */
-void partition_wait_in(struct list *waits, struct commit_wait *wait);
 
 /* ---- warming.c ---- */
 

@@ -25,7 +25,7 @@ struct tiered {
     bool copies;                           /* Not remote.log.copy.disable. */
     int64_t retention_ms, retention_bytes; /* Of both tiers; -1: none. */
     int64_t wanted_start;                  /* Of a leader, until the metadata has it. */
-    bool behind;                           /* Of a leader: see above. */
+    _Atomic bool behind;                   /* Of a leader: see above. */
     int64_t resume_at; /* A follower waits for a log that begins at this offset or later; 0: it does not. */
     int32_t leader_epoch;           /* The leader epoch that resume_at belongs to. */
     bool searching;                 /* ListOffsets waits for a search in the store. */

@@ -45,7 +45,6 @@ static void wake(struct partition *partition, struct warming *warming)
         return;
     list_each_safe(&partition->watches, link)
         ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
-    partition_wake_control(partition);
 }
 
 static void done(struct job *job)

@@ -20,7 +20,6 @@ enum {
     QUIET_MS = 30000,
 };
 
-#define TOPIC_NAME "errors.deadletterqueue.topic.name"
 #define TOPIC_ENABLE "errors.deadletterqueue.group.enable"
 
 /* It frees itself when its job or request has ended, which may be after its leader or the node has. */
@@ -34,6 +33,11 @@ struct dlq_write {
     struct plog_slice slice;
     struct proof proof; /* Without a file, the slice needs none. */
     struct dlq_batch batch;
+
+    /* While the control loop is asked whether the topic may be created. */
+    struct loop *loop;
+    struct str name;
+    const char *refusal;
 };
 
 static struct coordinators *coordinators_of(const struct share_leader *leader)
@@ -43,7 +47,7 @@ static struct coordinators *coordinators_of(const struct share_leader *leader)
 
 static struct str topic_name_of(const struct settings *settings, struct str group)
 {
-    return str_of(group_setting(settings, group, TOPIC_NAME));
+    return str_of(group_setting(settings, group, DLQ_TOPIC_NAME));
 }
 
 bool dlq_is_enabled(const struct settings *settings, struct str group)
@@ -54,27 +58,16 @@ bool dlq_is_enabled(const struct settings *settings, struct str group)
 
 /* ---- counters and log lines ---- */
 
-/* Only groups that have a dead-letter topic keep an entry, so the metadata bounds their number. */
-static struct dlq_counts *counts_of(const struct share_leader *leader)
+static void add_counts(const struct share_leader *leader, struct dlq_counts added)
 {
-    struct coordinators *coordinators = coordinators_of(leader);
-    struct dlq_counts *counts = map_get_str(&coordinators->dlq_counts, leader->id.group);
-    struct str group;
-    if (counts)
-        return counts;
-    for (size_t at = 0; map_next_key(&coordinators->dlq_counts, &at, &group, &counts);)
-        if (str_empty(topic_name_of(coordinators->settings, group)))
-            mem_free(map_remove_str(&coordinators->dlq_counts, group));
-    counts = mem_zalloc(sizeof *counts);
-    map_put_str(&coordinators->dlq_counts, leader->id.group, counts);
-    return counts;
+    dlq_count(coordinators_of(leader), leader->id.group, added);
 }
 
 static void warn(const struct share_leader *leader, const char *message, const char *reason)
 {
     const struct coordinators *coordinators = coordinators_of(leader);
     const struct topic *source = image_topic_by_id(coordinators->settings->image, leader->id.topic_id);
-    struct dlq_counts *counts = counts_of(leader);
+    struct dlq_counts *counts = dlq_counts_of(coordinators_of(leader), leader->id.group);
     struct str name = topic_name_of(coordinators->settings, leader->id.group);
     if (env_now(coordinators->env) < counts->quiet_until_ms)
         return;
@@ -89,7 +82,8 @@ static void warn(const struct share_leader *leader, const char *message, const c
 static void start_soon(struct share_leaders *leaders)
 {
     struct dlq_writer *writer = &leaders->dlq;
-    if (!list_empty(&writer->queue) && writer->write_count < DLQ_WRITES_MAX && !timer_is_set(&writer->start))
+    if (!list_empty(&writer->queue) && writer->write_count < writer->write_count_max &&
+        !timer_is_set(&writer->start))
         timer_set(leaders->coordinators->timers, &writer->start, env_now(leaders->coordinators->env));
 }
 
@@ -134,15 +128,15 @@ static void wait_for_source(struct share_leader *leader, struct partition *sourc
 {
     retry(leader);
     leader->dlq.source.moved = on_source;
-    partition_watch_on_control(source, &leader->dlq.source);
+    list_push(&source->watches, &leader->dlq.source.link);
 }
 
 static void fail(struct share_leader *leader, const char *reason)
 {
-    counts_of(leader)->failures++;
+    add_counts(leader, (struct dlq_counts){.failures = 1});
     warn(leader,
          "cannot write to a share group's dead-letter topic; the records stay in flight and the write is "
-         "retried. Remove the cause, or delete the group's " TOPIC_NAME " to archive them unwritten",
+         "retried. Remove the cause, or delete the group's " DLQ_TOPIC_NAME " to archive them unwritten",
          reason);
     retry(leader);
 }
@@ -161,7 +155,7 @@ static struct dlq_write *new_write(struct share_leader *leader)
 {
     struct dlq_writer *writer = &leader->leaders->dlq;
     verify(!leader->dlq.write);
-    verify(writer->write_count < DLQ_WRITES_MAX);
+    verify(writer->write_count < writer->write_count_max);
     struct dlq_write *write = leader->dlq.write = mem_zalloc(sizeof *write);
     write->leaders = leader->leaders;
     write->leader = leader;
@@ -239,7 +233,7 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
             leader->dlq.too_large < 2 && (error == KE_MESSAGE_TOO_LARGE || error == KE_RECORD_LIST_TOO_LARGE);
         fail(leader, kafka_error_name(error));
     } else if (leader) {
-        counts_of(leader)->records += write->batch.count;
+        add_counts(leader, (struct dlq_counts){.records = write->batch.count});
         if (write->batch.uncopied || leader->dlq.too_large == 2)
             warn(
                 leader, "wrote a dead-letter record without the original key and value",
@@ -264,7 +258,7 @@ static bool produce(struct dlq_write *write)
         target->index, {.data = write->batch.bytes.data, .size = (int32_t)write->batch.bytes.size}};
     struct produce_request_topic data = {name, topic->id, {&partition, 1}};
     struct produce_request request = {STR_NULL, -1, REQUEST_MS, {&data, 1}};
-    counts_of(leader)->requests++;
+    add_counts(leader, (struct dlq_counts){.requests = 1});
     coordinators->ask_broker(coordinators->node, target->leader,
                              &(struct call){on_produced, write, API_PRODUCE, 13, CALL_MS}, &request);
     return true;
@@ -296,10 +290,8 @@ static void on_built(struct job *job)
     if (write->leader && write->batch.count > 0 && produce(write))
         return;
     struct share_leader *leader = detach(write);
-    struct partition *source =
-        leader ? replicas_peek(coordinators_of(leader)->replicas, leader->id.topic_id, leader->id.partition)
-               : NULL;
-    if (source && source->log && write->proof.err && partition_try_pause(source))
+    struct partition *source = leader ? share_leader_partition(leader) : NULL;
+    if (source && source->log && write->proof.err)
         partition_fail_proof(source, &write->proof); /* Starts the repair. */
     if (leader && write->batch.count == 0)
         fail(leader, "the original record is corrupt or unreadable");
@@ -363,11 +355,7 @@ static void describe_batch(struct dlq_write *write, const struct partition *sour
 static void start_write(struct share_leader *leader, struct str name)
 {
     struct coordinators *coordinators = coordinators_of(leader);
-    struct partition *source =
-        replicas_peek(coordinators->replicas, leader->id.topic_id, leader->id.partition);
-    leader->dlq.backoff.fire = on_backoff;
-    if (partition_defer_timer(source, &leader->dlq.backoff))
-        return;
+    struct partition *source = share_leader_partition(leader);
     const char *copy =
         group_setting(coordinators->settings, leader->id.group, "errors.deadletterqueue.copy.record.enable");
     struct dlq_write *write = new_write(leader);
@@ -376,7 +364,9 @@ static void start_write(struct share_leader *leader, struct str name)
     if (strcmp(copy, "true") == 0 && leader->dlq.too_large < 2)
         error = find_source(write, source);
     if (!error) {
-        write->job = (struct job){.work = build, .done = on_built, .lane = &leader->leaders->dlq};
+        write->job = (struct job){.work = build,
+                                  .done = on_built,
+                                  .lane = &coordinators->loop->loops->control.coordinators->dlq_counts};
         coordinators->env->ops->submit(coordinators->env, &write->job);
         return;
     }
@@ -404,23 +394,50 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
     free_write(write);
 }
 
-static void create_topic(struct share_leader *leader, struct str name)
+static void on_name_checked(struct job *job)
 {
-    struct coordinators *coordinators = coordinators_of(leader);
-    const char *refusal =
-        coordinators->mirrors ? coordinators->creation_refusal(coordinators->mirrors, name) : NULL;
-    if (refusal) {
-        fail(leader, refusal);
+    struct dlq_write *write = container_of(job, struct dlq_write, job);
+    const struct coordinators *coordinators = write->loop->coordinators;
+    if (!write->leader || write->refusal) {
+        struct share_leader *leader = detach(write);
+        if (leader)
+            fail(leader, write->refusal);
+        free_write(write);
         return;
     }
 
     struct create_topics_request_config configs[] = {{STR(TOPIC_ENABLE), STR("true")},
                                                      {STR("message.timestamp.type"), STR("CreateTime")}};
-    struct create_topics_request_topic topic = {
-        .name = name, .num_partitions = -1, .replication_factor = -1, .configs = {configs, countof(configs)}};
+    struct create_topics_request_topic topic = {.name = write->name,
+                                                .num_partitions = -1,
+                                                .replication_factor = -1,
+                                                .configs = {configs, countof(configs)}};
     coordinators->ask_broker(coordinators->node, coordinators->settings->node_id,
-                             &(struct call){on_created, new_write(leader), API_CREATE_TOPICS, 7, CALL_MS},
+                             &(struct call){on_created, write, API_CREATE_TOPICS, 7, CALL_MS},
                              &(struct create_topics_request){{&topic, 1}, REQUEST_MS, false});
+}
+
+/* On the control loop, which has the mirrors. */
+static void check_name(struct job *job)
+{
+    struct dlq_write *write = container_of(job, struct dlq_write, job);
+    struct loops *loops = write->loop->loops;
+    const struct coordinators *control = loops->control.coordinators;
+    const char *refusal = loops->closing ? "the broker is shutting down"
+                                         : control->creation_refusal(control->mirrors, write->name);
+
+    write->refusal = refusal ? arena_printf(&write->arena, "%s", refusal).data : NULL;
+    job->done = on_name_checked;
+    loop_run(&loops->control, write->loop->number, job);
+}
+
+static void create_topic(struct share_leader *leader, struct str name)
+{
+    struct dlq_write *write = new_write(leader);
+    write->loop = coordinators_of(leader)->loop;
+    write->name = arena_str(&write->arena, name);
+    write->job.done = check_name;
+    loop_run(write->loop, CONTROL_LOOP, &write->job);
 }
 
 static void start(struct share_leader *leader)
@@ -447,7 +464,7 @@ static void start(struct share_leader *leader)
 static void on_start(struct timer *timer)
 {
     struct share_leaders *leaders = container_of(timer, struct share_leaders, dlq.start);
-    while (!list_empty(&leaders->dlq.queue) && leaders->dlq.write_count < DLQ_WRITES_MAX) {
+    while (!list_empty(&leaders->dlq.queue) && leaders->dlq.write_count < leaders->dlq.write_count_max) {
         struct share_leader *leader = container_of(leaders->dlq.queue.next, struct share_leader, dlq.queued);
         list_unlink(&leader->dlq.queued);
         /* Finding it fails it if this broker no longer leads the partition. */
@@ -469,6 +486,9 @@ void dlq_stop(struct share_leader *leader)
 
 void dlq_writer_init(struct share_leaders *leaders)
 {
+    const struct loop *loop = leaders->coordinators->loop;
+    int most = loop->number == CONTROL_LOOP ? DLQ_WRITES_MAX : DLQ_WRITES_MAX / loop->loops->wanted;
+    leaders->dlq.write_count_max = most > 0 ? most : 1;
     list_init(&leaders->dlq.queue);
     list_init(&leaders->dlq.writes);
     leaders->dlq.start.fire = on_start;
@@ -494,9 +514,9 @@ void dlq_check(const struct share_leaders *leaders)
     const struct share_leader *leader;
     struct share_run run;
     verify(writer->write_count >= 0);
-    verify(writer->write_count <= DLQ_WRITES_MAX);
+    verify(writer->write_count <= writer->write_count_max);
     verify((writer->write_count == 0) == list_empty(&writer->writes));
-    verify(list_empty(&writer->queue) || writer->write_count == DLQ_WRITES_MAX ||
+    verify(list_empty(&writer->queue) || writer->write_count == writer->write_count_max ||
            timer_is_set(&writer->start));
     for (size_t at = 0; map_next(&leaders->by_key, &at, (void *)&leader);) {
         const struct dlq *dlq = &leader->dlq;

@@ -16,14 +16,16 @@
  * may configure a group from writing to any topic. They are checked directly before each Produce request,
  * which names the topic by its id.
  *
- * MEMORY. A broker has at most DLQ_WRITES_MAX writes under way, each of one batch.
+ * MEMORY. A broker has at most DLQ_WRITES_MAX writes under way, each of one batch. Its data loops
+ * divide them, and each has at least one.
  *
- * OWNER: struct share_leader and struct share_leaders, by value. THREAD: the control loop; source records are
- * read and decompressed on a background thread. SPEC: ShareGroupDLQStateManager of Kafka 4.4.
+ * OWNER: struct share_leader and struct share_leaders, by value. THREAD: the partition's loop; source records
+ * are read and decompressed on a background thread. SPEC: ShareGroupDLQStateManager of Kafka 4.4.
  */
 #ifndef BROKER_SHARE_DLQ_H
 #define BROKER_SHARE_DLQ_H
 
+#include "broker/share/dlq_counts.h"
 #include "broker/share/ledger.h"
 
 enum { SHARE_VERSION_DLQ = 2, DLQ_WRITES_MAX = 8 };
@@ -40,15 +42,10 @@ struct dlq {                 /* Of one share partition. */
     int32_t too_large;             /* How many of them were for the size of the batch. */
 };
 
-struct dlq_writer { /* Of a broker. */
+struct dlq_writer { /* Of an event loop. */
     struct list queue, writes;
-    int32_t write_count;
+    int32_t write_count, write_count_max;
     struct timer start;
-};
-
-struct dlq_counts { /* The values of coordinators->dlq_counts, by group. */
-    int64_t records, requests, failures;
-    int64_t quiet_until_ms; /* Of its log lines. */
 };
 
 bool dlq_is_enabled(const struct settings *settings, struct str group);

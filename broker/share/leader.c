@@ -2,6 +2,7 @@
 #include "broker/share/leader.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/share/start_offset.h"
 #include "common/bugs.h"
 #include "messages.h"
 
@@ -17,9 +18,16 @@ static int64_t now_ms(const struct share_leader *leader)
     return env_now(leader->leaders->coordinators->env);
 }
 
-static struct partition *partition_of(const struct share_leader *leader)
+static struct partition *peek(const struct coordinators *coordinators, struct share_id id)
 {
-    return replicas_peek(leader->leaders->coordinators->replicas, leader->id.topic_id, leader->id.partition);
+    return replicas_peek(coordinators->replicas, id.topic_id, id.partition);
+}
+
+/* A replica that was removed and created again may be on another loop. */
+struct partition *share_leader_partition(const struct share_leader *leader)
+{
+    struct partition *partition = peek(leader->leaders->coordinators, leader->id);
+    return partition && partition->first_number == leader->pin ? partition : NULL;
 }
 
 /* ---- the end ---- */
@@ -49,6 +57,7 @@ static void let_go(struct share_leader *leader)
     leader->post = NULL;
     letter_drop(leader->letter);
     leader->letter = NULL;
+    start_offset_cancel(leader);
     dlq_stop(leader);
 }
 
@@ -61,6 +70,7 @@ static void free_leader(struct share_leader *leader)
     list_each_safe(&leader->watches, link)
         list_unlink(link);
     share_free(&leader->share);
+    partition_unpin(share_leader_partition(leader), leader->pin);
     mem_free((char *)(uintptr_t)leader->id.group.data);
     mem_free(leader);
 }
@@ -95,6 +105,7 @@ static void on_told(void *context, int16_t error, const void *result)
     struct share_leader *leader = post->leader;
     bool uncertain = error && post->letter->uncertain;
     (void)result;
+    partition_unpin(peek(post->letter->coordinators, post->letter->id), post->pin);
     list_unlink(&post->link);
     error = error ? error_for_members(error) : KE_NONE;
     if (leader)
@@ -119,6 +130,8 @@ static void send_post(struct share_leader *leader, struct letter *letter, int16_
     struct share_post *post = leader->post = mem_zalloc(sizeof *post);
     post->leader = leader;
     post->letter = letter;
+    struct partition *source = share_leader_partition(leader);
+    post->pin = source ? partition_pin(source) : 0;
     list_init(&post->waits);
     list_push(&leader->leaders->posts, &post->link);
     while (!list_empty(&leader->waits)) {
@@ -206,42 +219,31 @@ static void on_timer(struct timer *timer)
     free_leader(leader);
 }
 
-/* Nobody has read this partition for the group yet: share.auto.offset.reset says where to begin. */
-static void resolve(struct share_leader *leader)
+static void on_start_found(struct share_leader *leader, int16_t error, int64_t offset)
 {
-    const struct coordinators *coordinators = leader->leaders->coordinators;
-    const char *reset = group_setting(coordinators->settings, leader->id.group, "share.auto.offset.reset");
-    struct partition *partition = partition_of(leader);
-    struct plog_time found;
-    int64_t back_ms;
-    if (partition_defer_timer(partition, &leader->timer))
-        return;
-    if (!share_reset_parse(reset, &back_ms))
-        back_ms = OFFSET_LATEST;
-    if (!leader->reset_wall_ms)
-        leader->reset_wall_ms = env_wall(coordinators->env);
-    int64_t wall_ms = leader->reset_wall_ms;
-    struct offset_want want = {.timestamp = back_ms < 0         ? back_ms
-                                            : back_ms < wall_ms ? wall_ms - back_ms
-                                                                : 0,
-                               .leader_epoch = leader->leader_epoch,
-                               .replica_id = -1};
-    int16_t error = !partition ? KE_NOT_LEADER_OR_FOLLOWER
-                    : partition_time_is_cold(partition, want.timestamp, now_ms(leader))
-                        ? KE_OFFSET_NOT_AVAILABLE
-                        : partition_find_offset(partition, &want, &found);
-    if (!error && found.offset < 0) { /* All records are older than that. */
-        want.timestamp = OFFSET_LATEST;
-        error = partition_find_offset(partition, &want, &found);
-    }
     if (error == KE_OFFSET_NOT_AVAILABLE) {
         timer_set(timers_of(leader), &leader->timer, now_ms(leader) + AGAIN_MS);
     } else if (error) {
         fail(leader, error);
     } else {
-        verify(share_load(&leader->share, found.offset, NULL, 0));
+        verify(share_load(&leader->share, offset, NULL, 0));
         tell(leader); /* Otherwise the next leader could begin elsewhere, and pass over what is here now. */
     }
+}
+
+/* Nobody has read this partition for the group yet: share.auto.offset.reset says where to begin. */
+static void resolve(struct share_leader *leader)
+{
+    const struct coordinators *coordinators = leader->leaders->coordinators;
+    const char *reset = group_setting(coordinators->settings, leader->id.group, "share.auto.offset.reset");
+    int64_t back_ms;
+    if (!share_reset_parse(reset, &back_ms))
+        back_ms = OFFSET_LATEST;
+    if (!leader->reset_wall_ms)
+        leader->reset_wall_ms = env_wall(coordinators->env);
+    int64_t wall_ms = leader->reset_wall_ms;
+    int64_t since_ms = back_ms >= 0 && back_ms < wall_ms ? wall_ms - back_ms : 0;
+    start_offset_find(leader, back_ms < 0 ? back_ms : since_ms, on_start_found);
 }
 
 /*
@@ -281,7 +283,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
         fail(leader, error_for_members(error));
         return;
     }
-    const struct partition *here = partition_of(leader);
+    const struct partition *here = share_leader_partition(leader);
     leader->state_epoch = state->state_epoch;
     leader->phase = LEADER_BEGINNING;
     if (!here || partition_peek_leader(here, leader->leader_epoch)) {
@@ -337,7 +339,7 @@ struct share_leader *share_leader_find(struct share_leaders *leaders, struct sha
 {
     uint8_t key[SHARE_KEY_MAX];
     struct share_leader *leader = map_get(&leaders->by_key, key, share_map_key(id, key));
-    struct partition *partition = leader ? partition_of(leader) : NULL;
+    struct partition *partition = leader ? share_leader_partition(leader) : NULL;
     /* In the very next epoch nobody else has led between, as when a follower was moved: the locks hold. */
     if (partition && leader->phase == LEADER_ACTIVE &&
         partition->state.leader_epoch - 1 == leader->leader_epoch && !partition_peek_leader(partition, -1))
@@ -362,7 +364,7 @@ static bool may_be_stale(const struct share_leader *leader)
 
 int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct share_leader **found)
 {
-    struct partition *partition = replicas_peek(leaders->coordinators->replicas, id.topic_id, id.partition);
+    struct partition *partition = peek(leaders->coordinators, id);
     struct share_leader *leader = *found = share_leader_find(leaders, id);
     int16_t error = partition ? partition_peek_leader(partition, -1) : KE_NOT_LEADER_OR_FOLLOWER;
     if (error)
@@ -376,6 +378,7 @@ int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct sha
     uint8_t key[SHARE_KEY_MAX];
     leader = *found = mem_zalloc(sizeof *leader);
     leader->leaders = leaders;
+    leader->pin = partition_pin(partition);
     leader->id = id;
     leader->id.group = str_of(mem_copy_str(id.group));
     leader->leader_epoch = partition->state.leader_epoch;

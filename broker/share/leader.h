@@ -13,7 +13,8 @@
  * thrown away, whoever waits is told so, and the next one who asks begins anew from the ledger.
  *
  * It goes by itself when nobody reads, holds or waits for anything, and no record is ARCHIVING.
- * OWNER: the node.
+ * OWNER: the partition's event loop. The partition stays there until it has gone and its last letter is
+ * answered.
  */
 #ifndef BROKER_SHARE_LEADER_H
 #define BROKER_SHARE_LEADER_H
@@ -46,6 +47,7 @@ struct share_post {              /* News for the coordinator that are on their w
     struct share_leader *leader; /* NULL: it has gone. */
     struct letter *letter;
     struct list waits;
+    uint64_t pin;
 };
 
 enum leader_phase { LEADER_LOADING, LEADER_BEGINNING, LEADER_ACTIVE, LEADER_FAILED };
@@ -65,6 +67,8 @@ struct share_leader {
     int64_t seen_next;     /* Of the share, when watches were last woken. */
     struct timer timer;
     struct dlq dlq;
+    uint64_t pin;                /* See partition_pin(). */
+    struct start_search *search; /* See start_offset.h; NULL: none is under way. */
 };
 
 /*
@@ -74,6 +78,7 @@ struct share_leader {
 int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct share_leader **leader);
 /* The same without loading. NULL: nobody can hold any record of it. */
 struct share_leader *share_leader_find(struct share_leaders *leaders, struct share_id id);
+struct partition *share_leader_partition(const struct share_leader *leader); /* NULL: it is gone. */
 /* Unlink it to end it, and then call share_leader_changed(). */
 void share_leader_watch(struct share_leader *leader, struct share_watch *watch);
 /* To be called after each change: writes it, wakes whoever can go on, sets the clock. */

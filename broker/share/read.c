@@ -77,11 +77,6 @@ static enum err hide_aborted(struct partition *partition, int64_t from, struct s
     return err;
 }
 
-static struct partition *partition_of(const struct share_leader *leader)
-{
-    return replicas_find(leader->leaders->coordinators->replicas, leader->id.topic_id, leader->id.partition);
-}
-
 static bool reads_committed(const struct share_leader *leader)
 {
     const struct settings *settings = leader->leaders->coordinators->settings;
@@ -91,7 +86,7 @@ static bool reads_committed(const struct share_leader *leader)
 /* `want` says where and how much. */
 static bool read_at(struct share_leader *leader, struct read_want want, struct read_result *read)
 {
-    struct partition *partition = partition_of(leader);
+    struct partition *partition = share_leader_partition(leader);
     int64_t now = env_now(leader->leaders->coordinators->env);
     *read = (struct read_result){.error = KE_NOT_LEADER_OR_FOLLOWER};
     if (!partition)
@@ -134,7 +129,7 @@ static int16_t prove(struct partition *partition, int64_t from, struct plog_slic
 static int16_t survey(struct share_leader *leader, const struct share_want *want,
                       const struct read_result *read, int32_t *looks, struct sight *sight)
 {
-    struct partition *partition = partition_of(leader);
+    struct partition *partition = share_leader_partition(leader);
     int32_t before = *looks;
     enum err err = look(read, share_reach(&leader->share, want->from, want->max_records), looks, sight);
     int16_t error = err ? KE_CORRUPT_MESSAGE : KE_NONE;
@@ -193,7 +188,7 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
 
 void share_leader_take(struct share_leader *leader, const struct share_take *take, struct share_taken *taken)
 {
-    const struct partition *partition = partition_of(leader);
+    const struct partition *partition = share_leader_partition(leader);
     *taken = (struct share_taken){0};
     if (partition && partition->log)
         share_trim(&leader->share, partition_start_offset(partition));

@@ -71,10 +71,9 @@ void mailbox_empty(struct mailbox *box)
 
 static void on_wake(evutil_socket_t fd, short what, void *context)
 {
-    eventfd_t count;
+    (void)fd;
     (void)what;
     note_wake(((struct mailbox *)context)->woke_ns);
-    eventfd_read((int)fd, &count);
     mailbox_empty(context);
 }
 
@@ -84,7 +83,9 @@ void mailbox_open(struct mailbox *box, struct event_base *base)
     job_queue_init(&box->jobs);
     box->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     verify(box->wake_fd >= 0);
-    event_assign(&box->wake, base, box->wake_fd, EV_READ | EV_PERSIST, on_wake, box);
+    /* Each write is an edge, so the counter need never be read. It has 64 bits. */
+    verify(event_base_get_features(base) & EV_FEATURE_ET);
+    event_assign(&box->wake, base, box->wake_fd, EV_READ | EV_PERSIST | EV_ET, on_wake, box);
     event_add(&box->wake, NULL);
 }
 

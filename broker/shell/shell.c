@@ -242,7 +242,7 @@ static void init(struct shell *shell, struct job_pool *shared)
     *shell = (struct shell){.env = {&env_ops, &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
     event_set_mem_functions(mem_alloc, event_table_realloc, mem_free);
     struct event_config *config = event_config_new();
-    event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
+    event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK | EVENT_BASE_FLAG_IGNORE_ENV);
     shell->base = event_base_new_with_config(config);
     event_config_free(config);
     int alarm_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);

@@ -195,7 +195,6 @@ static void wake_waiting(struct tier_cache *cache)
             if (!watch->follower)
                 watch->moved(watch, true);
         }
-        partition_wake_control(partition);
     }
     map_free(&waiting);
 }

@@ -1,4 +1,5 @@
 /* checkpoints.c - see checkpoints.h. */
+#include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/quorum/channel.h"
@@ -114,7 +115,8 @@ static void add_offsets(const struct image *image, const struct group *group, st
 static void add_groups(const struct tiers *tiers, struct tier_checkpoint *state)
 {
     const struct shard *shard;
-    for (size_t at = 0; map_next(&tiers->coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
+    for (struct shard_cursor at = {0};
+         (shard = coordinators_next(tiers->coordinators, COORDINATOR_GROUP, &at));) {
         if (shard->loading || shard->lost)
             continue;
         const struct groups *groups = shard->state;
@@ -276,6 +278,9 @@ static void on_applied(struct timer *timer)
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
     } else if (tiers->view->image->next_offset >= self->wanted_offset && schema_backup_is_ready(tiers)) {
+        if (!coordinators_try_pause(tiers->coordinators, COORDINATOR_GROUP) &&
+            loops_defer_timer(tiers->loops, ALL_LOOPS, timer))
+            return;
         self->confirmed_ms = self->asked_ms;
         start_writing(tiers);
     } else {
@@ -438,6 +443,8 @@ enum final_checkpoint checkpoints_finish(struct tiers *tiers)
 
     if (!is_round_due(tiers))
         return FINAL_DONE;
+    if (!coordinators_try_pause(tiers->coordinators, COORDINATOR_GROUP))
+        return FINAL_COLLECTING;
     timer_cancel(&tiers->runtime->timers, &self->applied);
     self->asked_final = true;
     start_writing(tiers);

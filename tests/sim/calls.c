@@ -2,8 +2,11 @@
 #include "tests/sim/calls.h"
 
 #include "broker/api/common/envelope.h"
+#include "broker/net/local_call.h"
+#include "tests/sim/broker.h"
 #include "tests/sim/fetch_offsets.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/markers.h"
 #include "tests/sim/node_acks.h"
 #include "tests/sim/proposals.h"
 #include "tests/sim/throttles.h"
@@ -94,4 +97,42 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
     if (peer->is_wanted == forward_is_wanted)
         peer->is_wanted = is_wanted;
     return (struct call){on_reply, watched, call->key, call->version, call->timeout_ms};
+}
+
+/* Records may be appended, committed and acknowledged within one iteration, before the checkers have run. */
+static void on_local_reply(void *context, enum err err, void *response, struct arena *arena)
+{
+    const struct watched_call *watched = context;
+    struct machine *machine = &watched->seen.world->machines[watched->seen.from];
+    int loop = machine->process->current_loop;
+
+    machine->process->current_loop = ENV_NO_LOOP;
+    if (!err && !machine->process->dead)
+        truth_watch(machine->world, machine);
+    machine->process->current_loop = loop;
+    on_reply(context, err, response, arena);
+}
+
+void __real_local_call(struct server *from, const struct local_target *target, const struct call *call,
+                       const void *request);
+void __wrap_local_call(struct server *from, const struct local_target *target, const struct call *call,
+                       const void *request);
+
+/* A node's requests to itself are checked like those to others. */
+void __wrap_local_call(struct server *from, const struct local_target *target, const struct call *call,
+                       const void *request)
+{
+    const struct process *process = process_of(from->env);
+    if (process->dead || target->client || target->handle) {
+        __real_local_call(from, target, call, request);
+        return;
+    }
+
+    if (call->key == API_WRITE_TXN_MARKERS)
+        markers_sent(process->machine, request);
+    struct peer self = {.env = from->env, .host = process->machine->host, .port = BROKER_PORT};
+    struct call watched = calls_watch(&self, call, request);
+    if (watched.on_reply == on_reply)
+        watched.on_reply = on_local_reply;
+    __real_local_call(from, target, &watched, request);
 }

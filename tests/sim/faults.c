@@ -1,6 +1,7 @@
 /* faults.c - see faults.h. */
 #include "tests/sim/faults.h"
 
+#include "broker/coordinator/owners.h"
 #include "broker/txn/txn.h"
 #include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
@@ -257,7 +258,8 @@ static void aim_at_voter(struct world *world, const struct machine *machine, con
 static void aim_at_coordinator(struct world *world, struct machine *machine, const struct node *node)
 {
     const struct shard *shard;
-    for (size_t at = 0; map_next(&node->coordinators.shards[COORDINATOR_TXN], &at, &shard);) {
+    for (struct shard_cursor at = {0};
+         (shard = coordinators_next(&node->coordinators, COORDINATOR_TXN, &at));) {
         const struct txns *txns = shard->state;
         const struct txn *txn;
         if (!coordinator_writable(shard) || shard->last_offset > shard->partition->isr.high_watermark)

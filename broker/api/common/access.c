@@ -129,6 +129,8 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
     if (!request->conn &&
         !request->envelope) /* He has gone while this waited, and nobody knows who he was. */
         return false;
+    if (request->conn && request->conn->origin == ORIGIN_NODE)
+        return true;
     if (acl_may(&who, operation, resource, name) || is_registry_read(request, &who, resource, name))
         return true;
     if (quiet)

@@ -32,7 +32,7 @@ struct api_families {
 struct api_common {
     struct runtime *runtime;
     struct cluster_view *view;
-    struct loop *loop; /* That of a data loop has no quorum or coordinators. */
+    struct loop *loop; /* That of a data loop has no quorum or mirrors. */
     struct server *server;
     struct peers *peers;
     struct quorum *quorum;

@@ -7,6 +7,7 @@
 #include "broker/lifecycle/internal_topics.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/mirror/names.h"
+#include "broker/net/local_call.h"
 #include "broker/quorum/channel.h"
 
 enum { CREATE_MS = 30000 };
@@ -19,14 +20,18 @@ void unmade_free(struct api_common *common)
     map_free(&common->unmade);
 }
 
-static void note_unmade(struct api_common *common, struct str topic, int16_t error, struct str why)
+static void keep_reason(struct api_common *common, struct str topic, struct str why)
 {
     enum { UNMADE_MAX = 1000 };
 
     if (common->unmade.count >= UNMADE_MAX)
         unmade_free(common);
     mem_free(map_put_str(&common->unmade, topic, mem_copy_str(why)));
+}
 
+static void note_unmade(struct api_common *common, struct str topic, int16_t error, struct str why)
+{
+    keep_reason(common, topic, why);
     if (server_may_complain(common->server))
         log_event(&common->runtime->logger, LOG_WARN, "api", "automatic topic creation failed",
                   "topic=%.*s error=%s reason=\"%.*s\"", STR_ARG(topic), kafka_error_name(error),
@@ -113,8 +118,8 @@ static void describe_internal(const struct api_common *common, const struct inte
     topic->configs.count = count;
 }
 
-void create_topics_for(struct api_common *common, const struct request *client,
-                       struct create_topics_request *request)
+static void ask_controller(struct api_common *common, const struct request *client,
+                           struct create_topics_request *request)
 {
     const struct call call = {on_created, common, API_CREATE_TOPICS, 7, CREATE_MS};
     request->timeout_ms = CREATE_MS;
@@ -123,6 +128,47 @@ void create_topics_for(struct api_common *common, const struct request *client,
         call_controller_for(client, &call, request);
     else if (request->topics.count > 0)
         channel_call(common->quorum, &call, request);
+}
+
+/* On the control loop. The response tells why each topic could not be created the last time. */
+static void create_for_data_loop(struct request *request)
+{
+    struct api_common *common = api_common_of(request);
+    struct create_topics_request *asked = request->body;
+    struct create_topics_response *response = wire_new(&request->arena, create_topics_response);
+    wire_array(&request->arena, &response->topics, create_topics_response_topic, asked->topics.count);
+    for (int32_t i = 0; i < asked->topics.count; i++) {
+        response->topics.items[i].name = asked->topics.items[i].name;
+        response->topics.items[i].error_message =
+            str_of(map_get_str(&common->unmade, asked->topics.items[i].name));
+    }
+    request_prepare(request, response);
+
+    ask_controller(common, request->conn->origin == ORIGIN_NODE ? NULL : request, asked);
+    request_send(request);
+}
+
+static void on_reasons(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct api_common *common = context;
+    const struct create_topics_response *response = body;
+    (void)arena;
+    for (int32_t i = 0; !err && i < response->topics.count; i++) {
+        const struct create_topics_response_topic *topic = &response->topics.items[i];
+        mem_free(map_remove_str(&common->unmade, topic->name));
+        if (topic->error_message.size >= 0)
+            keep_reason(common, topic->name, topic->error_message);
+    }
+}
+
+void create_topics_for(struct api_common *common, const struct request *client,
+                       struct create_topics_request *request)
+{
+    if (common->loop->number == CONTROL_LOOP)
+        ask_controller(common, client, request);
+    else
+        local_call(common->server, &(struct local_target){CONTROL_LOOP, client, create_for_data_loop},
+                   &(struct call){on_reasons, common, API_CREATE_TOPICS, 7, 0}, request);
 }
 
 /* What this broker was told, and the controller may not have been; -1: it is left to the controller. */

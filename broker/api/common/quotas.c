@@ -36,8 +36,8 @@ int request_quota_loop(const struct api_common *common, const struct request *re
 }
 
 /*
- * Some bytes are counted on the control loop, such as those of ShareFetch. It reports them to the loop of
- * their quota, which replies with what is left after the use of all clients.
+ * ShareFetch and the requests to coordinators run on the loop of their state. That reports what they use to
+ * the loop of their quota, which replies with what is left after the use of all clients.
  */
 struct usage_report {
     struct job job;
@@ -67,6 +67,12 @@ static void on_usage_counted(struct job *job)
     mem_free(report);
 }
 
+static void limit_debt(struct rate *rate)
+{
+    if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
+        rate->left = -rate->most;
+}
+
 static void on_usage(struct job *job)
 {
     struct usage_report *report = container_of(job, struct usage_report, job);
@@ -74,26 +80,36 @@ static void on_usage(struct job *job)
     struct rate *rate = reported_rate(report->to, report);
     if (rate) {
         rate_take(rate, report->amount, rate->at_ms);
+        if (report->kind == QUOTA_REQUEST)
+            limit_debt(rate);
         report->result = *rate;
     }
     job->done = on_usage_counted;
     loop_post(report->to->loop, report->from->loop->number, job);
 }
 
-static void report_usage(struct api_common *common, const struct request *request, enum quota_kind kind,
-                         double amount)
+struct usage_report *usage_report_new(struct api_common *common, const struct request *request,
+                                      enum quota_kind kind)
 {
-    struct loop *to = common->loop->loops->at[request_quota_loop(common, request, kind)];
+    int number = kind == QUOTA_REQUEST ? CONTROL_LOOP : request_quota_loop(common, request, kind);
+    struct loop *to = common->loop->loops->at[number];
     if (to == common->loop || loop_is_stalled(to))
-        return;
+        return NULL;
 
     struct usage_report *report = mem_alloc(sizeof *report);
-    *report = (struct usage_report){
-        .job.done = on_usage, .from = common, .to = to->api, .kind = kind, .amount = amount};
+    *report = (struct usage_report){.job.done = on_usage, .from = common, .to = to->api, .kind = kind};
     report->who = (struct quota_user){
         arena_str(&report->arena, request_user(request)),
         arena_str(&report->arena, request->client_id.size < 0 ? STR("") : request->client_id), STR_NULL};
-    loop_post(common->loop, to->number, &report->job);
+    return report;
+}
+
+static void send_usage(struct usage_report *report, double amount)
+{
+    if (!report)
+        return;
+    report->amount = amount;
+    loop_post(report->from->loop, report->to->loop->number, &report->job);
 }
 
 int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
@@ -105,19 +121,20 @@ int32_t throttle(struct api_common *common, const struct request *request, enum 
         return 0;
     rate_take(rate, amount, now);
     bool is_bytes = kind == QUOTA_PRODUCE || kind == QUOTA_FETCH;
-    if (is_bytes && amount > 0 && common->loop->loops->started && common->loop->number == CONTROL_LOOP)
-        report_usage(common, request, kind, amount);
+    if (is_bytes && amount > 0 && common->loop->loops->started)
+        send_usage(usage_report_new(common, request, kind), amount);
     return (int32_t)rate_wait_ms(rate, now);
 }
 
-void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns)
+void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns, struct usage_report *report)
 {
     enum { NS_PER_PERCENT = 10000000 };
     double used = (double)(env_now_ns(common->runtime->env) - begin_ns) / NS_PER_PERCENT;
     /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
-    rate_take(rate, used < 100 ? used : 100, env_now(common->runtime->env));
-    if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
-        rate->left = -rate->most;
+    used = used < 100 ? used : 100;
+    rate_take(rate, used, env_now(common->runtime->env));
+    limit_debt(rate);
+    send_usage(report, used);
 }
 
 int64_t fetch_bytes_max(struct api_common *common, const struct request *request)

@@ -11,8 +11,11 @@ struct rate *request_quota_as(struct api_common *common, const struct request *r
 /* Counts what a client used. Yields for how many milliseconds he has to pause: the answer has to say it. */
 int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
                  double amount);
-/* Of QUOTA_REQUEST: the time since `begin_ns`, by env_now_ns(). */
-void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns);
+/* A message to the loop that counts this quota for all its clients. NULL: none is needed. */
+struct usage_report *usage_report_new(struct api_common *common, const struct request *request,
+                                      enum quota_kind kind);
+/* Of QUOTA_REQUEST: the time since `begin_ns`, by env_now_ns(). Takes `report`. */
+void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns, struct usage_report *report);
 /* For one answer to a consumer. More than his quota saves up would only make the pause longer. */
 int64_t fetch_bytes_max(struct api_common *common, const struct request *request);
 void throttle_reply(struct request *request, void *response); /* The server's callback. */

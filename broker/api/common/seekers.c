@@ -38,7 +38,7 @@ static bool must_wait(struct api_common *common, struct seeker *seeker)
     int64_t now = env_now(common->runtime->env), seen = seeker->seen;
     if (seeker->until_ms && now >= seeker->until_ms)
         return false;
-    seeker->seen = common->view->image->next_offset;
+    seeker->seen = __atomic_load_n(&common->view->image->next_offset, __ATOMIC_RELAXED);
     /* To look is dear for who asks for all topics: not again before there is news. */
     if (seeker->until_ms && seeker->seen == seen && !seeker->what->restless &&
         fetchers_miss_any(common->replication))

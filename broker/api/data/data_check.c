@@ -1,4 +1,5 @@
 /* data_check.c - the invariants of Produce, Fetch and Metadata. */
+#include "broker/api/data/fetch_idle.h"
 #include "broker/api/data/fetch_sessions.h"
 #include "broker/api/data/id_checks.h"
 #include "broker/api/data/metadata_api.h"
@@ -44,6 +45,7 @@ void fetch_api_check(const struct fetch_api *api)
     verify(slot_count == sessions->counted_slots);
     verify(sessions->totals->cached >= (int64_t)(cached_count - shared_count));
     verify(list_empty(&api->findings) != timer_is_set(&api->finding_turn));
+    idle_watches_check(api);
     record_searches_check(api);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
+#include "broker/api/data/fetch_idle.h"
 #include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
 #include "broker/metadata/mirrors.h"
@@ -47,10 +48,12 @@ static bool read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     int16_t error = slot_check_access(slot);
     if (error || !partition) {
         slot->gathered = NULL;
+        slot->idle.is_found = false;
         part->read = read_failure(error ? error : missing_error(api, session->request, slot));
     } else if (partition->loop == api->common->loop->number) {
         struct part_query query = part_query_of(slot);
         slot->gathered = NULL;
+        slot->idle.is_found = false;
         slot->stale = slot->crowded_out = false;
         if (!slot->watch.link.next)
             list_push(&partition->watches, &slot->watch.link);
@@ -63,7 +66,7 @@ static bool read_slot(struct fetch_session *session, struct slot *slot, int32_t 
         part->fills = slot->crowded_out && part->read.slice.size > room;
         if (slot->crowded_out)
             drop_parts(part, 1);
-    } else {
+    } else if (!slot_take_idle(slot, partition, part)) {
         return false;
     }
     if (part->again_ms && part->again_ms < session->look_ms)

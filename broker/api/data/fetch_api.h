@@ -25,6 +25,7 @@ struct fetch_api {
     struct list findings;         /* Who looks for a time in many partitions, in api/data/offsets.c... */
     struct timer finding_turn;    /* ...and when one of them goes on. */
     struct record_searches searches;
+    struct map idle_watches; /* By partition: see fetch_idle.h. They end with their partitions. */
 };
 
 static inline struct fetch_api *fetch_api_of(const struct request *request)

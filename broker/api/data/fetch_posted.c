@@ -1,6 +1,7 @@
 /* fetch_posted.c - see fetch_posted.h. */
 #include "broker/api/data/fetch_posted.h"
 
+#include "broker/api/data/fetch_idle.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
@@ -57,7 +58,7 @@ static void on_watch_fired(struct job *job)
     struct slot *slot = watch->slot;
     if (slot) {
         slot->posted_watch = NULL;
-        slot->stale = slot->gathered != NULL;
+        slot->stale = slot->gathered || slot->idle.is_found;
         fetch_slot_wake(slot);
     }
     watch_unref(watch, slot ? 2 : 1);
@@ -124,8 +125,11 @@ void fetch_gather_abandon(struct fetch_session *session)
     struct gathering *gathering = session->gathering;
     if (!gathering)
         return;
-    list_each(&session->ready, link)
-        container_of(link, struct slot, ready)->gathered = NULL;
+    list_each(&session->ready, link) {
+        struct slot *slot = container_of(link, struct slot, ready);
+        slot->gathered = NULL;
+        slot->idle.is_found = false;
+    }
     gathering->abandoned = true;
     gathering->expired = false;
 }
@@ -148,11 +152,12 @@ bool slot_take_gathered(struct slot *slot, struct part *part)
     return true;
 }
 
-static bool is_elsewhere(const struct fetch_api *api, const struct slot *slot, int *owner)
+/* NULL: the session's loop answers for this slot itself. */
+static const struct partition *find_elsewhere(const struct fetch_api *api, const struct slot *slot)
 {
     const struct partition *partition = replicas_peek(api->replicas, slot->topic_id, slot->index);
-    *owner = partition ? partition->loop : api->common->loop->number;
-    return *owner != api->common->loop->number && !slot_check_access(slot);
+    return partition && partition->loop != api->common->loop->number && !slot_check_access(slot) ? partition
+                                                                                                 : NULL;
 }
 
 /* The response to a full request names every partition, and one may have come to another loop meanwhile. */
@@ -162,8 +167,8 @@ static bool is_incomplete(const struct fetch_session *session)
         return false;
     list_each(&session->ready, link) {
         const struct slot *slot = container_of(link, struct slot, ready);
-        int owner;
-        if (!(slot->gathered && slot->gathered->is_read) && is_elsewhere(session->api, slot, &owner))
+        bool has_part = slot->idle.is_found || (slot->gathered && slot->gathered->is_read);
+        if (!has_part && find_elsewhere(session->api, slot))
             return true;
     }
     return false;
@@ -300,11 +305,11 @@ bool fetch_gather(struct fetch_session *session, bool expired)
     struct gathering *gathering = NULL;
     list_each(&session->ready, link) {
         struct slot *slot = container_of(link, struct slot, ready);
-        int owner;
-        if (!is_elsewhere(session->api, slot, &owner))
+        const struct partition *partition = find_elsewhere(session->api, slot);
+        if (!partition || slot_find_idle(slot, partition))
             continue;
         gathering = gathering ? gathering : gathering_new(session);
-        add_slot(gathering, slot, owner);
+        add_slot(gathering, slot, partition->loop);
     }
     if (!gathering)
         return false;

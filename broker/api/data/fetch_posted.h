@@ -14,6 +14,8 @@
  * Where an owner finds too little to end the long poll it leaves a watch, which posts one message when the
  * partition moves. The session's loop and the owner each hold a reference to it.
  *
+ * An owner that has nothing new for a consumer is not asked: see fetch_idle.h.
+ *
  * INVARIANTS (fetch_api_check). slot->gathered is set only while the session gathers for a request.
  */
 #ifndef BROKER_API_DATA_FETCH_POSTED_H

@@ -42,6 +42,7 @@ static void free_slot(struct slot *slot)
 {
     slot->session->api->sessions->slot_count--;
     list_unlink(&slot->watch.link);
+    list_unlink(&slot->idle.link);
     slot_cancel_watch(slot);
     list_unlink(&slot->ready);
     mem_free(slot);

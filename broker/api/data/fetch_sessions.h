@@ -38,6 +38,11 @@ struct slot {
     struct gathered *gathered;
     bool stale;       /* The partition has moved since `gathered` was read. */
     bool crowded_out; /* What was read last did not fit into the response. */
+    struct {          /* See fetch_idle.h. */
+        struct list link;
+        bool is_found; /* `offsets` are for the response that is being put together. */
+        struct visible_offsets offsets;
+    } idle;
 };
 
 struct fetch_session {

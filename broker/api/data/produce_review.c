@@ -104,7 +104,7 @@ static void on_reviewed(struct job *job)
     struct produce_api *api = producing_api(producing);
     struct rate *rate = request_quota_as(api->common, producing->request, producing->user, QUOTA_REQUEST);
     if (rate)
-        charge_time(api->common, rate, reviewing->begin_ns);
+        charge_time(api->common, rate, reviewing->begin_ns, NULL);
     reviewing->state = REVIEW_DONE;
     producing->expired |= !producing->request->conn; /* What came behind it has not waited. */
     api->reviewing--;

@@ -234,7 +234,7 @@ static void charge_step(struct search *search)
     struct env *env = api->runtime->env;
     struct rate *rate = request_quota(api->common, search->request, QUOTA_REQUEST);
     if (rate)
-        charge_time(api->common, rate, search->step_begun_ns);
+        charge_time(api->common, rate, search->step_begun_ns, NULL);
     if (search->job.lane == &job_lane_idle &&
         (env_now_ns(env) - search->step_begun_ns) / 1000000 > STARVED_MS)
         api->searches.starved_until_ms = env_now(env) + STARVED_FOR_MS;

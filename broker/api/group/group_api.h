@@ -9,7 +9,8 @@ struct group_api {
     struct cluster_view *view;
     struct api_common *common;
     struct coordinators *coordinators;
-    int64_t mirror_metadata_offset; /* The highest that a CommitMirrorOffsets request has named. */
+    /* The highest that a CommitMirrorOffsets request has named. Only the control loop's is used. Atomic. */
+    int64_t mirror_metadata_offset;
 };
 
 static inline struct group_api *group_api_of(const struct request *request)

@@ -348,6 +348,20 @@ static int16_t lower_all(struct delivery *self)
     return error;
 }
 
+static int64_t *latest_offset(const struct group_api *api)
+{
+    return &api->common->loop->loops->control.api->families.group->mirror_metadata_offset;
+}
+
+static void raise_latest_offset(const struct group_api *api, int64_t offset)
+{
+    int64_t latest = __atomic_load_n(latest_offset(api), __ATOMIC_RELAXED);
+    while (latest < offset)
+        if (__atomic_compare_exchange_n(latest_offset(api), &latest, offset, true, __ATOMIC_RELAXED,
+                                        __ATOMIC_RELAXED))
+            return;
+}
+
 /*
  * A network partition may hold a request until its sender has restarted, or has lost its role and got it
  * back. Its offsets would then look like a move at the source. A broker's epoch is the offset of its
@@ -360,7 +374,7 @@ static bool is_late(const struct group_api *api, const struct commit_mirror_offs
     if (body->metadata_offset < 0) /* A sender of an older version does not tell it. */
         return false;
     return !sender || body->metadata_offset <= sender->epoch ||
-           body->metadata_offset < api->mirror_metadata_offset;
+           body->metadata_offset < __atomic_load_n(latest_offset(api), __ATOMIC_RELAXED);
 }
 
 static int16_t check_sender(struct group_api *api, const struct commit_mirror_offsets_request *body)
@@ -373,9 +387,8 @@ static int16_t check_sender(struct group_api *api, const struct commit_mirror_of
         return KE_STALE_BROKER_EPOCH;
 
     /* A wrong offset must not lock out all later requests. */
-    if (body->metadata_offset >= 0)
-        api->mirror_metadata_offset =
-            body->metadata_offset < image->next_offset ? body->metadata_offset : image->next_offset;
+    int64_t known = __atomic_load_n(&image->next_offset, __ATOMIC_RELAXED);
+    raise_latest_offset(api, body->metadata_offset < known ? body->metadata_offset : known);
 
     if (!image_topic(image, str_of(group_kind.topic))) {
         struct str name = str_of(group_kind.topic);

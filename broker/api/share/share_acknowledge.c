@@ -40,77 +40,116 @@ static bool has_any(const struct share_acks *acks, bool renewal)
     return false;
 }
 
+struct acknowledging { /* For one partition. In the request's arena. */
+    struct job job;
+    struct share_part *part; /* Only the request's loop follows it. */
+    struct share_api *home, *owner;
+    struct share_id id;
+    char member[SHARE_MEMBER_MAX + 1];
+    const struct share_acks *acks;
+    struct share_ack *list;
+    struct share_wait wait;
+    struct timer late;
+    int16_t error;
+};
+
+static void on_result(struct job *job)
+{
+    const struct acknowledging *self = container_of(job, struct acknowledging, job);
+    self->part->ack_error = self->error;
+    self->part->task->uncertain |= self->error == KE_NETWORK_EXCEPTION;
+    share_task_done(self->part->task);
+}
+
+/* ---- on the loop that owns the partition ---- */
+
 static void on_safe(struct share_wait *wait, int16_t error)
 {
-    struct share_part *part = (struct share_part *)(void *)wait;
-    part->ack_error = error;
-    part->task->uncertain |= error == KE_NETWORK_EXCEPTION;
-    share_task_done(part->task);
+    struct acknowledging *self = container_of(wait, struct acknowledging, wait);
+    timer_cancel(&self->owner->runtime->timers, &self->late);
+    self->error = error;
+    self->job.done = on_result;
+    share_run_on(self->home, self->owner, &self->job);
 }
 
 static void on_late(struct timer *timer)
 {
-    struct share_task *task = container_of(timer, struct share_task, late);
-    struct share_part *part;
-    int32_t late = 0;
-    for (size_t at = 0; map_next(&task->parts, &at, &part);) {
-        if (!part->wait.link.next)
-            continue;
-        list_unlink(&part->wait.link);
-        part->ack_error = KE_COORDINATOR_NOT_AVAILABLE;
-        late++;
-    }
-    while (late-- > 0) /* With the last one it may end. */
-        share_task_done(task);
+    struct acknowledging *self = container_of(timer, struct acknowledging, late);
+    list_unlink(&self->wait.link);
+    on_safe(&self->wait, KE_COORDINATOR_NOT_AVAILABLE);
 }
 
-static void wait_for(struct share_leader *leader, struct share_part *part)
+static int16_t acknowledge(const struct acknowledging *self, struct share_leader *leader)
 {
-    struct share_task *task = part->task;
-    part->wait.done = on_safe;
-    if (!share_leader_wait(leader, &part->wait))
-        return;
-    task->waiting++;
-    task->late.fire = on_late;
-    timer_set(&task->api->runtime->timers, &task->late, env_now(task->api->runtime->env) + SAFE_MS);
+    const struct share_api *api = self->owner;
+    const struct partition *partition = replicas_peek(api->replicas, self->id.topic_id, self->id.partition);
+    if (!partition || partition_peek_leader(partition, -1))
+        return KE_NOT_LEADER_OR_FOLLOWER;
+    if (!leader || leader->phase != LEADER_ACTIVE)
+        return KE_INVALID_RECORD_STATE;
+    const char *renewal =
+        group_setting(&api->view->settings, self->id.group, "share.renew.acknowledge.enable");
+    if (has_any(self->acks, true) && strcmp(renewal, "true") != 0)
+        return KE_INVALID_RECORD_STATE;
+    return share_acknowledge(&leader->share, self->member, self->list, self->acks->count,
+                             env_now(api->runtime->env));
 }
 
-static int16_t acknowledge(struct share_part *part, const struct share_acker *who,
-                           const struct share_acks *acks)
+static void on_acks(struct job *job)
 {
-    struct share_api *api = part->task->api;
-    struct share_id id = {who->group, part->topic_id, part->index};
-    struct share_leader *leader = share_leader_find(&api->sharing->leaders, id);
-    const struct partition *partition = replicas_peek(api->replicas, part->topic_id, part->index);
-    const struct topic *topic = image_topic_by_id(api->view->image, part->topic_id);
+    struct acknowledging *self = container_of(job, struct acknowledging, job);
+    struct runtime *runtime = self->owner->runtime;
+    struct share_leader *leader = share_leader_find(&self->owner->sharing->leaders, self->id);
+    int16_t error = acknowledge(self, leader);
+    if (!error)
+        share_leader_changed(leader);
+
+    /* Nobody writes down who holds a record, so a renewal waits for nothing. */
+    if (!error && has_any(self->acks, false) && share_leader_wait(leader, &self->wait))
+        timer_set(&runtime->timers, &self->late, env_now(runtime->env) + SAFE_MS);
+    else
+        on_safe(&self->wait, error);
+}
+
+/* ---- on the request's loop ---- */
+
+static int16_t check_part(const struct share_part *part, const struct share_acker *who,
+                          const struct share_acks *acks)
+{
+    const struct topic *topic = image_topic_by_id(part->task->api->view->image, part->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
     if (!may(part->task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))
         return KE_TOPIC_AUTHORIZATION_FAILED;
     if (!share_part_state(part))
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!is_sound(acks, who->renews))
-        return KE_INVALID_REQUEST;
-    if (!partition || partition_peek_leader(partition, -1))
-        return KE_NOT_LEADER_OR_FOLLOWER;
-    if (!leader || leader->phase != LEADER_ACTIVE)
-        return KE_INVALID_RECORD_STATE;
-    const char *renewal = group_setting(&api->view->settings, who->group, "share.renew.acknowledge.enable");
-    if (has_any(acks, true) && strcmp(renewal, "true") != 0)
-        return KE_INVALID_RECORD_STATE;
-    struct share_ack *list = arena_alloc(&part->task->request->arena, (size_t)acks->count * sizeof *list);
+    return is_sound(acks, who->renews) ? KE_NONE : KE_INVALID_REQUEST;
+}
+
+static void send_to_owner(struct share_part *part, const struct share_acker *who,
+                          const struct share_acks *acks)
+{
+    struct share_api *api = part->task->api;
+    struct arena *arena = &part->task->request->arena;
+    const struct partition *partition = replicas_peek(api->replicas, part->topic_id, part->index);
+    struct acknowledging *self = arena_alloc(arena, sizeof *self);
+    *self = (struct acknowledging){.job.done = on_acks,
+                                   .part = part,
+                                   .home = api,
+                                   .owner = partition ? share_api_at(api, partition->loop) : api,
+                                   .id = {who->group, part->topic_id, part->index},
+                                   .acks = acks,
+                                   .list = arena_alloc(arena, (size_t)acks->count * sizeof *self->list),
+                                   .wait.done = on_safe,
+                                   .late.fire = on_late};
+    memcpy(self->member, who->member.data, (size_t)who->member.size);
     for (int32_t i = 0; i < acks->count; i++)
-        list[i] = (struct share_ack){acks->items[i].first_offset, acks->items[i].last_offset,
-                                     acks->items[i].acknowledge_types.items,
-                                     acks->items[i].acknowledge_types.count};
-    int16_t error =
-        share_acknowledge(&leader->share, who->member, list, acks->count, env_now(api->runtime->env));
-    if (error)
-        return error;
-    share_leader_changed(leader);
-    if (has_any(acks, false)) /* Nobody writes down who holds a record. */
-        wait_for(leader, part);
-    return KE_NONE;
+        self->list[i] = (struct share_ack){acks->items[i].first_offset, acks->items[i].last_offset,
+                                           acks->items[i].acknowledge_types.items,
+                                           acks->items[i].acknowledge_types.count};
+
+    part->task->waiting++;
+    share_run_on(self->owner, api, &self->job);
 }
 
 void share_acknowledge_part(struct share_task *task, const struct share_acker *who, struct uuid topic_id,
@@ -123,7 +162,9 @@ void share_acknowledge_part(struct share_task *task, const struct share_acker *w
     }
     part->acknowledged = true;
     if (acks->count > 0)
-        part->ack_error = acknowledge(part, who, acks);
+        part->ack_error = check_part(part, who, acks);
+    if (acks->count > 0 && !part->ack_error)
+        send_to_owner(part, who, acks);
 }
 
 /* ---- ShareAcknowledge ---- */
@@ -175,7 +216,8 @@ void handle_share_acknowledge(struct share_api *api, struct request *request)
         return;
     }
     struct share_task *task = share_task_new(api, request, answer);
-    struct share_acker who = {asked->group_id, session->member, request->version >= 2 && asked->is_renew_ack};
+    struct share_acker who = {asked->group_id, asked->member_id,
+                              request->version >= 2 && asked->is_renew_ack};
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
             const struct share_acknowledge_request_partition *partition =

@@ -20,6 +20,19 @@ static inline struct share_api *share_api_of(const struct request *request)
     return api_common_of(request)->families.share;
 }
 
+static inline struct share_api *share_api_at(const struct share_api *api, int loop)
+{
+    return api->common->loop->loops->at[loop]->api->families.share;
+}
+
+static inline void share_run_on(const struct share_api *to, const struct share_api *from, struct job *job)
+{
+    loop_run(from->common->loop, to->common->loop->number, job);
+}
+
+/* The loop that has to handle this ShareFetch or ShareAcknowledge: see share_homes.h. */
+int share_session_loop(const struct share_api *api, const struct request *request);
+
 void handle_share_group_heartbeat(struct share_api *api, struct request *request);
 void handle_share_group_describe(struct share_api *api, struct request *request);
 void handle_share_fetch(struct share_api *api, struct request *request);
@@ -36,7 +49,8 @@ void handle_delete_share_group_offsets(struct share_api *api, struct request *re
 void create_ledger_topic(struct share_api *api); /* Of share groups, by the first who needs it. */
 /* Share groups' readers, in share_sessions.c. */
 void sharing_init(struct share_api *api);
-void sharing_free(struct share_api *api);
+void sharing_close(struct share_api *api);
+void sharing_free(struct share_api *api); /* After the last message of another loop. */
 void sharing_settle(struct share_api *api);
 void sharing_conn_closed(struct share_api *api, struct conn *conn);
 

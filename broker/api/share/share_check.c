@@ -10,7 +10,10 @@ void share_api_check(const struct share_api *api)
     for (size_t at = 0; map_next(&sharing->sessions, &at, (void *)&session);) {
         verify(session->epoch > 0);
         /* A session whose connection has closed is queued to end. */
-        verify(session->conn != NULL || session->orphan.next != NULL);
+        verify(session->conn != 0 || session->orphan.next != NULL);
         verify(!session->fetch || session->fetch->session == session);
+        verify(!session->fetch || session->fetch->pass.reads.count ||
+               timer_is_set(&session->fetch->request->timer));
+        verify(session->who->home == api);
     }
 }

@@ -4,11 +4,11 @@
  * One request does two things at once: it ends deliveries of before, and waits for new records. It is
  * answered when what it ended is safe and there is something to give, or nothing after all that time.
  */
-#include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
+#include "broker/api/share/share_homes.h"
 #include "broker/api/share/share_sessions.h"
-#include "broker/replica/ownership.h"
+#include "broker/net/migration.h"
 
 typedef struct share_fetch_request fetch;
 
@@ -76,138 +76,7 @@ static const void *answer(struct share_task *task)
     return response;
 }
 
-/* ---- looking for records ---- */
-
-static void on_retry(struct timer *timer)
-{
-    share_session_wake(container_of(timer, struct share_session, retry));
-}
-
-static struct share_leader *lead(const struct request *request, struct share_slot *slot, int16_t *error)
-{
-    struct share_api *api = slot->session->api;
-    struct share_id id = {slot->session->group, slot->topic_id, slot->index};
-    struct share_leader *leader = NULL;
-    struct partition *partition = replicas_peek(api->replicas, slot->topic_id, slot->index);
-    const struct topic *topic = image_topic_by_id(api->view->image, slot->topic_id);
-    *error = !topic                                                    ? KE_UNKNOWN_TOPIC_ID
-             : !may(request, ACL_READ, ACL_TOPIC, str_of(topic->name)) ? KE_TOPIC_AUTHORIZATION_FAILED
-             : partition ? share_lead(&api->sharing->leaders, id, &leader)
-                         : absent_error(topic, slot->index);
-    slot->session->retry.fire = on_retry;
-    bool is_late = partition && partition->loop != CONTROL_LOOP &&
-                   partition_defer_timer(partition, &slot->session->retry);
-    if (partition && !is_late && !slot->log.link.next)
-        partition_watch_on_control(partition, &slot->log);
-    if (leader)
-        share_leader_watch(leader, &slot->share);
-    return *error || is_late || leader->phase != LEADER_ACTIVE ? NULL : leader;
-}
-
-/* fetch.min.bytes: a member may rather wait than get little. */
-static bool is_enough(struct share_session *session, const fetch *asked)
-{
-    struct share_slot *slot;
-    int64_t bytes = 0;
-    int16_t error;
-    for (size_t at = 0; bytes < asked->min_bytes && map_next(&session->slots, &at, &slot);) {
-        struct share_leader *leader = lead(session->fetch->request, slot, &error);
-        if (leader)
-            bytes += share_leader_offers(leader, asked->max_bytes);
-    }
-    return bytes >= asked->min_bytes;
-}
-
-struct serving {
-    struct share_session *session;
-    struct share_task *task;
-    const fetch *asked;
-    bool expired, urgent;
-    int32_t records, bytes; /* That it may still get. */
-    VEC(struct share_slot *) served;
-    struct share_slot *unfinished; /* There was too much to look at; NULL: all are done. */
-    bool looked;                   /* That one has had its turn. */
-};
-
-static void tell_error(struct serving *serving, const struct share_slot *slot, int16_t error)
-{
-    /* He can do something about it at once. What else is wrong will not be better in a moment. */
-    bool urgent = error == KE_NOT_LEADER_OR_FOLLOWER || error == KE_TOPIC_AUTHORIZATION_FAILED;
-    serving->urgent |= urgent;
-    if (urgent || serving->expired)
-        share_task_part(serving->task, slot->topic_id, slot->index)->error = error;
-}
-
-static void serve_slot(struct serving *serving, struct share_slot *slot)
-{
-    int16_t error;
-    struct share_taken taken;
-    struct share_leader *leader = lead(serving->task->request, slot, &error);
-    if (error)
-        tell_error(serving, slot, error);
-    if (!leader)
-        return;
-    struct share_take take = {.member = serving->session->member,
-                              .max_bytes = serving->bytes,
-                              .max_records = serving->records,
-                              .whole_batch = serving->served.count == 0,
-                              .strict = serving->asked->share_acquire_mode == 1,
-                              .batch_size = serving->asked->batch_size > 0 ? serving->asked->batch_size : 1,
-                              .looks = &serving->session->api->sharing->looks};
-    serving->looked = *take.looks > 0;
-    share_leader_take(leader, &take, &taken);
-    share_leader_changed(leader);
-    if (taken.error)
-        tell_error(serving, slot, taken.error);
-    if (taken.unfinished)
-        serving->unfinished = slot;
-    if (taken.count == 0)
-        return;
-    serving->records -= taken.count;
-    serving->bytes -= taken.slice.size;
-    share_task_part(serving->task, slot->topic_id, slot->index)->taken = taken;
-    vec_push(&serving->served, slot);
-    /* He watches on, but behind the others: or whoever came first would get all that ever comes. */
-    list_unlink(&slot->log.link);
-    list_unlink(&slot->share.link);
-    lead(serving->task->request, slot, &error);
-}
-
-void share_fetch_serve(struct share_session *session, bool expired)
-{
-    struct share_task *task = session->fetch;
-    const fetch *asked = task->request->body;
-    int64_t most = fetch_bytes_max(task->api->common, task->request);
-    bool in_debt = throttle(task->api->common, task->request, QUOTA_FETCH, 0) > 0;
-    struct serving serving = {.session = session,
-                              .task = task,
-                              .asked = asked,
-                              .expired = expired,
-                              .urgent = in_debt,
-                              .records = asked->max_records,
-                              .bytes = asked->max_bytes < most ? asked->max_bytes : (int32_t)most};
-    struct share_slot *slot;
-    if (!expired && asked->min_bytes > 1 && !is_enough(session, asked))
-        return;
-    if (!task->request->conn || in_debt) /* He would take them with him, or into his pause. */
-        serving.records = 0;
-    for (size_t at = 0; serving.records > 0 && serving.bytes > 0 && !serving.unfinished &&
-                        map_next(&session->slots, &at, &slot);)
-        serve_slot(&serving, slot);
-    if (serving.unfinished && serving.looked)
-        share_slot_to_end(serving.unfinished);
-    for (size_t i = 0; i < serving.served.count; i++)
-        share_slot_to_end(serving.served.items[i]);
-    if (serving.served.count > 0 || serving.urgent || expired) {
-        session->fetch = NULL;
-        task->session = NULL;
-        timer_cancel(&task->api->runtime->timers, &task->request->timer);
-        share_task_done(task);
-    } else if (serving.unfinished) {
-        share_session_wake(session);
-    }
-    vec_free(&serving.served);
-}
+/* ---- the request ---- */
 
 static void on_expired(struct timer *timer)
 {
@@ -215,8 +84,6 @@ static void on_expired(struct timer *timer)
     if (task->session) /* Otherwise it waits for acknowledgements alone. */
         share_fetch_serve(task->session, true);
 }
-
-/* ---- the request ---- */
 
 static void refuse(struct request *request, int16_t error)
 {
@@ -254,8 +121,8 @@ static int16_t open_session(struct share_api *api, struct request *request, stru
     *session = share_session_find(api, asked->group_id, asked->member_id);
     if (asked->share_session_epoch != 0)
         return share_session_next(*session, asked->share_session_epoch);
-    if (!*session && (int64_t)api->sharing->sessions.count >=
-                         config_int(api->runtime->config, "group.share.max.share.sessions"))
+    if (!*session &&
+        api->sharing->homes->sessions >= config_int(api->runtime->config, "group.share.max.share.sessions"))
         return KE_SHARE_SESSION_LIMIT_REACHED;
     *session = share_session_new(api, request, asked->group_id, asked->member_id);
     return KE_NONE;
@@ -274,10 +141,10 @@ static void update_session(struct share_session *session, const fetch *asked)
                                  asked->forgotten_topics_data.items[t].partitions.items[p]);
 }
 
-static void take_acks(struct share_task *task, const struct share_session *session)
+static void take_acks(struct share_task *task)
 {
     const fetch *asked = task->request->body;
-    struct share_acker who = {asked->group_id, session->member,
+    struct share_acker who = {asked->group_id, asked->member_id,
                               task->request->version >= 2 && asked->is_renew_ack};
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
@@ -297,7 +164,15 @@ void handle_share_fetch(struct share_api *api, struct request *request)
 {
     const fetch *asked = request->body;
     struct share_session *session;
+    bool opens = asked->share_session_epoch == 0;
+    int home = opens ? share_home_claim(api, asked->group_id, asked->member_id) : api->common->loop->number;
+    if (home != api->common->loop->number) { /* Another session has chosen it since the request was routed. */
+        conn_migrate(request, home);
+        return;
+    }
     int16_t error = open_session(api, request, &session);
+    if (opens)
+        share_home_release(api, asked->group_id, asked->member_id);
     if (error == KE_SHARE_SESSION_LIMIT_REACHED) /* He will ask again and again: not too often. */
         conn_throttle(request->conn, asked->max_wait_ms < 500 ? asked->max_wait_ms : 500);
     if (error) {
@@ -305,7 +180,7 @@ void handle_share_fetch(struct share_api *api, struct request *request)
         return;
     }
     struct share_task *task = share_task_new(api, request, answer);
-    take_acks(task, session);
+    take_acks(task);
     if (asked->share_session_epoch == -1) {
         share_session_end(session);
     } else {

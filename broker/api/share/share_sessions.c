@@ -2,6 +2,8 @@
 #include "broker/api/share/share_sessions.h"
 
 #include "broker/api/common/group_lookup.h"
+#include "broker/api/share/share_homes.h"
+#include "broker/replica/ownership.h"
 #include "broker/share/round.h"
 
 /* ---- requests that wait ---- */
@@ -47,7 +49,6 @@ void share_task_done(struct share_task *task)
     struct share_part *part;
     if (--task->waiting > 0)
         return;
-    timer_cancel(&task->api->runtime->timers, &task->late);
     const void *response = task->uncertain ? NULL : task->answer(task);
     for (size_t at = 0; map_next(&task->parts, &at, &part);) {
         vec_free(&part->taken.records);
@@ -69,29 +70,9 @@ void share_session_wake(struct share_session *session)
         list_push(&session->api->sharing->woken, &session->woken);
 }
 
-static void on_log(struct partition_watch *watch, bool urgent)
-{
-    (void)urgent;
-    share_session_wake(((struct share_slot *)(void *)watch)->session);
-}
-
-static void on_share(struct share_watch *watch)
-{
-    share_session_wake(container_of(watch, struct share_slot, share)->session);
-}
-
-static struct share_id id_of(const struct share_slot *slot)
-{
-    return (struct share_id){slot->session->group, slot->topic_id, slot->index};
-}
-
 static void free_slot(struct share_slot *slot)
 {
-    struct share_leader *leader = share_leader_find(&slot->session->api->sharing->leaders, id_of(slot));
-    list_unlink(&slot->log.link);
-    list_unlink(&slot->share.link);
-    if (leader)
-        share_leader_changed(leader);
+    share_reader_end(slot, false);
     mem_free(slot);
 }
 
@@ -104,8 +85,7 @@ void share_session_add(struct share_session *session, struct uuid topic_id, int3
         (int64_t)session->slots.count >= session->api->view->image->partition_count + SPARE)
         return;
     struct share_slot *slot = mem_zalloc(sizeof *slot);
-    slot->log.moved = on_log;
-    slot->share.moved = on_share;
+    slot->is_ready = true;
     slot->session = session;
     slot->topic_id = topic_id;
     slot->index = index;
@@ -162,7 +142,7 @@ int16_t share_session_next(struct share_session *session, int32_t epoch)
         return KE_SHARE_SESSION_NOT_FOUND;
     /* The client has something new to ask: its last question need not wait any longer. */
     if (session->fetch)
-        share_fetch_serve(session, true);
+        share_fetch_end(session);
     if (epoch == -1)
         return KE_NONE;
     if (epoch != session->epoch)
@@ -177,17 +157,23 @@ static void forget(struct share_session *session)
     uint8_t key[SESSION_KEY_MAX];
     struct share_slot *slot;
     if (session->fetch)
-        share_fetch_serve(session, true);
+        share_fetch_end(session);
     map_remove(&session->api->sharing->sessions, key,
-               session_key(session->group, str_of(session->member), key));
+               session_key(session->who->group, str_of(session->who->member), key));
+    session->api->sharing->homes->sessions--;
     for (size_t at = 0; map_next(&session->slots, &at, &slot);)
         free_slot(slot);
     map_free(&session->slots);
     list_unlink(&session->woken);
     list_unlink(&session->orphan);
-    mem_free((char *)(uintptr_t)session->group.data);
+    share_identity_unref(session->who);
     timer_cancel(&session->api->runtime->timers, &session->retry);
     mem_free(session);
+}
+
+static uint64_t bit_of(int loop)
+{
+    return loop == CONTROL_LOOP ? 0 : UINT64_C(1) << (loop - 1);
 }
 
 struct share_session *share_session_new(struct share_api *api, struct request *request, struct str group,
@@ -199,9 +185,14 @@ struct share_session *share_session_new(struct share_api *api, struct request *r
         forget(session);
     session = mem_zalloc(sizeof *session);
     session->api = api;
-    session->group = str_of(mem_copy_str(group));
-    memcpy(session->member, member.data, (size_t)member.size);
-    session->conn = request->conn;
+    session->who = share_identity_new(api, group, member);
+    api->sharing->homes->sessions++;
+    if (request->conn) {
+        session->conn = request->conn->number;
+        request->conn->share_loops |= bit_of(api->common->loop->number);
+    } else { /* The response to the old session's fetch has closed it. */
+        list_push(&api->sharing->orphans, &session->orphan);
+    }
     session->epoch = 1;
     map_put(&api->sharing->sessions, key, session_key(group, member, key), session);
     return session;
@@ -210,10 +201,14 @@ struct share_session *share_session_new(struct share_api *api, struct request *r
 void share_session_end(struct share_session *session)
 {
     struct share_slot *slot;
+    if (session->fetch)
+        share_fetch_end(session);
     for (size_t at = 0; map_next(&session->slots, &at, &slot);) {
-        struct share_leader *leader = share_leader_find(&session->api->sharing->leaders, id_of(slot));
-        if (leader)
-            share_release(&leader->share, session->member);
+        const struct partition *partition =
+            replicas_peek(session->api->replicas, slot->topic_id, slot->index);
+        if (partition) /* The member may hold records from its previous session. */
+            share_reader_of(slot, partition);
+        share_reader_end(slot, true);
     }
     forget(session);
 }
@@ -234,6 +229,8 @@ static void on_rested(struct timer *timer)
 void sharing_init(struct share_api *api)
 {
     api->sharing = mem_zalloc(sizeof *api->sharing);
+    const struct share_api *control = share_api_at(api, CONTROL_LOOP);
+    api->sharing->homes = api == control ? mem_zalloc(sizeof(struct share_homes)) : control->sharing->homes;
     api->sharing->looks = LOOKS;
     api->sharing->rest.fire = on_rested;
     share_leaders_init(&api->sharing->leaders, api->coordinators);
@@ -242,14 +239,42 @@ void sharing_init(struct share_api *api)
     list_init(&api->sharing->rounds);
 }
 
-void sharing_conn_closed(struct share_api *api, struct conn *conn)
+static void orphan_sessions(struct share_api *api, uint64_t conn)
 {
     struct share_session *session;
     for (size_t at = 0; map_next(&api->sharing->sessions, &at, &session);)
         if (session->conn == conn) { /* What others get by its end may close their connections as well. */
-            session->conn = NULL;
+            session->conn = 0;
             list_push(&api->sharing->orphans, &session->orphan);
         }
+}
+
+struct closed_conn {
+    struct job job;
+    struct share_api *api;
+    uint64_t number;
+};
+
+static void on_closed_elsewhere(struct job *job)
+{
+    struct closed_conn *closed = container_of(job, struct closed_conn, job);
+    orphan_sessions(closed->api, closed->number);
+    mem_free(closed);
+}
+
+void sharing_conn_closed(struct share_api *api, struct conn *conn)
+{
+    if (api->common->loop->number == CONTROL_LOOP)
+        orphan_sessions(api, conn->number);
+
+    for (int loop = 1; conn->share_loops; loop++) {
+        if (!(conn->share_loops & bit_of(loop)))
+            continue;
+        struct closed_conn *closed = mem_alloc(sizeof *closed);
+        *closed = (struct closed_conn){{.done = on_closed_elsewhere}, share_api_at(api, loop), conn->number};
+        conn->share_loops &= ~bit_of(loop);
+        share_run_on(closed->api, api, &closed->job);
+    }
 }
 
 void sharing_settle(struct share_api *api)
@@ -266,7 +291,7 @@ void sharing_settle(struct share_api *api)
         timer_set(&api->runtime->timers, &api->sharing->rest, env_now(api->runtime->env));
 }
 
-void sharing_free(struct share_api *api)
+void sharing_close(struct share_api *api)
 {
     struct share_session *session;
     for (size_t at = 0; map_next(&api->sharing->sessions, &at, &session);)
@@ -276,5 +301,11 @@ void sharing_free(struct share_api *api)
     share_leaders_free(&api->sharing->leaders);
     map_free(&api->sharing->sessions);
     timer_cancel(&api->runtime->timers, &api->sharing->rest);
+}
+
+void sharing_free(struct share_api *api)
+{
+    if (api->common->loop->number == CONTROL_LOOP)
+        mem_free(api->sharing->homes);
     mem_free(api->sharing);
 }

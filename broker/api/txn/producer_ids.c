@@ -5,6 +5,7 @@
  */
 #include "broker/api/common/access.h"
 #include "broker/api/txn/txn_api.h"
+#include "broker/net/local_call.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/replicas.h"
 
@@ -17,6 +18,7 @@ struct id_wait {
 };
 
 static void ask_for_block(struct txn_api *api);
+static void give_id(struct request *request);
 
 static void serve_waits(struct txn_api *api)
 {
@@ -42,7 +44,11 @@ static void on_block(void *context, enum err err, void *body, struct arena *aren
         serve_waits(api);
         return;
     }
-    /* Without a controller the producers ask again themselves. */
+    producer_ids_fail(api); /* Without a controller the producers ask again themselves. */
+}
+
+void producer_ids_fail(struct txn_api *api)
+{
     while (!list_empty(&api->id_waits)) {
         struct id_wait *wait = (struct id_wait *)(void *)api->id_waits.next;
         list_unlink(&wait->link);
@@ -75,11 +81,25 @@ void producer_ids_init(struct txn_api *api)
     list_init(&api->id_waits);
 }
 
+static void on_id_from_control(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct id_wait *wait = context;
+    (void)arena;
+    wait->ready(wait->context, err ? -1 : ((const struct init_producer_id_response *)body)->producer_id);
+    mem_free(wait);
+}
+
 void take_producer_id(struct txn_api *api, void (*ready)(void *context, int64_t id), void *context)
 {
     struct id_wait *wait = mem_zalloc(sizeof *wait);
     wait->ready = ready;
     wait->context = context;
+    if (!api->quorum) { /* A data loop asks the control loop, as an idempotent producer would. */
+        local_call(api->common->loop->server, &(struct local_target){CONTROL_LOOP, NULL, give_id},
+                   &(struct call){on_id_from_control, wait, API_INIT_PRODUCER_ID, 0, 0},
+                   &(struct init_producer_id_request){.transactional_id = STR_NULL});
+        return;
+    }
     list_push(&api->id_waits, &wait->link);
     serve_waits(api);
 }
@@ -92,6 +112,11 @@ static void on_id(void *context, int64_t id)
     response->producer_epoch = id < 0 ? -1 : 0;
     response->error_code = id < 0 ? KE_COORDINATOR_LOAD_IN_PROGRESS : KE_NONE;
     request_reply(request, response);
+}
+
+static void give_id(struct request *request)
+{
+    take_producer_id(txn_api_of(request), on_id, request);
 }
 
 void handle_init_producer_id(struct txn_api *api, struct request *request)

@@ -34,6 +34,7 @@ void handle_list_transactions(struct txn_api *api, struct request *request);
 void handle_init_transactional_id(struct request *request);
 
 void producer_ids_init(struct txn_api *api);
+void producer_ids_fail(struct txn_api *api); /* Those that wait get none. */
 /* Gives an id to a producer when one is at hand; otherwise `ready` is called later. */
 void take_producer_id(struct txn_api *api, void (*ready)(void *context, int64_t id), void *context);
 

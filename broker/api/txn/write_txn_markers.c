@@ -21,12 +21,15 @@ struct marking {
     struct request *request;
     struct write_txn_markers_response *response;
     int32_t waiting;
+    struct sender_status *sender;
 };
 
 static void finish_one(struct marking *marking)
 {
-    if (--marking->waiting == 0)
-        request_reply(marking->request, marking->response);
+    if (--marking->waiting > 0)
+        return;
+    sender_status_unref(marking->sender);
+    request_reply(marking->request, marking->response);
 }
 
 static void on_committed(struct commit_wait *wait, int16_t error)
@@ -68,13 +71,13 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
         return error;
     *end = has_bug(BUG_MARKER_ACKED) ? 0 : result.wait_offset;
     txn_guard_on_marker(api->common, partition, marker->producer_id);
-    if (partition->loop == CONTROL_LOOP)
-        coordinators_on_marker(api->coordinators, partition, marker->producer_id, marker->producer_epoch,
-                               marker->transaction_result);
+    if (partition->internal)
+        coordinators_on_marker(api->replicas->loops->at[partition->loop]->coordinators, partition,
+                               marker->producer_id, marker->producer_epoch, marker->transaction_result);
     return KE_NONE;
 }
 
-/* ---- a data loop writes its own markers, so that a slow disk does not stop the control loop ---- */
+/* ---- markers for the partitions of other loops ---- */
 
 struct posted_marker { /* In the request's arena. */
     struct marked marked;
@@ -99,7 +102,7 @@ static void post_result(struct commit_wait *wait, int16_t error)
     struct posted_marker *posted = container_of(wait, struct posted_marker, marked.wait);
     *posted->marked.error = error;
     posted->job.done = on_posted_result;
-    loop_post(posted->owner, CONTROL_LOOP, &posted->job);
+    loop_post(posted->owner, posted->api->common->loop->number, &posted->job);
 }
 
 static void on_posted_marker(struct job *job)
@@ -109,7 +112,8 @@ static void on_posted_marker(struct job *job)
     struct partition *partition = replicas_peek(posted->api->replicas, posted->key.id, posted->key.index);
     int16_t error = KE_NOT_LEADER_OR_FOLLOWER;
     if (partition && partition->first_number == posted->pin &&
-        partition->state.leader_epoch == posted->leader_epoch)
+        partition->state.leader_epoch == posted->leader_epoch &&
+        !sender_has_left(posted->marked.marking->sender))
         error = write_marker(posted->api, partition, posted->marker, &wait->offset);
 
     if (error)
@@ -123,7 +127,7 @@ static void post_marker(struct txn_api *api, struct partition *partition,
 {
     /* The coordinator sends it again. Waiting would hold up all other responses on its connection. */
     struct loop *owner = api->replicas->loops->at[partition->loop];
-    if (owner->stalled_ms && loop_is_stalled(owner)) {
+    if (loop_hangs(owner)) {
         *marked.error = KE_REQUEST_TIMED_OUT;
         return;
     }
@@ -148,7 +152,7 @@ static void post_marker(struct txn_api *api, struct partition *partition,
 static void audit_marker(const struct request *request, const struct write_txn_markers_request_marker *marker,
                          const struct partition *partition)
 {
-    if (request->of_broker && request->conn->sender.id)
+    if (request->of_broker && (request->conn->sender.id || request->conn->origin == ORIGIN_NODE))
         return;
 
     audit_request(request, AUDIT_DATA, "transaction marker requested",
@@ -162,7 +166,8 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
     const struct write_txn_markers_request *body = request->body;
     struct arena *arena = &request->arena;
     struct marking *marking = arena_zalloc(arena, sizeof *marking);
-    *marking = (struct marking){request, wire_new(arena, write_txn_markers_response), 1};
+    *marking = (struct marking){request, wire_new(arena, write_txn_markers_response), 1,
+                                sender_status_ref(request->conn->status)};
     bool refused = !may_quietly(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME) &&
                    !may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
     wire_array(arena, &marking->response->markers, write_txn_markers_response_marker, body->markers.count);
@@ -185,7 +190,7 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                 result->partition_index = topic->partition_indexes.items[p];
                 if (partition && !refused && audit_is_on(&request->server->audit))
                     audit_marker(request, marker, partition);
-                if (partition && partition->loop != CONTROL_LOOP && !refused &&
+                if (partition && partition->loop != api->common->loop->number && !refused &&
                     marking->waiting <= MARKERS_MOST) {
                     post_marker(api, partition, marker,
                                 (struct marked){.marking = marking, .error = &result->error_code});
@@ -201,7 +206,7 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                 *marked =
                     (struct marked){{.offset = end, .done = on_committed}, marking, &result->error_code};
                 marking->waiting++;
-                partition_wait_on_control(partition, &marked->wait);
+                partition_wait(partition, &marked->wait);
             }
         }
     }
