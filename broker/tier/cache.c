@@ -18,7 +18,7 @@ struct download {
     struct job job;
     struct tier_cache *cache;
     int slot;
-    bool ahead;
+    bool ahead, with_chunks;
     uint64_t serial; /* Of the partition's work. */
     struct tier_access access;
     struct remote_segment segment;
@@ -124,16 +124,10 @@ void cache_set_demand(struct tier_cache *cache, struct cached *chunk, enum chunk
         shared_add(&cache->tiers->memory->slow_bytes, change * chunk_size(chunk->file));
 }
 
-static void count_index(struct tier_cache *cache, const struct tier_index *index, int sign)
-{
-    shared_add(&cache->tiers->memory->index_bytes, sign * (int64_t)tier_index_segment(index)->index_size);
-}
-
 void cache_drop(struct tier_cache *cache, struct cached *item)
 {
     cache_set_demand(cache, item, DEMAND_NONE);
-    if (item->index)
-        count_index(cache, item->index, -1);
+    shared_add(&cache->tiers->memory->index_bytes, -item->index_bytes);
     map_remove(&cache->by_key, &item->key, sizeof item->key);
     list_unlink(&item->link);
     tier_index_unref(item->index);
@@ -270,7 +264,6 @@ static void finish_item(struct download *self, struct cached *item)
     } else if (!self->count) {
         item->index =
             tier_index_ref(self->access.substitute ? self->access.substitute : self->access.recent[0]);
-        count_index(cache, item->index, 1);
     }
 }
 
@@ -289,18 +282,23 @@ static void on_downloaded(struct job *job)
     const struct tier_place *place = &self->access.place;
     struct partition *partition = replicas_peek(cache->tiers->replicas, place->topic_id, place->index);
     tiers_count_for(cache->tiers, partition, TIER_FETCH, self->err, bytes);
-    if (partition && partition->loop == cache->loop->number && partition->tier &&
-        partition->tier->work->serial == self->serial)
+    bool is_current = partition && partition->loop == cache->loop->number && partition->tier &&
+                      partition->tier->work->serial == self->serial;
+    if (is_current)
         work_suspect(partition->tier->work, &self->access.suspect, self->access.suspect_chunk);
     if (self->err && !self->ahead && server_may_complain(server))
         log_event(server->logger, LOG_WARN, "tier",
                   "cannot read from the remote store; the consumer gets a retriable error", "error=\"%.*s\"",
                   (int)self->access.why.size, self->access.why.size ? (char *)self->access.why.data : "");
+
+    cache_tick_within(cache, IDLE_TICK_MS);
+    pending_advance(cache); /* Reads that wait get the free thread first. */
+    if (self->with_chunks && !self->err && is_current)
+        ahead_after_index(cache, partition, self->access.recent[0]);
+
     tier_access_free(&self->access);
     tier_index_unref(self->index);
     mem_free(self);
-    cache_tick_within(cache, IDLE_TICK_MS);
-    pending_advance(cache);
     wake_waiting(cache);
 }
 
@@ -325,10 +323,18 @@ static bool admit_chunks(struct tier_cache *cache, const struct pending_read *pe
     return false;
 }
 
+/* eviction.c drops idle indexes down to an eighth of the cache, so those never fill this share for long. */
+static bool admit_distant_index(const struct tiers *tiers, const struct remote_segment *segment)
+{
+    return shared_get(&tiers->memory->index_bytes) + segment->index_size <= tiers->cache_limit / 4;
+}
+
 static bool admit(struct tier_cache *cache, const struct download_want *want, int64_t bytes)
 {
     struct tiers *tiers = cache->tiers;
     int limit = tiers->download_limit - (want->pending ? 0 : (tiers->download_limit + 3) / 4);
+    if (want->is_distant && !admit_distant_index(tiers, want->segment))
+        return false;
     if (bytes && !admit_chunks(cache, want->pending, bytes))
         return false;
     if (__atomic_add_fetch(&tiers->downloads, 1, __ATOMIC_RELAXED) > limit) {
@@ -353,6 +359,7 @@ bool cache_download(struct tier_cache *cache, const struct download_want *want)
         bytes += want->index->chunks.items[key.part].size;
     }
     verify(count <= DOWNLOAD_CHUNKS && (count > 0) == (want->index != NULL));
+    verify(implies(want->is_distant || want->with_chunks, !want->pending && !want->index));
     if (!admit(cache, want, bytes)) {
         cache->blocked |= want->pending != NULL;
         return false;
@@ -362,6 +369,7 @@ bool cache_download(struct tier_cache *cache, const struct download_want *want)
     *self = (struct download){.job = {.work = run_download, .done = on_downloaded},
                               .cache = cache,
                               .ahead = !want->pending,
+                              .with_chunks = want->with_chunks,
                               .serial = want->partition->tier->work->serial,
                               .segment = *want->segment,
                               .index = want->index ? tier_index_ref(want->index) : NULL,
@@ -375,8 +383,11 @@ bool cache_download(struct tier_cache *cache, const struct download_want *want)
         cache_set_demand(cache, self->items[i], self->ahead ? DEMAND_NONE : DEMAND_NEW);
         self->parts[i] = (struct iovec){chunk_of(self->items[i]->file)->data, size};
     }
-    if (count == 0)
+    if (count == 0) {
         self->items[0] = add(cache, self->segment.id, want->first);
+        self->items[0]->index_bytes = self->segment.index_size;
+        shared_add(&tiers->memory->index_bytes, self->segment.index_size);
+    }
     self->slot = tier_slot_take(&cache->slots, &self->job);
     cache->loop->env->ops->submit(cache->loop->env, &self->job);
     return true;

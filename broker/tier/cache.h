@@ -1,7 +1,8 @@
 /*
  * cache.h - downloaded indexes and chunks of one event loop, in memory.
  *
- *     fetch.c      a consumer's read, and reading ahead
+ *     fetch.c      a consumer's read
+ *     ahead.c      reading ahead
  *     pending.c    reads that wait for a download, and their order
  *     cache.c      the items and their downloads
  *     eviction.c   which items are dropped
@@ -14,6 +15,8 @@
  *
  * LIMITS. All loops together begin no download while they hold remote.log.reader.cache.bytes, chunks in
  * responses included, or run remote.log.reader.threads downloads. Reading ahead leaves a part of both.
+ * Indexes are counted apart, from the start of their download. Beyond a consumer's next segment they are read
+ * ahead only while all indexes fit into a quarter of the cache.
  */
 #ifndef BROKER_TIER_CACHE_H
 #define BROKER_TIER_CACHE_H
@@ -39,8 +42,10 @@ struct cached {
     enum { CACHED_LOADING, CACHED_READY, CACHED_FAILED } state;
     enum err err; /* Why it has failed. */
     struct tier_index *index;
-    uint64_t serial;   /* Of the partition's work when a reader last used this index. */
-    struct file *file; /* Of a chunk: see file_ops.bytes. */
+    uint64_t serial;     /* Of the partition's work when a reader last used this index. */
+    uint64_t next_id;    /* The id of the segment after this index's, which saves a search; 0: not known. */
+    int64_t index_bytes; /* Its part of tier_memory.index_bytes. */
+    struct file *file;   /* Of a chunk: see file_ops.bytes. */
     int64_t used_ms;
     enum chunk_demand demand;
 };
@@ -92,6 +97,8 @@ struct download_want {
     int64_t first;            /* A chunk, or without `index` INDEX_PART or LIST_PART. */
     size_t count; /* Of chunks, at most DOWNLOAD_CHUNKS. Those after one that is there are left out. */
     const struct pending_read *pending; /* NULL: it is read ahead. */
+    bool is_distant;  /* The index is read ahead, for a segment beyond the consumer's next one. */
+    bool with_chunks; /* The index is read ahead, and ahead_after_index() follows its download. */
 };
 
 /* false: not now. */
@@ -123,6 +130,11 @@ void pending_free(struct tier_cache *cache);
 /* Begins the next download of that read if it can, and yields what the read waits for then. */
 enum pending_state cache_download_for(struct tiers *tiers, struct partition *partition,
                                       const struct pending_read *pending);
+
+/* ---- ahead.c ---- */
+
+/* Reads the first chunks of this index's segment ahead, if the limits allow it. */
+void ahead_after_index(struct tier_cache *cache, struct partition *partition, struct tier_index *index);
 
 /* ---- eviction.c ---- */
 

@@ -5,21 +5,10 @@
  * failed download is KAFKA_STORAGE_ERROR, which clients retry. A reader that comes to the end of a chunk has
  * the next ones read ahead.
  */
-#include "broker/tier/cache.h"
+#include "broker/tier/reader.h"
 
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
-
-/* The errors of a step here: ERR_SCARCE while it is not there yet, and any other if the download has failed.
- */
-struct reader {
-    struct tier_walk walk;
-    struct tier_cache *cache;
-    struct partition *partition;
-    bool downloads;                     /* Otherwise it only uses what is there. */
-    const struct pending_read *pending; /* What it downloads for; NULL: it reads ahead. */
-    struct tier_index *index;           /* That was got last. */
-};
 
 static enum err get_part(struct reader *reader, const struct remote_segment *segment, int64_t part,
                          const struct tier_index **index)
@@ -29,7 +18,8 @@ static enum err get_part(struct reader *reader, const struct remote_segment *seg
         cache_download(reader->cache, &(struct download_want){.partition = reader->partition,
                                                               .segment = segment,
                                                               .first = part,
-                                                              .pending = reader->pending});
+                                                              .pending = reader->pending,
+                                                              .is_distant = reader->is_distant});
     if (!item || item->state == CACHED_LOADING)
         return ERR_SCARCE;
     if (item->state == CACHED_FAILED)
@@ -67,8 +57,14 @@ static bool has_offset(const struct remote_segment *segment, int64_t offset)
     return offset >= segment->base && offset < segment->end;
 }
 
+bool reader_is_index_of(const struct reader *reader, const struct cached *item, int64_t offset)
+{
+    return item->index && item->serial == reader->partition->tier->work->serial &&
+           has_offset(tier_index_segment(item->index), offset);
+}
+
 /* The way from the head changes with each upload, so a slow consumer might never find all of it cached. */
-static enum err find_segment(struct reader *reader, int64_t offset, struct remote_segment *segment)
+enum err reader_find_segment(struct reader *reader, int64_t offset, struct remote_segment *segment)
 {
     bool downloads = reader->downloads;
     reader->downloads = false;
@@ -79,8 +75,7 @@ static enum err find_segment(struct reader *reader, int64_t offset, struct remot
 
     list_each(&reader->cache->items, link) {
         const struct cached *item = container_of(link, struct cached, link);
-        if (item->index && item->serial == reader->partition->tier->work->serial &&
-            has_offset(tier_index_segment(item->index), offset)) {
+        if (reader_is_index_of(reader, item, offset)) {
             *segment = *tier_index_segment(item->index);
             return OK;
         }
@@ -93,46 +88,12 @@ static enum err find_index(struct reader *reader, int64_t offset, struct remote_
 {
     struct remote_segment segment = *last;
     const struct tier_index *index;
-    enum err err = has_offset(last, offset) ? OK : find_segment(reader, offset, &segment);
+    enum err err = has_offset(last, offset) ? OK : reader_find_segment(reader, offset, &segment);
     if (err)
         return err;
 
     *last = segment;
     return get_index(&reader->walk, &segment, &index);
-}
-
-/* Without reader->downloads it only keeps the chunks from `offset` on in the cache. */
-static void read_ahead(struct reader *reader, int64_t offset)
-{
-    struct remote_segment segment = *tier_index_segment(reader->index);
-    int64_t left = reader->cache->tiers->cache_limit / 2, end = reader->partition->log->start_offset;
-    if (cache_quota(reader->cache) / 2 < left) /* Other partitions would wait until it is paid for. */
-        left = cache_quota(reader->cache) / 2;
-
-    for (int steps = 0; steps < 2 * TIER_THREADS_MAX && offset < end; steps++) {
-        if (offset >= segment.end && find_index(reader, offset, &segment))
-            return;
-        size_t first = tier_index_chunk_at(reader->index, offset), count = 0;
-        const struct remote_chunk *chunks = reader->index->chunks.items + first;
-        struct cached *there = cache_find(reader->cache, segment.id, (int64_t)first);
-        if (there && there->file)
-            cache_set_finished(there, false);
-        if (!there && (!reader->downloads || chunks[0].size > left))
-            return;
-
-        /* Fewer chunks would fit into `left` more often, but take more requests. */
-        int64_t allowed = cache_quota(reader->cache) / 2;
-        do {
-            offset = chunks[count].end;
-            left -= chunks[count].size;
-            allowed -= chunks[count].size;
-        } while (++count < (there ? 1 : DOWNLOAD_CHUNKS) && offset < segment.end && offset < end &&
-                 allowed > 0);
-        if (!there &&
-            !cache_download(reader->cache, &(struct download_want){reader->partition, &segment, reader->index,
-                                                                   (int64_t)first, count, NULL}))
-            return;
-    }
 }
 
 static void put_aborted(const struct tier_index *index, int64_t from, int64_t to, aborted_list *found)
@@ -181,7 +142,7 @@ static void read_chunk(struct reader *reader, struct cached *chunk, const struct
         cache_set_demand(reader->cache, chunk, DEMAND_NONE);
     if (reader->downloads) /* Another loop may wait for its memory. */
         cache_tick_within(reader->cache, CACHE_TICK_MS);
-    read_ahead(reader, end);
+    ahead_read(reader, end);
 }
 
 /* *chunk is NULL if the index is there, and the chunk's download has not begun. */

@@ -336,6 +336,7 @@ void tiers_free(struct tiers *tiers)
     for (size_t number = 0; number < countof(tiers->caches); number++)
         if (tiers->caches[number])
             cache_free(tiers->caches[number]);
+    verify(tiers->memory->index_bytes == 0);
     searches_review(tiers, true);
     deletions_free(tiers);
     checkpoints_free(tiers);
@@ -353,6 +354,7 @@ void tiers_check(const struct tiers *tiers)
 {
     verify(tiers->slots.count >= 0 && tiers->downloads >= 0 && tiers->memory->bytes >= 0);
     verify(tiers->memory->slow_bytes >= 0 && tiers->memory->slow_bytes <= tiers->memory->bytes);
+    verify(tiers->memory->index_bytes >= 0);
     checkpoints_check(tiers);
     fence_check(tiers);
     list_each(&tiers->all, link) {
