@@ -26,7 +26,7 @@ const struct option tier_options[] = {
      .doc = "Remote segments that one index object lists."},
     {.name = "remote.log.reader.cache.bytes", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "33554432", .min = 1024, .max = INT64_MAX,
      .doc = "Memory for chunks and indexes that were downloaded from the store."},
-    {.name = "remote.log.reader.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "10",
+    {.name = "remote.log.reader.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "32",
      .doc = "Downloads from the store that run at the same time, from 1 to 64."},
     {.name = "remote.log.manager.copier.thread.pool.size", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "-1",
      .doc = "Uploads and deletions that run at the same time, from 1 to 64; -1 for 4."},
