@@ -3,7 +3,9 @@
     W=tiered-read        a consumer of remote records, against curl downloading the same objects
     W=tiered-produce     a producer's p99 with uploads, against the same load without them
     W=tiered-memory      a node's peak memory with large segments and many readers, against a node without a store
-    W=tiered-segments    start-up and metadata changes with 100,000 remote segments in a directory, against few
+    W=tiered-segments    start-up and metadata changes with 100,000 remote segments in a directory, against few;
+                         then W=tiered-small
+    W=tiered-small       a consumer of 288 small segments in a mock of S3 with 30 ms latency, against commit 95c57730
     PROFILE=1            also says where the time of the remote read goes
 """
 import contextlib
@@ -15,6 +17,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import machine
+import small_segments
 from cluster import GUARD_S, Cluster, wait_for
 from schemas import call
 from seaweed import BUCKET, Seaweed, install  # noqa: F401
@@ -206,12 +209,22 @@ def segments() -> None:
             show(f"  with {many:,} (%.2f ms)" % large, large / base, "times", "at most 2", large <= 2 * base)
 
 
+def small() -> None:
+    old, new = small_segments.compare(ROUNDS)
+    for name, result in (small_segments.BASELINE, old), ("this build", new):
+        show(f"{small_segments.SEGMENTS} segments at {small_segments.LATENCY_MS} ms, {name}", result.seconds, "s")
+        show(f"  requests, up to {result.overlap} at a time", result.requests, "")
+    ratio = old.seconds / new.seconds
+    show(f"  speed against {small_segments.BASELINE}", ratio, "times", "at least 10", ratio >= 10)
+
+
 def with_store(*cases: Callable[[Seaweed], None]) -> None:
     with Seaweed() as s3:
         for case in cases:
             case(s3)
 
 
-TABLES = {"tiered": lambda: (with_store(read, memory, produce), segments()), "tiered-segments": segments,
+TABLES = {"tiered": lambda: (with_store(read, memory, produce), segments(), small()),
+          "tiered-segments": lambda: (segments(), small()), "tiered-small": small,
           "tiered-read": lambda: with_store(read), "tiered-memory": lambda: with_store(memory),
           "tiered-produce": lambda: with_store(produce)}
