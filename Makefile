@@ -283,6 +283,18 @@ build/release/generator: $(wildcard tests/bench/generator*.[ch])
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -O2 $(WARNINGS) -I. -o $@ $(filter %.c,$^) -lssl -lcrypto -lisal
 
+build/release/baseline: build/release/tests/bench/baseline.o
+	$(CC) $(LDFLAGS) -o $@ $^
+
+BENCH_CLIENTS_O := $(patsubst %.c,build/release/%.o,$(wildcard tests/bench/clients*.c tests/bench/generator_*.c))
+build/release/clients: $(BENCH_CLIENTS_O) $(filter $(addprefix build/release/,common/% protocol/% gen/messages.o),$(CORE_O))
+	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS) -lrdkafka
+
+-include $(BENCH_CLIENTS_O:.o=.d) build/release/tests/bench/baseline.d
+
+build/bench/classes/App.class: tests/bench/App.java build/interop/jars/done
+	javac -Xlint:all -proc:none -Werror -d $(@D) -cp 'build/interop/jars/*' $<
+
 CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -297,13 +309,16 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/instructions
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
 
+BENCH_TOOLS_apps := build/release/clients build/bench/classes/App.class
+BENCH_TOOLS_latency := build/release/clients build/release/baseline
+BENCH_TOOLS_append := build/release/generator build/release/baseline
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or Cairn's threads (W=scaling ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency or append; ROWS=help)
 	@deploy/deps.sh bench
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(BENCH_TOOLS)
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py
 
 include tests/interop/build.mk

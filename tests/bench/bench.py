@@ -15,6 +15,9 @@ and the report says where the time went.
     W=registry  the schema registry's look-ups, loading, validation and memory (registry.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
+    W=apps      transactions, share groups, commits, logins and a Java application, at 1, 4 and 16 loops (apps.py)
+    W=latency   an acks=all write to three replicas beside a bare relay, with its system calls (latency.py)
+    W=append    batches of 1 MB beside a minimal program that only receives and appends (append.py)
 """
 import contextlib
 import csv
@@ -26,8 +29,11 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, "..", "interop")]
 
+import append  # noqa: E402
+import apps  # noqa: E402
 import growth  # noqa: E402
 import importing  # noqa: E402
+import latency  # noqa: E402
 import limits  # noqa: E402
 import machine  # noqa: E402
 import mirror  # noqa: E402
@@ -139,6 +145,7 @@ def main():
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
+    tables.update(apps=apps.main, latency=latency.main, append=append.main)
     tables["import"] = importing.main
     tables.update(tiered.TABLES)
     if len(wanted) == 1 and wanted[0] in tables:

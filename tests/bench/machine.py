@@ -91,11 +91,10 @@ class Profile:
         begin, end = window
         owners, calls = collections.Counter(), collections.defaultdict(collections.Counter)
         for command, frames in self._samples(begin, end):
-            owner = ("brokers" if command.startswith("cairn") else "clients" if re.match("load|rdk:|crowd|python", command)
-                     else None if command == "swapper" else "the kernel's threads and others")
+            owner = owner_of(command)
             owners[owner] += 1
             if owner == "brokers":
-                call = next((match[1] + "()" for match in map(re.compile(r"__\w+_sys_(\w+)").match, frames) if match), None)
+                call = next((match[1] + "()" for match in map(re.compile(r"(?:__\w+_|k)sys_(\w+)").match, frames) if match), None)
                 calls[call or "outside of system calls"][frames[0]] += 1
         del owners[None]
         possible = (end - begin) * SAMPLES_S * os.cpu_count()
@@ -104,6 +103,15 @@ class Profile:
         parts = ["%s %.0f %% (%s %.0f %%)" % (call, 100 * sum(inner.values()) / total, *top(inner, total))
                  for call, inner in sorted(calls.items(), key=lambda item: -sum(item[1].values()))[:5]]
         return "Of all cores' time: %s. Of the brokers' %d samples: %s." % (", ".join(shares), total, ", ".join(parts))
+
+
+def owner_of(command):
+    """None stands for an idle core."""
+    if command.startswith(("cairn", "baseline")):
+        return "brokers"
+    if re.match("load|rdk:|crowd|python|generator|clients|java|app-group|kafka-producer", command):
+        return "clients"
+    return None if command == "swapper" else "the kernel's threads and others"
 
 
 def top(functions, total):
