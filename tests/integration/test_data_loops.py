@@ -65,8 +65,8 @@ def connected(node):
         yield connection.sendall, lambda: responses.read(struct.unpack(">i", responses.read(4))[0])
 
 
-def test_partitions_are_spread_evenly_and_internal_topics_stay_on_the_control_loop(clusters):
-    cluster = clusters(nodes=1, environment=FOUR_LOOPS, offsets_topic_num_partitions=3)
+def test_partitions_are_spread_evenly_and_so_are_the_coordinators(clusters):
+    cluster = clusters(nodes=1, environment=FOUR_LOOPS, offsets_topic_num_partitions=LOOPS)
     node = cluster.nodes[1]
     assert loop_threads(node) == [], "an idle node starts no data loop"
     cluster.create("wide", partitions=8)
@@ -76,8 +76,8 @@ def test_partitions_are_spread_evenly_and_internal_topics_stay_on_the_control_lo
     with connected(node) as (send, receive):
         send(frame(10, 0, text("group")))  # FindCoordinator creates __consumer_offsets.
         receive()
-    expected = {"control": 3, "1": 3, "2": 3, "3": 3, "4": 3}
-    wait_for(lambda: by_loop(node, "cairn_loop_partitions") == expected, "three partitions on each loop")
+    expected = {"control": 0, "1": 4, "2": 4, "3": 4, "4": 4}
+    wait_for(lambda: by_loop(node, "cairn_loop_partitions") == expected, "four partitions on each data loop")
     assert sorted(loop_threads(node)) == [f"cairn-loop-{number}" for number in range(1, LOOPS + 1)]
     longest = by_loop(node, "cairn_loop_iteration_max_seconds")
     assert longest.keys() == expected.keys()

@@ -132,14 +132,17 @@ def test_tiered_and_mirrored_topics_with_nothing_due_pause_no_loop(begin, tmp_pa
 
 
 def test_other_loops_and_the_control_loop_work_while_a_write_hangs(begin, tmp_path):
-    cluster = begin(nodes=1, **{**SMALL, **BUSY_TIMERS}, remote_log_storage_url=f"file://{tmp_path}/store")
+    cluster = begin(nodes=1, **{**SMALL, **BUSY_TIMERS}, remote_log_storage_url=f"file://{tmp_path}/store", offsets_topic_num_partitions=1,
+                    transaction_state_log_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
     node = cluster.nodes[1]
     cluster.create("slow", remote_storage_enable="true")
     cluster.create("brief", segment_bytes=2000, retention_bytes=1)
     cluster.create("jobs")
-    cluster.create("table", partitions=LOOPS, cleanup_policy="compact", segment_bytes=2000)
-    set_group(cluster, share_auto_offset_reset="earliest")
-    consumers = {topic: ShareConsumer(cluster, topic) for topic in ("slow", "jobs")}
+    # Partitions go to the loops in turn, so the three coordinators get other loops than "slow".
+    cluster.create("table", partitions=LOOPS + 2, cleanup_policy="compact", segment_bytes=2000)
+    consumers = {topic: ShareConsumer(cluster, topic, group=topic) for topic in ("slow", "jobs")}
+    for group in consumers:
+        set_group(cluster, group, share_auto_offset_reset="earliest")
     append(node, "slow")
     assert consumers["slow"].acquire(1) == [0]
     transaction = open_transaction(cluster, "jobs")
@@ -150,8 +153,7 @@ def test_other_loops_and_the_control_loop_work_while_a_write_hangs(begin, tmp_pa
         wait_for(lambda: stalled_seconds(node) >= 2, "the stall to show")
         assert sum(by_loop(node, "cairn_loop_pause_timeouts_total").values()) > 0
 
-        consumers["slow"].acknowledge({0: ACCEPT})
-        assert consumers["slow"].poll() == []
+        acknowledgement = meanwhile(consumers["slow"].acknowledge, {0: ACCEPT})
         assert consumers["jobs"].acquire(1) == [0]
         transaction.commit_transaction(GUARD_S)
         wait_for(lambda: list_offset(node, "jobs", LATEST) == 2, "the marker")
@@ -165,14 +167,37 @@ def test_other_loops_and_the_control_loop_work_while_a_write_hangs(begin, tmp_pa
         assert "stalled" in node.get("/readyz")
         doctor = cluster.run("doctor")
         assert doctor.returncode == 1 and "stalled" in doctor.stdout
-        assert not deletion.done()
+        assert not deletion.done() and not acknowledgement.done()
 
+    assert consumers["slow"].acquire(1) == [1]
     assert creation.result().returncode == 0 and deletion.result() == (0, 1)
     wait_for(lambda: "late" in leaders(node), "the new topic")
     wait_for(lambda: list_offset(node, "brief", EARLIEST) >= 2, "retention")
     wait_for(lambda: stalled_seconds(node) == 0, "the stall to end")
     for consumer in consumers.values():
         consumer.close()
+
+
+def test_a_commit_that_hangs_stops_only_the_groups_of_its_loop(begin):
+    cluster = begin(nodes=1, offsets_topic_num_partitions=LOOPS, **PATIENT)
+    cluster.create("t")
+    node, groups = cluster.nodes[1], list("defg")  # They hash to the partitions 0 to 3.
+    loading, not_coordinator = 14, 16
+
+    def commits(group):
+        topics = [{"name": "t", "partitions": [{"committed_offset": 1}]}]
+        return call(node, "offset_commit", 8, group_id=group, topics=topics)["topics"][0]["partitions"][0]["error_code"] == 0
+
+    call(node, "find_coordinator", 4, coordinator_keys=groups)
+    wait_for(lambda: all(map(commits, groups)), "the coordinators")
+    with hanging(node, "__consumer_offsets", lambda: commits("d")):
+        wait_for(lambda: stalled_seconds(node) >= 3, "the stall to show")
+        assert all(map(commits, groups[1:]))
+        assert [one["error_code"] for one in call(node, "describe_groups", 5, groups=groups)["groups"]] == [not_coordinator, 0, 0, 0]
+        assert call(node, "list_groups", 4)["error_code"] == loading
+        doctor = cluster.run("doctor")
+        assert doctor.returncode == 1 and "stalled" in doctor.stdout
+    wait_for(lambda: len(call(node, "list_groups", 4)["groups"]) == len(groups), "all groups")
 
 
 def test_a_marker_that_hangs_stops_only_its_loop(begin):
