@@ -93,6 +93,8 @@ static bool is_of_node(const struct request *request)
  */
 bool api_must_wait(const struct request *last, int16_t key)
 {
+    if (last->is_passed_on)
+        return true;
     if (last->key == API_PRODUCE)
         return key != API_PRODUCE;
     /* While it waits for other loops it is not counted, and the next ones would pass its quota too. */

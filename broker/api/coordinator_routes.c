@@ -167,10 +167,10 @@ int coordinator_route(struct api_common *common, struct request *request)
 
     conn_cancel_return(request->conn);
     if (route->kind == SHARE_SESSION)
-        return share_session_loop(common->families.share, request);
+        return split_target(common, share_session_loop(common->families.share, request));
     if (route->kind != MEMBER)
         return route_broker_request(common, request, route);
 
     int loop = loop_of_id(common, route, request->body);
-    return loop == NO_COORDINATOR ? CONTROL_LOOP : loop;
+    return loop == NO_COORDINATOR ? CONTROL_LOOP : split_target(common, loop);
 }

@@ -7,7 +7,8 @@
  *     That connection leaves the control loop with its first such request.
  *   - Admin requests and OffsetFetch may name many ids, and are split (split.h).
  *
- * So a handler sees only the coordinators of its own loop, and no request pauses one.
+ * So a handler sees only the coordinators of its own loop, and no request pauses one. No connection moves to
+ * a loop that hangs: its request gets a retriable error where it is.
  */
 #ifndef BROKER_API_COORDINATOR_ROUTES_H
 #define BROKER_API_COORDINATOR_ROUTES_H

@@ -3,6 +3,8 @@
 
 #include "broker/net/local_call.h"
 
+enum { CALL_MS = 60000 };
+
 struct spread {                     /* An array of the request. */
     const struct wire_field *field; /* NULL: it has no such array. */
     struct wire_array all;
@@ -35,9 +37,6 @@ static void on_passed_back(void *context, enum err err, void *response, struct a
 {
     struct request *request = context;
     (void)arena;
-    if (request->conn && !request->of_broker)
-        conn_release(request->conn);
-
     if (err)
         request_abort(request);
     else
@@ -46,14 +45,15 @@ static void on_passed_back(void *context, enum err err, void *response, struct a
 
 bool request_pass_on(struct request *request, int owner)
 {
-    struct local_target target = {.loop = split_target(api_common_of(request), owner), .client = request};
+    struct local_target target = {
+        .loop = split_target(api_common_of(request), owner), .client = request, .waiter = request};
     if (target.loop == request->server->loop->number)
         return false;
 
-    if (!request->of_broker)
-        conn_hold(request->conn);
+    request->is_passed_on = !request->of_broker;
     local_call(request->server, &target,
-               &(struct call){on_passed_back, request, request->key, request->version, 0}, request->body);
+               &(struct call){on_passed_back, request, request->key, request->version, CALL_MS},
+               request->body);
     return true;
 }
 
@@ -68,9 +68,6 @@ static void *field_in(void *message, const struct wire_field *field)
 static void end(struct split *split, const void *response)
 {
     struct split self = *split; /* The request's arena ends with the response. */
-    if (self.request->conn)
-        conn_release(self.request->conn);
-
     if (!response)
         request_abort(self.request);
     else if (!request_outgrows(self.request))
@@ -139,7 +136,7 @@ static void on_part(void *context, enum err err, void *response, struct arena *a
     request_count(request);
     budget_count(request->conn);
 
-    if (request_is_too_large(request))
+    if (request_room(request) == 0)
         end(split, response);
     else
         call_next(split);
@@ -180,8 +177,9 @@ static void call_next(struct split *split)
     split->asked = select_items(&split->items, split->loop, body, &items);
     select_items(&split->partitions, split->loop, body, &partitions);
 
-    local_call(request->server, &(struct local_target){.loop = split->loop, .client = request},
-               &(struct call){on_part, split, request->key, request->version, 0}, body);
+    local_call(request->server,
+               &(struct local_target){.loop = split->loop, .client = request, .waiter = request},
+               &(struct call){on_part, split, request->key, request->version, CALL_MS}, body);
     buf_free(&items);
     buf_free(&partitions);
 }
@@ -262,7 +260,7 @@ bool request_split(struct request *request, const struct split_shape *shape)
     buf_reserve(&split->merged, request->apart_bytes + 1);
     split->merged.size = request->apart_bytes;
 
-    conn_hold(request->conn);
+    request->is_passed_on = true;
     call_next(split);
     return true;
 }

@@ -2,8 +2,9 @@
  * split.h - a request for coordinators on other event loops than its connection.
  *
  * Each loop gets a request with its own ids, by a local call with the client's identity. The results are put
- * together in the order of the request. The loops are called one after the other, and the connection is not
- * read meanwhile, so the limit on the size of a response holds for the whole of it.
+ * together in the order of the request. The loops are called one after the other, so the limit on the size of
+ * a response holds for the whole of it. The client's next request waits. A call that takes a minute closes
+ * the connection.
  *
  * A loop that hangs is not called. Its ids get NOT_COORDINATOR and a listing COORDINATOR_LOAD_IN_PROGRESS,
  * both of which clients retry.

@@ -4,6 +4,11 @@
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/split.h"
 
+struct flat_question { /* The same request with one topic entry for each partition. */
+    struct share_question body;
+    struct share_question *original;
+};
+
 /* `item` is a topic with one partition. */
 static int loop_of(const struct coordinators *coordinators, const void *body, const void *item)
 {
@@ -35,7 +40,7 @@ static size_t partition_size(const struct wire_message *message)
 
 static void group_by_topic(struct request *request, void *response)
 {
-    const struct share_question *asked = request->context;
+    const struct share_question *asked = container_of(request->body, struct flat_question, body)->original;
     struct share_topics *results = &((struct share_answer *)response)->results;
     const struct share_topic *next = results->items;
     size_t size = partition_size(wire_apis[request->key].response);
@@ -51,15 +56,13 @@ static void group_by_topic(struct request *request, void *response)
     }
 }
 
-/* The same request with one topic entry for each partition. */
-static struct share_question *flatten(struct request *request)
+static void flatten(struct request *request, struct share_question *flat)
 {
     const struct share_question *asked = request->body;
     size_t size = partition_size(wire_apis[request->key].request), count = 0;
     for (int32_t t = 0; t < asked->topics.count; t++)
         count += (size_t)asked->topics.items[t].partitions.count;
 
-    struct share_question *flat = arena_alloc(&request->arena, sizeof *flat);
     *flat = (struct share_question){
         asked->group_id, {arena_alloc(&request->arena, count * sizeof(struct share_topic) + 1), 0}};
     for (int32_t t = 0; t < asked->topics.count; t++) {
@@ -68,19 +71,20 @@ static struct share_question *flatten(struct request *request)
             flat->topics.items[flat->topics.count++] = (struct share_topic){
                 topic->topic_id, {(char *)topic->partitions.items + (size_t)p * size, 1}};
     }
-    return flat;
 }
 
 bool share_state_split(struct request *request)
 {
     static const struct split_shape shape = {COORDINATOR_SHARE, "topics",      "results", NULL,
                                              loop_of,           group_by_topic};
-    request->context = request->body;
-    request->body = flatten(request);
+    struct flat_question *flat = arena_alloc(&request->arena, sizeof *flat);
+    flat->original = request->body;
+    flatten(request, &flat->body);
+
+    request->body = &flat->body;
     if (request_split(request, &shape))
         return true;
 
-    request->body = request->context;
-    request->context = NULL;
+    request->body = flat->original;
     return false;
 }

@@ -117,6 +117,9 @@ void ask_broker(void *context, int32_t id, const struct call *call, const void *
         line += INT64_C(1) << 40;
     if (call->key == API_COMMIT_MIRROR_OFFSETS)
         line += INT64_C(1) << 41;
+    if (call->key == API_LIST_OFFSETS &&
+        peers->control) /* It would take the connection to the control loop. */
+        line += INT64_C(1) << 42;
     struct peer *peer = map_get_int(&peers->colleagues, line);
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);

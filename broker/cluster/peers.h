@@ -18,7 +18,7 @@ struct peers {
     const struct peers *control; /* In a data loop: those of the control loop, whose providers it uses. */
     struct login *logins[REMOTE_KINDS]; /* NULL: nobody asks this node. */
     uint64_t last_sender;               /* Its peers are told apart by numbers from a random one on. */
-    struct map colleagues;              /* struct peer, up to three for each broker: see ask_broker(). */
+    struct map colleagues;              /* struct peer, a few for each broker: see ask_broker(). */
 };
 
 /* The pointers and `last_sender` must be set. On an error `why` names the SASL config that is wrong. */

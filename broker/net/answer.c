@@ -29,14 +29,15 @@ static void give_up(struct request *request)
     request_turn_down(request, KE_INVALID_REQUEST);
 }
 
-bool request_is_too_large(const struct request *request)
+size_t request_room(const struct request *request)
 {
-    return request->arena.total + request->apart_bytes > ANSWER_MAX;
+    size_t used = request->arena.total + request->apart_bytes;
+    return used < ANSWER_MAX ? ANSWER_MAX - used : 0;
 }
 
 bool request_outgrows(struct request *request)
 {
-    if (!request_is_too_large(request))
+    if (request_room(request) > 0)
         return false;
     give_up(request);
     return true;

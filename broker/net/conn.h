@@ -194,6 +194,7 @@ struct request {
     bool of_broker;            /* No client has sent it. */
     bool bare;                 /* It is a token of SASL without a header. */
     bool migrated;             /* Its connection has changed loops for it. */
+    bool is_passed_on;         /* Other loops handle it, and later requests wait for that. */
     struct envelope *envelope; /* NULL: it has come by itself. */
     bool answered;
     bool outgrown;    /* Its answer was too large: the connection ends instead. */
@@ -266,7 +267,7 @@ void request_drop_bytes(struct request *request);
 /* An answer can be a thousand times larger than its question. true: this one became too large, and the
  * request has ended. To be asked wherever a client can name the same thing again and again. */
 bool request_outgrows(struct request *request);
-bool request_is_too_large(const struct request *request); /* The same without ending it. */
+size_t request_room(const struct request *request); /* Bytes of memory until that happens. */
 /* Does so much wait for the client that this answer need not be made yet? There is a turn when he takes it.
  */
 bool request_is_early(const struct request *request);

@@ -3,14 +3,19 @@
 
 #include "broker/net/header.h"
 
-enum { SMALL_RESPONSE_MAX = 1024 * 1024, SIZE_PREFIX = 4, NS_PER_MS = 1000000 };
+enum { EXCESS_BYTES_MAX = 256 * 1024 * 1024, SIZE_PREFIX = 4, NS_PER_MS = 1000000 };
 
 struct local_call {
     /* Only the caller's loop uses these. */
     struct list waiting;
     struct timer timer;
-    struct call call;
+    struct request *waiter;
 
+    /* Only the target uses these. */
+    bool *has_returned; /* NULL: its handler is not running. */
+    int64_t counted_bytes;
+
+    struct call call;
     struct job job;
     struct list queued;
     struct server *from;
@@ -42,11 +47,16 @@ static void pass(struct local_call *self, struct server *from, const struct serv
 
 /* ---- back on the caller's loop ---- */
 
+static struct timer *timer_of(struct local_call *self)
+{
+    return self->waiter ? &self->waiter->timer : &self->timer;
+}
+
 static void reply(struct local_call *self, enum err err, void *response, struct arena *arena)
 {
     self->is_given_up = true;
     list_unlink(&self->waiting);
-    timer_cancel(self->from->timers, &self->timer);
+    timer_cancel(self->from->timers, timer_of(self));
     self->call.on_reply(self->call.context, err, response, arena);
 }
 
@@ -55,10 +65,15 @@ static void on_timeout(struct timer *timer)
     reply(container_of(timer, struct local_call, timer), ERR_TIMEOUT, NULL, NULL);
 }
 
+static void on_waiter_timeout(struct timer *timer)
+{
+    reply(container_of(timer, struct request, timer)->context, ERR_TIMEOUT, NULL, NULL);
+}
+
 static void take_response(struct local_call *self)
 {
     const struct call *call = &self->call;
-    struct arena arena = {0};
+    struct arena arena = {.limit = self->waiter ? request_room(self->waiter) + 1 : 0};
     size_t size = self->bytes.size - SIZE_PREFIX;
     struct cursor in =
         cursor_of(memcpy(arena_alloc(&arena, size), self->bytes.data + SIZE_PREFIX, size), size);
@@ -91,14 +106,23 @@ static void on_returned(struct job *job)
 void local_call_return(struct conn *conn, struct buf *reply)
 {
     struct local_call *self = container_of(conn, struct local_call, conn);
-    const struct budget *budget = &conn->server->budget;
+    struct budget *budget = &conn->server->budget;
     verify(conn->origin != ORIGIN_SOCKET && list_empty(&conn->requests));
 
-    if (reply->size > SMALL_RESPONSE_MAX && (budget->used + budget->others) / 2 > budget_whole(budget))
-        buf_free(reply);
+    budget->used -= self->counted_bytes;
+    if (self->has_returned)
+        *self->has_returned = true;
+
     buf_free(&self->bytes);
     self->bytes = *reply;
     pass(self, conn->server, self->from, on_returned);
+}
+
+bool request_is_abandoned(const struct request *request)
+{
+    const struct conn *conn = request->conn;
+    return !conn ||
+           (conn->origin != ORIGIN_SOCKET && container_of(conn, struct local_call, conn)->is_given_up);
 }
 
 static struct request *new_request(struct local_call *self)
@@ -123,16 +147,26 @@ static struct request *new_request(struct local_call *self)
     return request;
 }
 
+/* Many calls may have been read before the first has taken any memory. */
+static bool is_far_over(const struct budget *budget)
+{
+    return budget->used + budget->others - EXCESS_BYTES_MAX > budget_whole(budget);
+}
+
 static void handle(struct job *job)
 {
     struct local_call *self = container_of(job, struct local_call, job);
     struct server *server = self->conn.server;
-    if (self->is_given_up || server->loop->loops->closing || sender_has_left(self->conn.status)) {
+    bool is_rejected = !self->of_broker && is_far_over(&server->budget);
+    if (is_rejected || self->is_given_up || server->loop->loops->closing ||
+        sender_has_left(self->conn.status)) {
         local_call_return(&self->conn, &(struct buf){0});
         return;
     }
 
     struct request *request = new_request(self);
+    bool has_returned = false;
+    self->has_returned = &has_returned;
     if (wire_decode(wire_apis[request->key].request, request->version, &request->body_bytes, &request->arena,
                     &request->body))
         request_abort(request);
@@ -140,6 +174,13 @@ static void handle(struct job *job)
         self->handle(request);
     else
         server->on_request(request);
+    if (has_returned)
+        return;
+
+    self->has_returned = NULL;
+    request_count(request);
+    self->counted_bytes = (int64_t)(request->held_bytes + request->reply.size);
+    server->budget.used += self->counted_bytes;
 }
 
 static void on_arrived(struct job *job)
@@ -224,8 +265,14 @@ void local_call(struct server *from, const struct local_target *target, const st
 
     list_push(&from->local.waiting, &self->waiting);
     self->timer.fire = on_timeout;
+    self->waiter = target->waiter;
+    if (self->waiter) {
+        self->waiter->context = self;
+        self->waiter->timer.fire = on_waiter_timeout;
+        self->waiter->impatient = true;
+    }
     if (call->timeout_ms > 0)
-        timer_set(from->timers, &self->timer, env_now(from->env) + call->timeout_ms);
+        timer_set(from->timers, timer_of(self), env_now(from->env) + call->timeout_ms);
     pass(self, from, self->conn.server, on_arrived);
 }
 
@@ -244,10 +291,10 @@ void local_calls_close(struct server *server)
 void local_calls_check(const struct server *server)
 {
     list_each(&server->local.waiting, link) {
-        const struct local_call *self = container_of(link, struct local_call, waiting);
+        struct local_call *self = container_of(link, struct local_call, waiting);
         verify(self->from == server);
         verify(!self->is_given_up);
-        verify(timer_is_set(&self->timer) == (self->call.timeout_ms > 0));
+        verify(timer_is_set(timer_of(self)) == (self->call.timeout_ms > 0));
     }
     list_each(&server->local.clients, link)
         verify(container_of(link, struct local_call, queued)->conn.server == server);

@@ -10,8 +10,8 @@
  * A call is not handled if it has timed out, or if the node that sent it has given up its connection: a retry
  * may have overtaken it (senders.h). Brokers' calls from one loop to another keep their order.
  *
- * LIMITS. A loop handles one call of a client in each iteration. While requests take twice the memory of
- * queued.max.request.bytes, a response of more than 1 MiB fails its call.
+ * LIMITS. A loop handles one call of a client in each iteration, and none while requests take 256 MiB more
+ * than queued.max.request.bytes: those fail. A call that waits counts against that limit.
  *
  * INVARIANTS (local_calls_check). A call that waits has not been given up. OWNER: struct server.
  */
@@ -25,6 +25,9 @@ struct local_target {
     int loop;
     const struct request *client; /* Whose rights count. NULL: those of the node, which may do everything. */
     void (*handle)(struct request *request); /* NULL: the handler of its API. */
+    /* The call fails if this request loses its connection, or has no room for the response. It uses the
+     * request's timer and context, and needs a timeout. NULL: no request waits. */
+    struct request *waiter;
 };
 
 void local_calls_init(struct server *server);
@@ -37,6 +40,8 @@ void local_call(struct server *from, const struct local_target *target, const st
                 const void *body);
 /* For conn.c, which has freed the request. Takes `reply`; an empty one fails the call. */
 void local_call_return(struct conn *conn, struct buf *reply);
+
+bool request_is_abandoned(const struct request *request); /* Does nobody wait for its response any more? */
 
 bool local_calls_deliver(struct server *server);      /* Those within this loop. false: there was none. */
 bool local_calls_serve_client(struct server *server); /* Once in each iteration. false: none waits. */

@@ -81,7 +81,7 @@ enum warmth_kind {
 };
 
 struct warmth {
-    bool at_work;
+    _Atomic bool at_work;
     bool failed; /* The last helper had no descriptor: up to `until_ms` no other is sent. */
     int64_t begun_ms;
     int64_t until_ms;       /* So long these are read at once, even if the cache has not kept them: */

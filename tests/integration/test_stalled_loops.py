@@ -192,7 +192,7 @@ def test_a_commit_that_hangs_stops_only_the_groups_of_its_loop(begin):
     wait_for(lambda: all(map(commits, groups)), "the coordinators")
     with hanging(node, "__consumer_offsets", lambda: commits("d")):
         wait_for(lambda: stalled_seconds(node) >= 3, "the stall to show")
-        assert all(map(commits, groups[1:]))
+        assert list(map(commits, groups)) == [False, True, True, True]
         assert [one["error_code"] for one in call(node, "describe_groups", 5, groups=groups)["groups"]] == [not_coordinator, 0, 0, 0]
         assert call(node, "list_groups", 4)["error_code"] == loading
         doctor = cluster.run("doctor")

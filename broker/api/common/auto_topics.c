@@ -167,8 +167,10 @@ void create_topics_for(struct api_common *common, const struct request *client,
     if (common->loop->number == CONTROL_LOOP)
         ask_controller(common, client, request);
     else
-        local_call(common->server, &(struct local_target){CONTROL_LOOP, client, create_for_data_loop},
-                   &(struct call){on_reasons, common, API_CREATE_TOPICS, 7, 0}, request);
+        local_call(
+            common->server,
+            &(struct local_target){.loop = CONTROL_LOOP, .client = client, .handle = create_for_data_loop},
+            &(struct call){on_reasons, common, API_CREATE_TOPICS, 7, 0}, request);
 }
 
 /* What this broker was told, and the controller may not have been; -1: it is left to the controller. */

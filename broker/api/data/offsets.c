@@ -290,7 +290,7 @@ static bool is_warm(const struct request *request)
 {
     const struct fetch_api *api = fetch_api_of(request);
     const struct partition *partition = in_hand(api, request->context);
-    return !partition || !partition_try_pause(partition) ||
+    return !partition ||
            !(partition->warmth[WARMTH_SEARCHES].at_work || (partition->tier && partition->tier->searching));
 }
 

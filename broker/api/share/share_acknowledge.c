@@ -132,6 +132,12 @@ static void send_to_owner(struct share_part *part, const struct share_acker *who
     struct share_api *api = part->task->api;
     struct arena *arena = &part->task->request->arena;
     const struct partition *partition = replicas_peek(api->replicas, part->topic_id, part->index);
+    if (partition && partition->loop != api->common->loop->number &&
+        loop_hangs(api->replicas->loops->at[partition->loop])) {
+        part->ack_error = KE_REQUEST_TIMED_OUT;
+        return;
+    }
+
     struct acknowledging *self = arena_alloc(arena, sizeof *self);
     *self = (struct acknowledging){.job.done = on_acks,
                                    .part = part,

@@ -163,15 +163,16 @@ static void take_acks(struct share_task *task)
 void handle_share_fetch(struct share_api *api, struct request *request)
 {
     const fetch *asked = request->body;
-    struct share_session *session;
+    struct share_session *session = NULL;
     bool opens = asked->share_session_epoch == 0;
     int home = opens ? share_home_claim(api, asked->group_id, asked->member_id) : api->common->loop->number;
-    if (home != api->common->loop->number) { /* Another session has chosen it since the request was routed. */
-        conn_migrate(request, home);
+    bool is_home = home == api->common->loop->number;
+    if (!is_home && !loop_hangs(api->common->loop->loops->at[home])) {
+        conn_migrate(request, home); /* Another session has chosen that loop since the request was routed. */
         return;
     }
-    int16_t error = open_session(api, request, &session);
-    if (opens)
+    int16_t error = is_home ? open_session(api, request, &session) : KE_SHARE_SESSION_LIMIT_REACHED;
+    if (opens && is_home)
         share_home_release(api, asked->group_id, asked->member_id);
     if (error == KE_SHARE_SESSION_LIMIT_REACHED) /* He will ask again and again: not too often. */
         conn_throttle(request->conn, asked->max_wait_ms < 500 ? asked->max_wait_ms : 500);

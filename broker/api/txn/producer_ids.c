@@ -95,7 +95,7 @@ void take_producer_id(struct txn_api *api, void (*ready)(void *context, int64_t 
     wait->ready = ready;
     wait->context = context;
     if (!api->quorum) { /* A data loop asks the control loop, as an idempotent producer would. */
-        local_call(api->common->loop->server, &(struct local_target){CONTROL_LOOP, NULL, give_id},
+        local_call(api->common->loop->server, &(struct local_target){.loop = CONTROL_LOOP, .handle = give_id},
                    &(struct call){on_id_from_control, wait, API_INIT_PRODUCER_ID, 0, 0},
                    &(struct init_producer_id_request){.transactional_id = STR_NULL});
         return;

@@ -7,6 +7,7 @@
  */
 #include "broker/api/common/access.h"
 #include "broker/api/txn/txn_api.h"
+#include "broker/net/local_call.h"
 #include "broker/txn/txn.h"
 #include "common/pattern.h"
 
@@ -128,7 +129,7 @@ void listings_settle(struct txn_api *api)
         return;
     struct listing *listing = (struct listing *)(void *)api->listings.next;
     struct request *request = listing->request;
-    if (!request->conn) {
+    if (request_is_abandoned(request)) {
         let_go(listing);
         request_abort(request);
     } else if (match(listing)) {
