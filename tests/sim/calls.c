@@ -100,17 +100,32 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
 }
 
 /* Records may be appended, committed and acknowledged within one iteration, before the checkers have run. */
+static void watch_now(struct process *process)
+{
+    int loop = process->current_loop;
+    process->current_loop = ENV_NO_LOOP;
+    if (!process->dead)
+        truth_watch(process->world, process->machine);
+    process->current_loop = loop;
+}
+
 static void on_local_reply(void *context, enum err err, void *response, struct arena *arena)
 {
     const struct watched_call *watched = context;
-    struct machine *machine = &watched->seen.world->machines[watched->seen.from];
-    int loop = machine->process->current_loop;
-
-    machine->process->current_loop = ENV_NO_LOOP;
-    if (!err && !machine->process->dead)
-        truth_watch(machine->world, machine);
-    machine->process->current_loop = loop;
+    if (!err)
+        watch_now(watched->seen.world->machines[watched->seen.from].process);
     on_reply(context, err, response, arena);
+}
+
+bool __real_local_calls_deliver(struct server *server);
+bool __wrap_local_calls_deliver(struct server *server);
+
+/* The checkers have to see a decision before its markers. */
+bool __wrap_local_calls_deliver(struct server *server)
+{
+    if (!list_empty(&server->local.own))
+        watch_now(process_of(server->env));
+    return __real_local_calls_deliver(server);
 }
 
 void __real_local_call(struct server *from, const struct local_target *target, const struct call *call,

@@ -31,6 +31,17 @@ static void make_batch(struct unclean_client *self)
     buf_free(&writer.records);
 }
 
+/* A request goes on waiting if its broker learns of another leader and of its own return in one iteration. */
+static int32_t committing_epoch(const struct unclean *truth, int32_t node, const struct branch *branch)
+{
+    for (size_t i = (size_t)branch->batch.epoch; i < truth->epochs.count; i++) {
+        const struct unclean_epoch *epoch = truth->epochs.items[i];
+        if (epoch->leader == node && epoch->watermark >= branch->batch.next && branch_has(epoch->tip, branch))
+            return (int32_t)i;
+    }
+    return branch->batch.epoch;
+}
+
 static void check_acknowledged(const struct unclean_client *self, int64_t base)
 {
     const struct unclean_producer *producer = &self->producer;
@@ -56,7 +67,7 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
 
         /* The response to a retry does not say in which epoch the batch was committed. */
         if (producer->tries == 1)
-            unclean_committed(truth, branch->batch.epoch, branch);
+            unclean_committed(truth, committing_epoch(truth, producer->node, branch), branch);
         return;
     }
 
