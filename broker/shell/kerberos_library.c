@@ -16,6 +16,7 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t idle;
     uint64_t last_number; /* Atomic. */
+    int exit_status;
     int call_count;
     bool gave_up; /* On waiting for them. */
 } process = {.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
@@ -59,10 +60,19 @@ bool shell_kerberos_drain(void)
     return idle;
 }
 
-/* The library's destructors would free what a running call uses. */
-static void drain_at_exit(void)
+static void note_exit(int status, void *context)
 {
-    shell_kerberos_drain();
+    (void)context;
+    process.exit_status = status;
+}
+
+/* The library's destructors come after this one, and would free what a running call uses. */
+__attribute__((destructor)) static void drain_at_exit(void)
+{
+    if (!process.loaded || shell_kerberos_drain())
+        return;
+    (void)fflush(NULL);
+    _exit(process.exit_status);
 }
 
 /*
@@ -128,7 +138,7 @@ const struct kerberos_library *kerberos_load(struct buf *why)
         return NULL;
     }
     open_replay_cache(&process.lib);
-    mem_require(atexit(drain_at_exit) == 0);
+    mem_require(on_exit(note_exit, NULL) == 0);
     process.loaded = true;
     return &process.lib;
 }
