@@ -216,6 +216,23 @@ static void on_rejected(struct timer *timer)
     again_in(registration, SOON_MS);
 }
 
+/*
+ * A controller that has lost its disk and formed a second cluster knows no broker. To register again on its
+ * word would take this broker out of every ISR. So the metadata has to agree, until the session has ended
+ * anyway.
+ */
+static bool is_registration_lost(const struct registration *registration, int16_t error)
+{
+    if (error != KE_STALE_BROKER_EPOCH && error != KE_BROKER_ID_NOT_REGISTERED)
+        return false;
+
+    const struct runtime *runtime = registration->runtime;
+    const struct meta_broker *self = image_broker(registration->view->image, runtime->id);
+    int64_t unanswered_ms = env_now(runtime->env) - registration->replicas->answered_ms;
+    return runtime->state != NODE_RUNNING || !self || self->epoch != registration->replicas->broker_epoch ||
+           unanswered_ms > config_int(runtime->config, "broker.session.timeout.ms");
+}
+
 static void on_reported(void *context, enum err err, void *body, struct arena *arena)
 {
     struct registration *registration = context;
@@ -227,7 +244,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     int16_t error = err ? KE_NETWORK_EXCEPTION : response->error_code;
     if (!error)
         registration->replicas->answered_ms = env_now(registration->runtime->env);
-    if (error == KE_STALE_BROKER_EPOCH || error == KE_BROKER_ID_NOT_REGISTERED) {
+    if (is_registration_lost(registration, error)) {
         if (registration->runtime->state == NODE_LEAVING) {
             finish(registration);
             return;

@@ -260,7 +260,8 @@ static void prepare_recovery_points(struct replicas *replicas)
     entry_list entries = {0};
     for (size_t d = 0; d < replicas->dirs.count; d++) {
         struct log_dir *dir = replicas->dirs.items[d];
-        if (dir->failed || dir->preparing)
+        /* gcc would read both flags as one word, together with one that data loops write. */
+        if (__atomic_load_n(&dir->failed, __ATOMIC_RELAXED) || dir->preparing)
             continue;
         struct preparing *preparing = mem_zalloc(sizeof *preparing);
         preparing->job = (struct job){.work = prepare_work, .done = prepare_done, .lane = dir};

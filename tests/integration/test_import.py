@@ -397,6 +397,7 @@ def test_every_edited_server_properties_is_kept(node):
     assert kept == {"server.properties.previous": "first", "server.properties.previous.2": "second"}
 
 
+@pytest.mark.skipif("/tsan/" in CAIRN, reason="ThreadSanitizer writes a file of its own at the start")
 def test_an_interrupted_import_is_repeated(node):
     """A limit on the size of files stops it at the first file that is larger."""
     partition = Path(node.disks[1], "plain-0")

@@ -20,7 +20,7 @@ from cluster import CAIRN, GUARD_S, ROOT, wait_for
 ROUNDS = int(os.environ.get("ROUNDS", 6))  # How many allocations fail.
 STRIDE = int(os.environ.get("STRIDE", 100))  # One in so many places fails; 1: each, which takes minutes.
 SIZE = 8 * (5 + 65536)
-has_own_heap = pytest.mark.skipif("/asan/" in CAIRN, reason="AddressSanitizer brings its own allocation")
+has_own_heap = pytest.mark.skipif("/asan/" in CAIRN or "/tsan/" in CAIRN, reason="a sanitizer brings its own allocation")
 
 
 class Memory:

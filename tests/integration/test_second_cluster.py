@@ -163,6 +163,15 @@ def test_an_unused_second_cluster_stops_and_stays_down(clusters):
     check_member(cluster, first.start(**discover(*cluster.nodes.values())))
 
 
+def test_brokers_keep_their_registration_when_a_second_cluster_rejects_their_heartbeats(clusters):
+    cluster, first = grow(clusters, cluster_id=CLUSTER_ID, broker_heartbeat_interval_ms=20, broker_session_timeout_ms=GUARD_S * 1000)
+    start_unnoticed(cluster, first, "topic create new --replication-factor 1")
+    others = cluster.nodes[2], cluster.nodes[3]
+    wait_for(lambda: any("Becoming the active controller" in node.log() for node in others), "an election")
+    assert not any("registering again" in node.log() for node in others)
+    assert run_at(cluster.nodes[2], "consume", "t", "--until-end").stdout == "kept\n"
+
+
 @pytest.mark.parametrize("controllers", [True, False])
 def test_a_cluster_in_use_is_reported_and_not_stopped(clusters, controllers):
     cluster, first = grow(clusters, controllers, cluster_id=CLUSTER_ID)
