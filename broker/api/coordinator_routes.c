@@ -24,6 +24,13 @@ struct route {
             .type = (coordinator)                 \
         }                                         \
     }
+#define MANY(kind, coordinator, asked, answered)                           \
+    {                                                                      \
+        kind, 0,                                                           \
+        {                                                                  \
+            .type = (coordinator), .items = (asked), .results = (answered) \
+        }                                                                  \
+    }
 #define GROUP_MEMBER(api) ONE(MEMBER, COORDINATOR_GROUP, api, group_id)
 #define GROUP_ADMIN(api) ONE(ADMIN_ONE, COORDINATOR_GROUP, api, group_id)
 #define PRODUCER(api) ONE(MEMBER, COORDINATOR_TXN, api, transactional_id)
@@ -41,33 +48,34 @@ static const struct route routes[WIRE_API_COUNT] = {
     [API_INIT_PRODUCER_ID] = PRODUCER(init_producer_id),
     [API_ADD_OFFSETS_TO_TXN] = PRODUCER(add_offsets_to_txn),
     [API_END_TXN] = PRODUCER(end_txn),
-    [API_SHARE_FETCH] = {SHARE_SESSION},
-    [API_SHARE_ACKNOWLEDGE] = {SHARE_SESSION},
+    [API_SHARE_FETCH] = {.kind = SHARE_SESSION},
+    [API_SHARE_ACKNOWLEDGE] = {.kind = SHARE_SESSION},
 
-    [API_ADD_PARTITIONS_TO_TXN] = {BROKER, 0, {COORDINATOR_TXN, "transactions", "results_by_transaction"}},
-    [API_WRITE_TXN_MARKERS] = {MARKERS},
-    [API_INITIALIZE_SHARE_GROUP_STATE] = {SHARE_STATE},
-    [API_READ_SHARE_GROUP_STATE] = {SHARE_STATE},
-    [API_WRITE_SHARE_GROUP_STATE] = {SHARE_STATE},
-    [API_DELETE_SHARE_GROUP_STATE] = {SHARE_STATE},
-    [API_READ_SHARE_GROUP_STATE_SUMMARY] = {SHARE_STATE},
+    [API_ADD_PARTITIONS_TO_TXN] = MANY(BROKER, COORDINATOR_TXN, "transactions", "results_by_transaction"),
+    [API_WRITE_TXN_MARKERS] = {.kind = MARKERS},
+    [API_INITIALIZE_SHARE_GROUP_STATE] = {.kind = SHARE_STATE},
+    [API_READ_SHARE_GROUP_STATE] = {.kind = SHARE_STATE},
+    [API_WRITE_SHARE_GROUP_STATE] = {.kind = SHARE_STATE},
+    [API_DELETE_SHARE_GROUP_STATE] = {.kind = SHARE_STATE},
+    [API_READ_SHARE_GROUP_STATE_SUMMARY] = {.kind = SHARE_STATE},
 
     [API_OFFSET_DELETE] = GROUP_ADMIN(offset_delete),
     [API_ALTER_SHARE_GROUP_OFFSETS] = GROUP_ADMIN(alter_share_group_offsets),
     [API_DELETE_SHARE_GROUP_OFFSETS] = GROUP_ADMIN(delete_share_group_offsets),
-    [API_OFFSET_FETCH] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "groups", "groups"}},
-    [API_DESCRIBE_GROUPS] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "groups", "groups"}},
-    [API_CONSUMER_GROUP_DESCRIBE] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "group_ids", "groups"}},
-    [API_SHARE_GROUP_DESCRIBE] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "group_ids", "groups"}},
-    [API_STREAMS_GROUP_DESCRIBE] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "group_ids", "groups"}},
-    [API_DESCRIBE_SHARE_GROUP_OFFSETS] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "groups", "groups"}},
-    [API_DELETE_GROUPS] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "groups_names", "results"}},
-    [API_COMMIT_MIRROR_OFFSETS] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, "groups", "group_errors", "shards"}},
-    [API_LIST_GROUPS] = {ADMIN_MANY, 0, {COORDINATOR_GROUP, NULL, "groups"}},
-    [API_DESCRIBE_TRANSACTIONS] = {ADMIN_MANY,
+    [API_OFFSET_FETCH] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "groups", "groups"),
+    [API_DESCRIBE_GROUPS] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "groups", "groups"),
+    [API_CONSUMER_GROUP_DESCRIBE] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "group_ids", "groups"),
+    [API_SHARE_GROUP_DESCRIBE] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "group_ids", "groups"),
+    [API_STREAMS_GROUP_DESCRIBE] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "group_ids", "groups"),
+    [API_DESCRIBE_SHARE_GROUP_OFFSETS] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "groups", "groups"),
+    [API_DELETE_GROUPS] = MANY(ADMIN_MANY, COORDINATOR_GROUP, "groups_names", "results"),
+    [API_COMMIT_MIRROR_OFFSETS] = {ADMIN_MANY,
                                    0,
-                                   {COORDINATOR_TXN, "transactional_ids", "transaction_states"}},
-    [API_LIST_TRANSACTIONS] = {ADMIN_MANY, 0, {COORDINATOR_TXN, NULL, "transaction_states"}},
+                                   {COORDINATOR_GROUP, "groups", "group_errors", .partitions = "shards"}},
+    [API_LIST_GROUPS] = MANY(ADMIN_MANY, COORDINATOR_GROUP, NULL, "groups"),
+    [API_DESCRIBE_TRANSACTIONS] =
+        MANY(ADMIN_MANY, COORDINATOR_TXN, "transactional_ids", "transaction_states"),
+    [API_LIST_TRANSACTIONS] = MANY(ADMIN_MANY, COORDINATOR_TXN, NULL, "transaction_states"),
 };
 
 static const struct route *route_of(const struct request *request)

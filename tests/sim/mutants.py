@@ -28,7 +28,7 @@ FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "trans
            "broker/mirror": "mirror"}
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
-HANG_S, UNIT_TEST_S, DATA_BYTES = 1800, 60, 6 << 30
+HANG_S, SEED_S, UNIT_TEST_S, DATA_BYTES = 1800, 15, 60, 6 << 30
 SEEDS_ALONE = 2
 BROKEN = []  # The commands that fail without a mutation.
 
@@ -100,9 +100,14 @@ def halves(mutants):
     return mutants[:len(mutants) // 2], mutants[len(mutants) // 2:]
 
 
+def run_seed(sim, seed, features):
+    """A mutant that loops fails at the limit on CPU time."""
+    return run(["prlimit", f"--cpu={SEED_S}", sim, seed], FEATURES=features)[0]
+
+
 @functools.cache
 def seed_passes(seed, features):
-    passes = run([BUILD / "sim", seed], FEATURES=features)[0]
+    passes = run_seed(BUILD / "sim", seed, features)
     if not passes:
         BROKEN.append(f"make sim SEED={seed} FEATURES={features}")
     return passes
@@ -115,7 +120,7 @@ def find_by_seed(mutants, seed, features):
         return
 
     for half in halves(mutants):
-        if not run([link("sim", half), seed], FEATURES=features)[0]:
+        if not run_seed(link("sim", half), seed, features):
             find_by_seed(half, seed, features)
 
 
@@ -124,7 +129,7 @@ def try_seeds(mutants, numbers):
     sim = link("sim", mutants)
     for index in numbers:
         seed, features = f"a{index}", mutants[0].features if index % 3 else ""
-        if run([sim, seed], FEATURES=features)[0] or not seed_passes(seed, features):
+        if run_seed(sim, seed, features) or not seed_passes(seed, features):
             continue
 
         find_by_seed(mutants, seed, features)
