@@ -23,7 +23,7 @@ import time
 
 from cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 from machine import Profile, read
-from scaling import STOLEN_PERCENT_MAX, median
+from scaling import STOLEN_PERCENT_MAX, matching_rows, median
 from scaling_run import thread_times
 
 CLIENTS, BASELINE = (os.path.join(ROOT, "build", "release", name) for name in ("clients", "baseline"))
@@ -58,11 +58,7 @@ def select_rows(rows, about):
         print(about, __doc__.partition("\n\n")[2], *rows, sep="\n")
         sys.exit(0)
 
-    try:
-        selected = {name: row for name, row in rows.items() if re.search(pattern, name)}
-    except re.error as error:
-        sys.exit(f"ROWS={pattern} is not a regular expression: {error}")
-    return selected or sys.exit(f"ROWS={pattern} matches no row; ROWS=help lists them")
+    return matching_rows(rows, pattern)
 
 
 # ---- processes ----

@@ -136,17 +136,21 @@ def compare_cores(load, pairs, seconds):
                                                   for setup, one in zip(setups[:-1], ones, strict=True)))
 
 
+def matching_rows(rows, pattern):
+    try:
+        selected = {name: row for name, row in rows.items() if re.search(pattern, name)}
+    except re.error as error:
+        sys.exit(f"ROWS={pattern} is not a regular expression: {error}")
+    return selected or sys.exit(f"ROWS={pattern} matches no row; ROWS=help lists them")
+
+
 def select_rows(pattern):
     rows = {load.name: (compare_loops, load) for load in LOOP_LOADS}
     rows.update({"cores-" + load.name: (compare_cores, load) for load in CORE_LOADS})
     if pattern == "help":
         print(__doc__, *rows, sep="\n")
         sys.exit(0)
-    try:
-        selected = {name: row for name, row in rows.items() if re.search(pattern, name)}
-    except re.error as error:
-        sys.exit(f"ROWS={pattern} is not a regular expression: {error}")
-    return selected or sys.exit(f"ROWS={pattern} matches no row; ROWS=help lists them")
+    return matching_rows(rows, pattern)
 
 
 def main():
