@@ -3,6 +3,7 @@
 #include "broker/shell/shell.h"
 
 #include "broker/shell/file_cache.h"
+#include "broker/shell/last_write.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/prefetch.h"
 #include "common/mem.h"
@@ -30,6 +31,7 @@ struct shell_file {
     struct file file; /* First. */
     struct cached_file *cached;
     struct prefetch prefetch;
+    struct last_write last_write;
 };
 
 static enum err kind_of(int error)
@@ -64,6 +66,11 @@ struct cached_file *shell_file_cached(struct file *file)
 struct prefetch *shell_file_prefetch(struct file *file)
 {
     return &((struct shell_file *)(void *)file)->prefetch;
+}
+
+static struct last_write *last_write_of(struct file *file)
+{
+    return &((struct shell_file *)(void *)file)->last_write;
 }
 
 static int acquire(struct file *file)
@@ -108,6 +115,7 @@ static enum err file_write(struct file *file, int64_t pos, const void *data, siz
     if (fd < 0)
         return err_of(errno);
     enum err err = OK;
+    last_write_forget(last_write_of(file));
     for (size_t done = 0; done < size && !err;) {
         ssize_t part = pwrite(fd, (const char *)data + done, size - done, pos + (int64_t)done);
         if (part < 0 && errno != EINTR)
@@ -115,6 +123,8 @@ static enum err file_write(struct file *file, int64_t pos, const void *data, siz
         if (part > 0)
             done += (size_t)part;
     }
+    if (!err)
+        last_write_keep(last_write_of(file), pos, data, size);
     release(file);
     return err;
 }
@@ -124,6 +134,7 @@ static enum err file_truncate(struct file *file, int64_t size)
     int fd = acquire(file);
     if (fd < 0)
         return err_of(errno);
+    last_write_forget(last_write_of(file));
     enum err err = ftruncate(fd, size) ? err_of(errno) : OK;
     release(file);
     return err;
@@ -170,7 +181,8 @@ static ssize_t read_without_waiting(struct file *file, int64_t pos, void *data, 
 static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
 {
     shell_give_way();
-    return read_without_waiting(file, pos, data, size) == (ssize_t)size;
+    return last_write_read(last_write_of(file), pos, data, size) ||
+           read_without_waiting(file, pos, data, size) == (ssize_t)size;
 }
 
 static bool file_is_cold(struct file *file, int64_t pos)
