@@ -29,6 +29,11 @@ void last_write_keep(struct last_write *file, int64_t pos, const void *data, siz
     __atomic_store_n(&file->copy, &own, __ATOMIC_RELAXED);
 }
 
+void last_write_expire(void)
+{
+    own.file = NULL;
+}
+
 bool last_write_read(const struct last_write *file, int64_t pos, void *data, size_t size)
 {
     bool is_valid = own.file == file && __atomic_load_n(&file->copy, __ATOMIC_RELAXED) == &own;

@@ -5,7 +5,8 @@
  * saves each of them a system call.
  *
  * A copy is valid while the thread and the file name each other. So it ends with the thread's next write,
- * with any thread's change through the same handle, and with the handle.
+ * with any thread's change through the same handle, and with the handle. It also ends with the loop's
+ * iteration, so that a later reader, such as a verification, sees what the file has.
  *
  * THREAD: any.
  */
@@ -25,6 +26,7 @@ struct last_write {
 
 void last_write_forget(struct last_write *file); /* Call it before the file changes. */
 void last_write_keep(struct last_write *file, int64_t pos, const void *data, size_t size);
+void last_write_expire(void); /* At the end of each iteration. */
 
 /* Returns false unless this thread's copy has all of these bytes. */
 bool last_write_read(const struct last_write *file, int64_t pos, void *data, size_t size);

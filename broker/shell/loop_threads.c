@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/loop_threads.h"
 
+#include "broker/shell/last_write.h"
 #include "broker/shell/mailbox.h"
 #include "common/mem.h"
 #include "common/vec.h"
@@ -91,6 +92,7 @@ void shell_end_iteration(struct shell *shell, int64_t now_ns)
         mailbox_put_all(exchange->filled.items[i]->to, &exchange->filled.items[i]->jobs);
     if (exchange)
         exchange->filled.count = 0;
+    last_write_expire();
 
     int64_t window = now_ns / NS_PER_MS / WINDOW_MS, took_ns = shell->woke_ns ? now_ns - shell->woke_ns : 0;
     if (window != shell->window) {
