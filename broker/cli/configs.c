@@ -240,8 +240,10 @@ static int change(const struct args *args, bool set)
 
     const struct incremental_alter_configs_response_response *result =
         cluster_alter(client, &arena, owner.type, str_of(owner.name), changes, count);
-    int status = client_complain("cannot alter the configs of", str_of(owner.name), result->error_code,
-                                 result->error_message);
+    int status = client_complain("cannot alter the configs of",
+                                 *owner.name || owner.type != RESOURCE_BROKER ? str_of(owner.name)
+                                                                              : STR("all brokers"),
+                                 result->error_code, result->error_message);
     struct table table = table_of(args, "name value");
     for (int32_t i = 0; i < count && !status; i++)
         put_change(&table, owner.type, &changes[i]);
