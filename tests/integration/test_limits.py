@@ -195,7 +195,7 @@ def test_who_asks_where_everything_is_and_never_reads_gets_little_memory(cluster
         peer.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)  # Or the kernel would take most of it.
         peer.pushes(ALL_TOPICS * 128)  # All of them ask for more than 400 MB.
     assert Peer(node).asks().is_answered()
-    assert memory(node) - before < 100 * MEGABYTE
+    assert memory(node) - before < 100 * MEGABYTE or "/tsan/" in CAIRN  # Its shadow memory multiplies each allocation.
     slow = Peer(node).pushes(ALL_TOPICS * 128)
     slow.socket.settimeout(GUARD_S)
     with slow.socket.makefile("rb") as stream:
@@ -278,7 +278,8 @@ def test_records_that_wait_for_followers_take_no_memory(clusters):
     leader = cluster.leader("t")
     followers = [node for node in cluster.nodes.values() if node is not leader]
     # A Metadata request between them would hold up the later Produce requests until the earlier ones are answered.
-    writer = Writer(cluster, "t", enable_idempotence=False, acks="all", topic_metadata_refresh_interval_ms=3600000)
+    # With an interval of an hour, librdkafka sends one every second.
+    writer = Writer(cluster, "t", enable_idempotence=False, acks="all", topic_metadata_refresh_interval_ms=600000)
     writer.write("first")
     writer.finish()
     before = memory(leader)
