@@ -194,6 +194,13 @@ enum bug {
     BUG_DECIDED_UNREAD,   /* Y2 with only,schemas: the leader decides before it has read all of its log. */
     BUG_CATCH_UP_SHORT,   /* Y3 with only,schemas: a catch-up ends before the leader's records are read. */
     BUG_OLD_LEADER_ASKED, /* Y4 with only,schemas: a broker keeps asking the first leader that it knew. */
+
+    /* The balancer. */
+    BUG_MOVE_ENDS_EARLY, /* P2 with only,balancer: a move's new replica joins the ISR when the move starts. */
+    BUG_REPAIR_FORGOTTEN, /* B1 with only,balancer: a new controller ignores brokers that are down already. */
+    BUG_BALANCE_ENDLESS,  /* B2 with only,balancer: evening out goes on within the band. */
+    BUG_REPAIR_AT_ONCE,  /* B3 with only,balancer: replicas are replaced without waiting for the threshold. */
+    BUG_DISK_OVERFILLED, /* B4 with only,balancer: moves start whether or not their target has room. */
 };
 
 #ifndef BUG

@@ -16,7 +16,15 @@ const struct option *broker_option_at(size_t i)
     if (i < tier_option_count)
         return &tier_options[i];
     i -= tier_option_count;
+    if (i < balancer_option_count)
+        return &balancer_options[i];
+    i -= balancer_option_count;
     return i < inert_option_count ? &inert_options[i] : NULL;
+}
+
+size_t broker_option_total(void)
+{
+    return broker_option_count + tier_option_count + balancer_option_count + inert_option_count;
 }
 
 static const struct option *find_option(struct str name)
@@ -267,8 +275,7 @@ static int64_t number_of(const char *value)
 
 static void make_entries(struct config *config)
 {
-    config->entries =
-        mem_zalloc((broker_option_count + tier_option_count + inert_option_count) * sizeof *config->entries);
+    config->entries = mem_zalloc(broker_option_total() * sizeof *config->entries);
     for (size_t i = 0; broker_option_at(i); i++) {
         struct config_entry *entry = &config->entries[i];
         entry->option = broker_option_at(i);

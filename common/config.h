@@ -73,8 +73,9 @@ static inline bool option_is_dynamic(const struct option *option)
     return option->scope == OPTION_DYNAMIC || option->scope == OPTION_INERT_DYNAMIC;
 }
 
-extern const struct option broker_options[], tier_options[], inert_options[];
-extern const size_t broker_option_count, tier_option_count, inert_option_count;
+extern const struct option broker_options[], tier_options[], balancer_options[], inert_options[];
+extern const size_t broker_option_count, tier_option_count, balancer_option_count, inert_option_count;
+size_t broker_option_total(void);
 const struct option *broker_option_at(size_t i); /* Of all, one after the other; NULL: there are no more. */
 extern const struct topic_option topic_options[];
 extern const size_t topic_option_count;

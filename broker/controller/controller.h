@@ -229,6 +229,13 @@ void controller_list_reassignments(const struct image *image,
                                    const struct list_partition_reassignments_request *request,
                                    struct arena *arena,
                                    struct list_partition_reassignments_response *response);
+/*
+ * Starts, changes or cancels a move of the balancer's. `target` may keep replicas on unregistered brokers.
+ * It must have the leader or another replica that the move began with, and all adding replicas in the ISR.
+ * false: nothing is decided, because the partition would have too many replicas meanwhile.
+ */
+bool controller_move(struct controller *controller, const struct topic *topic, int32_t index,
+                     const struct id_list *target, uint8_t reason);
 /* Ends a reassignment whose new replicas are all in sync. */
 void controller_finish_reassignment(struct meta_partition *next);
 

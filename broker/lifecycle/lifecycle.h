@@ -10,6 +10,7 @@
 #include "broker/cluster/view.h"
 #include "broker/lifecycle/internal_topics.h"
 #include "broker/lifecycle/stalls.h"
+#include "broker/lifecycle/usage.h"
 
 struct registration {
     struct runtime *runtime;
@@ -29,6 +30,7 @@ struct registration {
     bool cordons_untold; /* The heartbeat under way tells what was so before. */
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     struct stalls stalls;
+    struct usage_pages usage;
     struct timer heartbeat;
     /* These steps need all loops paused, and wait for late ones. */
     struct timer accepted, rejected, unfenced;

@@ -52,7 +52,8 @@ enum resource_type {
     RESOURCE_TIER = 110,       /* The same: see tiers.h. */
     RESOURCE_TIER_CLUSTER = 111,
     RESOURCE_TIER_DELETED = 112,
-    RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
+    RESOURCE_BALANCER = 113, /* The same: see balancing.h. */
+    RESOURCE_CLIENT = 102,   /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

@@ -1,6 +1,9 @@
 /* levels.c - see levels.h. */
 #include "broker/metadata/levels.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level)
 {
     for (int32_t i = 0; i < broker->feature_count; i++)
@@ -17,4 +20,18 @@ bool brokers_support_level(const struct image *image, int32_t level)
         if (!broker_supports_level(&broker->info, level))
             return false;
     return true;
+}
+
+bool node_supports_level(const struct image *image, int32_t id, int32_t level)
+{
+    const struct meta_broker *broker = image_broker(image, id);
+    if (broker)
+        return broker_supports_level(broker, level);
+
+    /* A controller's registration has "MIN-MAX": see controller/features.c. */
+    char name[sizeof "-2147483648"];
+    snprintf(name, sizeof name, "%d", id);
+    const char *range = image_config(image, RESOURCE_CONTROLLER, str_of(name), CAIRN_FEATURE);
+    const char *dash = range ? strchr(range, '-') : NULL;
+    return dash && strtol(dash + 1, NULL, 10) >= level;
 }

@@ -17,9 +17,15 @@ enum { CAIRN_SAFEGUARDS = 4 };
 /* The level that has the SchemaRegistry request, and the topic configs of the registry and of validation. */
 enum { CAIRN_SCHEMAS = 5 };
 
+/* The level that has the balancer's requests, and its marks on brokers and reassignments. */
+enum { CAIRN_BALANCER = 6 };
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */
 bool brokers_support_level(const struct image *image, int32_t level);
+
+/* Whether this broker or controller is registered with it. */
+bool node_supports_level(const struct image *image, int32_t id, int32_t level);
 
 #endif

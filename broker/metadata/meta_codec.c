@@ -1,6 +1,7 @@
 /* meta_codec.c - metadata records as protobuf, the only file that sees the generated code. */
 #include "broker/metadata/meta_record.h"
 
+#include "broker/metadata/balancing.h"
 #include "broker/metadata/meta_print.h"
 #include "metadata.pb-c.h"
 
@@ -65,6 +66,9 @@ static void encode_broker(const struct meta_broker *from, struct arena *arena, C
     broker.fenced = from->fenced;
     broker.in_shutdown = from->in_shutdown;
     broker.cordoned = from->cordoned;
+    broker.removing = from->removing;
+    broker.in_maintenance = from->in_maintenance;
+    broker.repairs_held_until_ms = from->repairs_held_until_ms;
     record->kind_case = CAIRN__RECORD__KIND_BROKER;
     record->broker = &broker;
     pack(record, out);
@@ -91,6 +95,9 @@ static void encode_partition(const struct meta_partition *from, Cairn__Record *r
     partition.partition_epoch = from->partition_epoch;
     partition.recovering = from->recovering;
     partition.damaged = from->damaged;
+    partition.move_reason = from->move_reason;
+    partition.former_order =
+        (ProtobufCBinaryData){from->former_count, (uint8_t *)(uintptr_t)from->former_order};
     record->kind_case = CAIRN__RECORD__KIND_PARTITION;
     record->partition = &partition;
     pack(record, out);
@@ -251,7 +258,10 @@ static bool decode_broker(const Cairn__Broker *from, struct arena *arena, struct
                                .rack = *from->rack ? copy(arena, from->rack) : STR_NULL,
                                .fenced = from->fenced,
                                .in_shutdown = from->in_shutdown,
-                               .cordoned = from->cordoned};
+                               .cordoned = from->cordoned,
+                               .removing = from->removing,
+                               .in_maintenance = from->in_maintenance,
+                               .repairs_held_until_ms = from->repairs_held_until_ms};
     to->endpoints = arena_zalloc(arena, from->n_endpoints * sizeof *to->endpoints);
     for (size_t i = 0; i < from->n_endpoints; i++)
         to->endpoints[i] = (struct endpoint){copy(arena, from->endpoints[i]->listener),
@@ -267,6 +277,18 @@ static bool decode_broker(const Cairn__Broker *from, struct arena *arena, struct
                                                   from->features[i]->min, from->features[i]->max};
     return (from->former.len == 0 || read_uuid(from->former, &to->former)) &&
            read_uuid(from->incarnation, &to->incarnation);
+}
+
+static bool read_move(const Cairn__Partition *from, struct meta_partition *to)
+{
+    if (from->move_reason < 0 || from->move_reason >= MOVE_REASONS || from->former_order.len > REPLICAS_MAX)
+        return false;
+
+    to->move_reason = (uint8_t)from->move_reason;
+    to->former_count = (uint8_t)from->former_order.len;
+    if (to->former_count)
+        memcpy(to->former_order, from->former_order.data, to->former_count);
+    return true;
 }
 
 static bool decode_partition(const Cairn__Partition *from, struct meta_partition *to)
@@ -285,7 +307,7 @@ static bool decode_partition(const Cairn__Partition *from, struct meta_partition
            read_ids(from->n_adding, from->adding, &to->adding) &&
            read_ids(from->n_removing, from->removing, &to->removing) &&
            read_ids(from->n_offline, from->offline, &to->offline) &&
-           read_ids(from->n_blank, from->blank, &to->blank);
+           read_ids(from->n_blank, from->blank, &to->blank) && read_move(from, to);
 }
 
 /* Larger numbers than any that is known do not fit, and must not become smaller ones. */

@@ -4,7 +4,7 @@
 #include "common/crypto.h"
 #include "common/uuid.h"
 
-/* All that there are so far are ids. */
+/* Sixteen bytes are an id. */
 static void print_bytes(const ProtobufCBinaryData *bytes, struct buf *out)
 {
     struct uuid id;

@@ -87,6 +87,9 @@ struct meta_broker {
     int32_t feature_count;
     bool fenced, in_shutdown;
     bool cordoned; /* All its directories are: it gets no new replicas (KIP-1066). */
+    /* See balancing.h. */
+    bool removing, in_maintenance;
+    int64_t repairs_held_until_ms; /* Since 1970; 0: no maintenance holds them. */
 };
 
 static inline bool meta_broker_has_endpoints(const struct meta_broker *broker,
@@ -114,6 +117,9 @@ struct meta_partition {
     int32_t leader_epoch, partition_epoch;
     bool recovering;
     bool damaged; /* Nobody leads, and the first of `offline` has a disk that works: its log is damaged. */
+    uint8_t move_reason; /* An enum move_reason of balancing.h. */
+    /* The replicas that a reassignment began with, as positions in `replicas`. None: in their order there. */
+    uint8_t former_count, former_order[REPLICAS_MAX];
 };
 
 /* Might it be the only one that has what was committed? */

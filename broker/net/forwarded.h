@@ -28,6 +28,8 @@ static inline bool needs_controller(int16_t key)
     case API_UPDATE_FEATURES:
     case API_UNREGISTER_BROKER:
     case API_ALTER_MIRROR:
+    case API_ALTER_BALANCER:
+    case API_DESCRIBE_BALANCER:
     case API_ADD_RAFT_VOTER:
     case API_REMOVE_RAFT_VOTER: return true;
     default: return false;

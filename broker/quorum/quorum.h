@@ -149,6 +149,8 @@ struct quorum {
     struct quorum_stats stats;
     struct controller *controller; /* NULL: this node is not the active one. */
     struct timer controller_timer;
+    struct balancer *balancer; /* It exists while `controller` does. */
+    struct timer balancer_timer;
     struct channel channel;
     struct leader_probe leader_probe;
     struct founding founding;

@@ -148,6 +148,7 @@ struct partition {
     int codec; /* -1: the producer's. */
     int32_t codec_level;
     bool throttled[COPY_KINDS];
+    bool moves_in; /* The balancer is moving it here, and it is not in sync yet: see moving.h. */
 
     struct list waits;       /* struct commit_wait */
     struct list start_waits; /* struct start_wait */

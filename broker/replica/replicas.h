@@ -12,6 +12,7 @@
 
 #include "broker/loop/loops.h"
 #include "broker/replica/backlog.h"
+#include "broker/replica/moving.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/shared_rate.h"
 #include "common/timers.h"
@@ -87,8 +88,10 @@ struct replicas {
     uint64_t slow_flushes;          /* That were awaited for a second or more. */
     int64_t lag_ms;
     struct shared_rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
+    struct moves_in moves_in;
     VEC(struct garbage) garbage;
-    bool checkpoint_due; /* Something moved since the last checkpoints. */
+    VEC(struct freed_replica) freed; /* See moving.h. */
+    bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
     uint64_t checkpoints; /* How often recovery points were written here and now. */
     int64_t complain_ms;  /* Not before is it told again that records cannot be written... */

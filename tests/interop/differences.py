@@ -28,7 +28,7 @@ KNOWN = [
     Difference("broker-api-versions", "GetTelemetrySubscriptions(71): UNSUPPORTED", "GetTelemetrySubscriptions(71): 0 [usable: 0]", TELEMETRY, 3),
     Difference("broker-api-versions", "PushTelemetry(72): UNSUPPORTED", "PushTelemetry(72): 0 [usable: 0]", TELEMETRY, 3),
     Difference("features", "Feature: eligible.leader.replicas.version ",
-               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 5 FinalizedVersionLevel: 0 Epoch: #\n"
+               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 6 FinalizedVersionLevel: 0 Epoch: #\n"
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
     Difference("features", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 1", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 2", DLQ, 4),
     Difference("topic-configs", " file.delete.delay.ms=", " errors.deadletterqueue.group.enable=false sensitive=false synonyms={}\n file.delete.delay.ms=", DLQ),

@@ -29,7 +29,7 @@ def broker(*names):
 
 # Each of these sees the one before it. broker/README.md draws the levels.
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
-QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
+QUORUM = CLUSTER | {"raft"} | broker("balancer", "controller", "quorum")
 PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "registry", "replication",
                         "share", "telemetry", "tier", "txn")
 HTTP = PARTS | broker("diagnosis", "http", "operations")
@@ -48,6 +48,7 @@ MAY_SEE = {
     "broker/metadata": {"common", "broker/acl", "broker/sasl"},
     "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/config", "broker/quota", "broker/sasl",
                                  "broker/telemetry"},
+    "broker/balancer": CORE | broker("acl", "controller", "metadata"),
     "broker/quota": {"common", "broker/metadata"},
     "broker/telemetry": CORE | {"broker/metadata"},
     "broker/diagnosis": CORE | {"broker/metadata"},

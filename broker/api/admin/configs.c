@@ -206,7 +206,7 @@ static void describe_broker(struct describing *d, const struct describe_configs_
     const struct config_set *general = image_config_set(api->view->image, RESOURCE_BROKER, STR(""));
     const struct map *places[] = {own ? &own->values : NULL, general ? &general->values : NULL,
                                   &api->runtime->config->values, &api->runtime->config->unknown};
-    size_t most = broker_option_count + tier_option_count + inert_option_count + 1;
+    size_t most = broker_option_total() + 1;
     for (size_t i = 0; i < countof(places); i++)
         most += places[i] ? places[i]->count : 0;
     wire_array(d->arena, &result->configs, describe_configs_response_config, (int32_t)most);

@@ -35,6 +35,8 @@ void handle_alter_partition(struct controller_api *api, struct request *request)
 void handle_update_features(struct controller_api *api, struct request *request);
 void handle_alter_mirror(struct controller_api *api, struct request *request);
 void handle_update_mirror(struct controller_api *api, struct request *request);
+void handle_alter_balancer(struct controller_api *api, struct request *request);
+void handle_describe_balancer(struct controller_api *api, struct request *request);
 void handle_update_tier(struct controller_api *api, struct request *request);
 void handle_broker_registration(struct controller_api *api, struct request *request);
 void handle_broker_heartbeat(struct controller_api *api, struct request *request);

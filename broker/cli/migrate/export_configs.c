@@ -1,6 +1,7 @@
 /* export_configs.c - see export_configs.h. */
 #include "broker/cli/migrate/export_configs.h"
 
+#include "broker/metadata/balancing.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
 #include "common/config.h"
@@ -125,6 +126,8 @@ static const char *key_fault(const char *key)
     /* No topic is tiered, or the export is refused. Kafka would check these all the same. */
     if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
         return "it has no effect without tiered storage";
+    if (is_balancer_config(str_of(key)))
+        return "Kafka has no balancer";
     if (strncmp(key, STORE_AIVEN, strlen(STORE_AIVEN)) == 0)
         return "it belongs to a tiered storage plug-in";
     return NULL;

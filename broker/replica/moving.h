@@ -1,0 +1,54 @@
+/*
+ * moving.h - a broker's part in the balancer's moves: the throttle, the disk, and what was moved away.
+ *
+ * THROTTLE. The mark on a reassignment is the throttle, so no config is written and none is left behind. The
+ * replicas that are moving in share balancer.throttle.bytes.per.second equally. Each fetches little at a
+ * time and then pauses, so that replication for producers does not queue behind a large response. A replica
+ * that has reached the high watermark does not pause, because its leader may be waiting for it.
+ *
+ * OWNER: struct replicas. THREAD: the control loop changes all of this with the data loops paused.
+ */
+#ifndef BROKER_REPLICA_MOVING_H
+#define BROKER_REPLICA_MOVING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct log_dir;
+struct meta_partition;
+struct partition;
+struct replicas;
+
+struct moves_in {
+    int64_t bytes_per_second; /* -1: there is no throttle. */
+    int32_t count;            /* Partitions that have `moves_in`. */
+};
+
+struct move_pace {  /* Of one replica, in its fetcher. */
+    double paid_ms; /* The time at which its share of the rate has paid for all that it has received. */
+};
+
+struct freed_replica { /* It was removed, and its files may still be on the disk. */
+    const struct log_dir *dir;
+    int64_t bytes, gone_ms;
+};
+
+/* Whether the balancer is moving a replica to this broker that is not in sync yet. */
+bool move_is_filling(const struct meta_partition *state, int32_t broker_id);
+void moving_take_state(struct partition *partition);
+void moving_leave(struct partition *partition); /* It is about to be freed. */
+
+/* For the fetcher of a partition that has `moves_in`. */
+int32_t move_pace_fetch_bytes(const struct move_pace *pace, const struct partition *partition, int32_t most,
+                              int64_t now_ms);
+void move_pace_count(struct move_pace *pace, const struct partition *partition, int64_t bytes,
+                     int64_t now_ms);
+int64_t move_pace_wait_ms(const struct move_pace *pace, int64_t now_ms); /* 0: it may fetch. */
+
+/* The open directory with the most room below balancer.disk.max.load; NULL: there is none. */
+struct log_dir *moving_choose_dir(const struct replicas *replicas);
+
+void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, int64_t bytes);
+int64_t moving_freeing_bytes(struct replicas *replicas, const struct log_dir *dir);
+
+#endif
