@@ -1,56 +1,23 @@
 /* balance.c - see balance.h. */
-#include "broker/controller/balance.h"
-
-#include "common/vec.h"
+#include "broker/controller/balance_work.h"
 
 #include <stdlib.h>
 
-struct home { /* What the plan notes of a broker. */
-    VEC(int32_t) held;
-    int32_t rack; /* The first broker that stands in it. */
-};
-
-struct band { /* What brokers may carry without anybody caring. */
-    int64_t low, high;
-};
-
-struct work {
-    struct balance *balance;
-    struct home *homes;
-    int32_t *spread; /* [topic * broker_count + broker]: how many replicas of it are there. */
-    int32_t *order;  /* Brokers that take, in any order. */
-    int32_t order_count;
-    struct band replicas, bytes, leaders;
-};
+/* A search ends after so many of a broker's replicas, unless it has found none that can move. */
+enum { CANDIDATES_MAX = 128 };
+/* Writes go on between the measurements of two directories. */
+enum { SAME_DISK_BYTES = 16 << 20 };
 
 /* ---- one replica ---- */
 
-static struct balance_broker *broker_at(const struct work *work, int32_t home)
-{
-    return &work->balance->brokers[home];
-}
-
-static struct balance_partition *partition_at(const struct work *work, int32_t index)
-{
-    return &work->balance->partitions[index];
-}
-
-static int32_t *spread_at(const struct work *work, int32_t index, int32_t home)
+static int32_t *spread_at(const struct balance_work *work, int32_t index, int32_t home)
 {
     size_t topic = (size_t)partition_at(work, index)->topic;
     return &work->spread[topic * (size_t)work->balance->broker_count + (size_t)home];
 }
 
-static int32_t slot_of(const struct balance_partition *partition, int32_t home)
-{
-    int32_t slot = 0;
-    while (partition->after.ids[slot] != home)
-        slot++;
-    return slot;
-}
-
 /* Adds a replica to what its broker carries, or takes it away with -1. */
-static void count_replica(struct work *work, int32_t index, int32_t slot, int sign)
+static void count_replica(struct balance_work *work, int32_t index, int32_t slot, int sign)
 {
     const struct balance_partition *partition = partition_at(work, index);
     int32_t home = partition->after.ids[slot];
@@ -62,26 +29,50 @@ static void count_replica(struct work *work, int32_t index, int32_t slot, int si
         broker->room -= sign * partition->size;
     *spread_at(work, index, home) += sign;
     if (sign > 0) {
+        work->held_at[index][slot] = (int32_t)work->homes[home].held.count;
         vec_push(&work->homes[home].held, index);
         return;
     }
-    size_t at = 0;
-    while (work->homes[home].held.items[at] != index)
-        at++;
-    vec_remove(&work->homes[home].held, at);
+    int32_t at = work->held_at[index][slot], last = vec_last(&work->homes[home].held);
+    work->homes[home].held.items[at] = last;
+    work->held_at[last][slot_of(partition_at(work, last), home)] = at;
+    work->homes[home].held.count--;
 }
 
-static void move(struct work *work, int32_t index, int32_t from, int32_t to)
+void balance_put(struct balance_work *work, int32_t index, int32_t slot, int32_t home)
 {
-    struct balance_partition *partition = partition_at(work, index);
-    int32_t slot = slot_of(partition, from);
-    count_replica(work, index, slot, -1);
-    partition->after.ids[slot] = to;
+    struct id_list *homes = &partition_at(work, index)->after;
+    verify(slot <= homes->count);
+    verify(!ids_has(homes, home));
+
+    if (slot == homes->count)
+        ids_add(homes, home);
+    else
+        count_replica(work, index, slot, -1);
+    homes->ids[slot] = home;
     count_replica(work, index, slot, 1);
 }
 
+void balance_drop(struct balance_work *work, int32_t index, int32_t slot)
+{
+    struct id_list *homes = &partition_at(work, index)->after;
+    verify(slot < homes->count);
+    verify(homes->count > 1);
+
+    for (int32_t i = slot; i < homes->count; i++)
+        count_replica(work, index, i, -1);
+    ids_remove(homes, homes->ids[slot]);
+    for (int32_t i = slot; i < homes->count; i++)
+        count_replica(work, index, i, 1);
+}
+
+static void move(struct balance_work *work, int32_t index, int32_t from, int32_t to)
+{
+    balance_put(work, index, slot_of(partition_at(work, index), from), to);
+}
+
 /* How many other replicas stand in the rack of `home`. */
-static int32_t crowd(const struct work *work, int32_t index, int32_t slot, int32_t home)
+static int32_t crowd(const struct balance_work *work, int32_t index, int32_t slot, int32_t home)
 {
     const struct id_list *homes = &partition_at(work, index)->after;
     int32_t count = 0;
@@ -90,16 +81,32 @@ static int32_t crowd(const struct work *work, int32_t index, int32_t slot, int32
     return count;
 }
 
-static bool has_room(const struct work *work, int32_t index, int32_t home)
+int32_t balance_crowd(const struct balance_work *work, int32_t index, int32_t slot)
+{
+    return crowd(work, index, slot, partition_at(work, index)->after.ids[slot]);
+}
+
+static int64_t bytes_of(const struct balance_work *work, int32_t home)
+{
+    return broker_at(work, home)->after.bytes - work->homes[home].bias;
+}
+
+static int64_t replicas_of(const struct balance_work *work, int32_t home)
+{
+    return broker_at(work, home)->after.replicas;
+}
+
+static bool has_room(const struct balance_work *work, int32_t index, int32_t home)
 {
     const struct balance_partition *partition = partition_at(work, index);
     const struct balance_broker *broker = broker_at(work, home);
+    bool fits = broker->room >= partition->size && (!broker->size_max || broker->size_max >= partition->size);
     return broker->role == BALANCE_TAKES && !ids_has(&partition->after, home) &&
-           (ids_has(&partition->before, home) || broker->room >= partition->size);
+           (ids_has(&partition->before, home) || fits);
 }
 
 /* Would anything but the load get worse? */
-static bool may_move(const struct work *work, int32_t index, int32_t from, int32_t to)
+static bool may_move(const struct balance_work *work, int32_t index, int32_t from, int32_t to)
 {
     const struct balance_partition *partition = partition_at(work, index);
     if (partition->stuck || !has_room(work, index, to) ||
@@ -117,17 +124,18 @@ static double share(int64_t part, int64_t whole)
 }
 
 /* The broker with the least load whose rack holds at most so many other replicas; -1: there is none. */
-static int32_t find_home(const struct work *work, int32_t index, int32_t slot, int32_t crowd_max)
+static int32_t find_home(const struct balance_work *work, int32_t index, int32_t slot, int32_t crowd_max,
+                         const struct id_list *avoided)
 {
     int32_t best = -1;
     double best_load = 0;
     for (int32_t i = 0; i < work->order_count; i++) {
         int32_t home = work->order[i];
-        const struct balance_load *load = &broker_at(work, home)->after;
         int32_t others = crowd(work, index, slot, home);
-        if (others > crowd_max || !has_room(work, index, home))
+        if (others > crowd_max || !has_room(work, index, home) || (avoided && ids_has(avoided, home)))
             continue;
-        double sum = share(load->replicas, work->replicas.high) + share(load->bytes, work->bytes.high) +
+        double sum = share(replicas_of(work, home), work->replicas.high) +
+                     share(bytes_of(work, home), work->bytes.high) +
                      share(*spread_at(work, index, home), partition_at(work, index)->after.count);
         if (best >= 0 && others == crowd_max && sum >= best_load)
             continue;
@@ -138,19 +146,40 @@ static int32_t find_home(const struct work *work, int32_t index, int32_t slot, i
     return best;
 }
 
-static void settle(struct work *work, int32_t index)
+int32_t balance_find_home(const struct balance_work *work, int32_t index, int32_t slot,
+                          const struct id_list *avoided)
+{
+    return find_home(work, index, slot, REPLICAS_MAX, avoided);
+}
+
+/* How many other replicas the rack may have to which this one goes; -1: it stays. */
+static int32_t crowd_allowed(const struct balance_work *work, int32_t index, int32_t slot)
 {
     const struct balance_partition *partition = partition_at(work, index);
-    for (int32_t slot = partition->after.count - 1; slot >= 0 && !partition->stuck; slot--) {
-        int32_t home = partition->after.ids[slot];
-        enum balance_role role = broker_at(work, home)->role;
-        int32_t others = crowd(work, index, slot, home);
-        int32_t better = role == BALANCE_LEAVES            ? find_home(work, index, slot, REPLICAS_MAX)
-                         : role == BALANCE_TAKES && others ? find_home(work, index, slot, others - 1)
-                                                           : -1;
+    enum balance_role role = broker_at(work, partition->after.ids[slot])->role;
+    if (partition->stuck || role == BALANCE_KEEPS)
+        return -1;
+    if (role == BALANCE_LEAVES)
+        return REPLICAS_MAX;
+    return work->balance->scope == BALANCE_ALL ? balance_crowd(work, index, slot) - 1 : -1;
+}
+
+static void settle(struct balance_work *work, int32_t index)
+{
+    for (int32_t slot = partition_at(work, index)->after.count - 1; slot >= 0; slot--) {
+        int32_t crowd_max = crowd_allowed(work, index, slot);
+        int32_t better = crowd_max < 0 ? -1 : find_home(work, index, slot, crowd_max, NULL);
         if (better >= 0)
-            move(work, index, home, better);
+            balance_put(work, index, slot, better);
     }
+}
+
+static bool is_unsettled(const struct balance_work *work, int32_t index)
+{
+    for (int32_t slot = 0; slot < partition_at(work, index)->after.count; slot++)
+        if (crowd_allowed(work, index, slot) >= 0)
+            return true;
+    return false;
 }
 
 struct sized {
@@ -166,13 +195,15 @@ static int largest_first(const void *a, const void *b)
 }
 
 /* The largest go first, since small ones fill the gaps that they leave. */
-static void settle_all(struct work *work)
+void balance_settle(struct balance_work *work)
 {
     struct sized *order = mem_alloc(((size_t)work->balance->partition_count + 1) * sizeof *order);
+    size_t count = 0;
     for (int32_t i = 0; i < work->balance->partition_count; i++)
-        order[i] = (struct sized){partition_at(work, i)->size, i};
-    qsort(order, (size_t)work->balance->partition_count, sizeof *order, largest_first);
-    for (int32_t i = 0; i < work->balance->partition_count; i++)
+        if (is_unsettled(work, i))
+            order[count++] = (struct sized){partition_at(work, i)->size, i};
+    qsort(order, count, sizeof *order, largest_first);
+    for (size_t i = 0; i < count; i++)
         settle(work, order[i].index);
     mem_free(order);
 }
@@ -187,6 +218,15 @@ static int64_t least(int64_t a, int64_t b)
 static int64_t most(int64_t a, int64_t b)
 {
     return a > b ? a : b;
+}
+
+/* The next of a broker's replicas for a search that has seen so many; -1: the search ends. */
+static int32_t next_candidate(struct home *home, size_t seen, bool has_found)
+{
+    if (seen >= home->held.count || (has_found && seen >= CANDIDATES_MAX))
+        return -1;
+    home->cursor = home->cursor < home->held.count ? home->cursor : 0;
+    return home->held.items[home->cursor++];
 }
 
 enum fit { FIT_ENOUGH, FIT_PART, FIT_TURNS };
@@ -210,15 +250,16 @@ static bool is_better(const struct choice *a, const struct choice *b)
  * takes several, all topics give their share, or `large` ones go first. One that turns the tables is taken
  * only when the difference gets much smaller.
  */
-static int32_t pick_by_size(const struct work *work, int32_t from, int32_t to, bool large)
+static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32_t to, bool large)
 {
     const struct band *band = &work->bytes;
-    int64_t has = broker_at(work, from)->after.bytes, lacks = broker_at(work, to)->after.bytes;
+    int64_t has = bytes_of(work, from), lacks = bytes_of(work, to);
     int64_t limit = least(has - band->low, band->high - lacks);
     int64_t wanted = least(limit, most(has - band->high, band->low - lacks));
     struct choice best = {.index = -1};
-    for (size_t i = 0; limit > 0 && i < work->homes[from].held.count; i++) {
-        int32_t index = work->homes[from].held.items[i];
+    int32_t index;
+    for (size_t i = 0; limit > 0 && (index = next_candidate(&work->homes[from], i, best.index >= 0)) >= 0;
+         i++) {
         int64_t size = partition_at(work, index)->size;
         struct choice choice = {index,
                                 size > limit     ? FIT_TURNS
@@ -235,12 +276,11 @@ static int32_t pick_by_size(const struct work *work, int32_t from, int32_t to, b
 }
 
 /* The replica of at most this size that costs least to move. One that moves anyway costs nothing more. */
-static int32_t pick_by_cost(const struct work *work, int32_t from, int32_t to, int64_t size_max)
+static int32_t pick_by_cost(const struct balance_work *work, int32_t from, int32_t to, int64_t size_max)
 {
     int64_t best_cost = INT64_MAX;
-    int32_t best = -1, best_spread = 0;
-    for (size_t i = 0; i < work->homes[from].held.count; i++) {
-        int32_t index = work->homes[from].held.items[i];
+    int32_t best = -1, best_spread = 0, index;
+    for (size_t i = 0; (index = next_candidate(&work->homes[from], i, best >= 0)) >= 0; i++) {
         const struct balance_partition *partition = partition_at(work, index);
         int64_t cost =
             partition->size * (ids_has(&partition->before, from) - ids_has(&partition->before, to));
@@ -261,7 +301,7 @@ static int64_t leeway(const struct band *band, int64_t from, int64_t to)
     return least(most(band->high, from) - to, from - least(band->low, to));
 }
 
-static bool even_bytes(struct work *work, int32_t from, int32_t to)
+static bool even_bytes(struct balance_work *work, int32_t from, int32_t to)
 {
     const struct balance_load *giver = &broker_at(work, from)->after, *taker = &broker_at(work, to)->after;
     bool exchange = leeway(&work->replicas, giver->replicas, taker->replicas) < 1;
@@ -279,34 +319,31 @@ static bool even_bytes(struct work *work, int32_t from, int32_t to)
     return true;
 }
 
-static bool even_replicas(struct work *work, int32_t from, int32_t to)
+static bool even_replicas(struct balance_work *work, int32_t from, int32_t to)
 {
     const struct balance_load *giver = &broker_at(work, from)->after, *taker = &broker_at(work, to)->after;
-    int32_t index = giver->replicas - taker->replicas < 2
-                        ? -1
-                        : pick_by_cost(work, from, to, leeway(&work->bytes, giver->bytes, taker->bytes));
+    int32_t index =
+        giver->replicas - taker->replicas < 2
+            ? -1
+            : pick_by_cost(work, from, to, leeway(&work->bytes, bytes_of(work, from), bytes_of(work, to)));
     if (index >= 0)
         move(work, index, from, to);
     return index >= 0;
 }
 
 struct goal {
-    size_t load; /* Where it stands in struct balance_load. */
+    int64_t (*load)(const struct balance_work *work, int32_t home);
     const struct band *band;
-    bool (*even)(struct work *work, int32_t from, int32_t to); /* Makes them more alike; false: cannot. */
+    bool (*even)(struct balance_work *work, int32_t from,
+                 int32_t to); /* Makes them more alike; false: cannot. */
 };
 
-static int64_t load_of(const struct work *work, const struct goal *goal, int32_t home)
-{
-    return *(const int64_t *)(const void *)((const char *)&broker_at(work, home)->after + goal->load);
-}
-
 /* Each time the sum of the squares of all loads gets smaller: so it ends. */
-static bool step(struct work *work, const struct goal *goal)
+static bool step(struct balance_work *work, const struct goal *goal)
 {
     for (int32_t i = 1; i < work->order_count; i++) /* The heaviest first. */
-        for (int32_t j = i;
-             j > 0 && load_of(work, goal, work->order[j]) > load_of(work, goal, work->order[j - 1]); j--) {
+        for (int32_t j = i; j > 0 && goal->load(work, work->order[j]) > goal->load(work, work->order[j - 1]);
+             j--) {
             int32_t home = work->order[j];
             work->order[j] = work->order[j - 1];
             work->order[j - 1] = home;
@@ -314,83 +351,64 @@ static bool step(struct work *work, const struct goal *goal)
     for (int32_t i = 0; i < work->order_count; i++)
         for (int32_t j = work->order_count - 1; j > i; j--) {
             int32_t from = work->order[i], to = work->order[j];
-            if (load_of(work, goal, from) <= goal->band->high && load_of(work, goal, to) >= goal->band->low)
+            if (goal->load(work, from) <= goal->band->high && goal->load(work, to) >= goal->band->low)
                 break;
-            if (goal->even(work, from, to))
+            bool *exhausted =
+                &work->exhausted[(size_t)from * (size_t)work->balance->broker_count + (size_t)to];
+            if (!*exhausted && goal->even(work, from, to))
                 return true;
+            *exhausted = true;
         }
     return false;
 }
 
-/* ---- leads ---- */
-
-/*
- * Looks for the broker that leads least among those that a lead can be handed to, be it by way of others:
- * `from` gives one up to its neighbour, which gives one up to the next.
- */
-static bool hand_lead(struct work *work, int32_t from, int32_t *by, int32_t *queue)
+/* Two brokers that had nothing to exchange are tried again only in the next call. */
+static bool pursue(struct balance_work *work, const struct goal *goal)
 {
-    int32_t head = 0, tail = 0, best = from;
-    for (int32_t i = 0; i < work->balance->broker_count; i++)
-        by[i] = -1;
-    queue[tail++] = from;
-    while (head < tail) {
-        int32_t at = queue[head++];
-        best = broker_at(work, at)->after.leaders < broker_at(work, best)->after.leaders ? at : best;
-        for (size_t i = 0; i < work->homes[at].held.count; i++) {
-            int32_t index = work->homes[at].held.items[i];
-            const struct balance_partition *partition = partition_at(work, index);
-            for (int32_t r = 1;
-                 partition->after.ids[0] == at && !partition->stuck && r < partition->after.count; r++) {
-                int32_t next = partition->after.ids[r];
-                if (next == from || by[next] >= 0 || broker_at(work, next)->role != BALANCE_TAKES)
-                    continue;
-                by[next] = index;
-                queue[tail++] = next;
-            }
-        }
-    }
-    int64_t has = broker_at(work, from)->after.leaders, lacks = broker_at(work, best)->after.leaders;
-    if (has - lacks < 2 || (has <= work->leaders.high && lacks >= work->leaders.low))
-        return false;
-    broker_at(work, from)->after.leaders--;
-    broker_at(work, best)->after.leaders++;
-    while (best != from) {
-        struct id_list *homes = &partition_at(work, by[best])->after;
-        int32_t slot = slot_of(partition_at(work, by[best]), best), leader = homes->ids[0];
-        homes->ids[0] = best;
-        homes->ids[slot] = leader;
-        best = leader;
-    }
-    return true;
+    size_t brokers = (size_t)work->balance->broker_count;
+    bool has_moved = false;
+
+    memset(work->exhausted, 0, brokers * brokers * sizeof *work->exhausted);
+    while (step(work, goal))
+        has_moved = true;
+    return has_moved;
 }
 
-static void even_leads(struct work *work)
+void balance_even_load(struct balance_work *work)
 {
-    size_t size = ((size_t)work->balance->broker_count + 1) * sizeof(int32_t);
-    int32_t *by = mem_alloc(size), *queue = mem_alloc(size);
-    bool any = true;
-    while (any) {
-        any = false;
-        for (int32_t i = 0; i < work->order_count; i++)
-            while (hand_lead(work, work->order[i], by, queue))
-                any = true;
-    }
-    mem_free(by);
-    mem_free(queue);
+    const struct goal bytes = {bytes_of, &work->bytes, even_bytes};
+    const struct goal replicas = {replicas_of, &work->replicas, even_replicas};
+    while (pursue(work, &bytes) || pursue(work, &replicas))
+        continue; /* Neither undoes the other: what lies outside of the bands only gets less. */
 }
 
 /* ---- the plan ---- */
 
 /* Around what each broker would carry if all carried the same. */
-static struct band band_of(int64_t total, int32_t brokers, int64_t slack)
+static struct band band_of(int64_t total, int32_t brokers, int32_t percent, int64_t slack)
 {
     int64_t mean = total / brokers, up = total % brokers ? 1 : 0;
-    slack = most(slack, total / brokers * BALANCE_PERCENT / 100);
+    slack = most(slack, total / brokers * percent / 100);
     return (struct band){mean - slack, most(mean + up, mean + slack)};
 }
 
-static void set_bands(struct work *work)
+static void set_biases(struct balance_work *work)
+{
+    double capacity = 0;
+    for (int32_t i = 0; i < work->order_count; i++) {
+        if (broker_at(work, work->order[i])->capacity <= 0)
+            return;
+        capacity += (double)broker_at(work, work->order[i])->capacity;
+    }
+
+    for (int32_t i = 0; i < work->order_count; i++) {
+        double part = (double)broker_at(work, work->order[i])->capacity / capacity;
+        work->homes[work->order[i]].bias =
+            (int64_t)((part - 1.0 / work->order_count) * (double)work->total.bytes);
+    }
+}
+
+static void set_bands(struct balance_work *work)
 {
     struct balance_load total = {0};
     for (int32_t i = 0; i < work->balance->broker_count; i++) {
@@ -399,19 +417,42 @@ static void set_bands(struct work *work)
         total.leaders += broker->role == BALANCE_KEEPS ? 0 : broker->after.leaders;
         total.bytes += broker->role == BALANCE_KEEPS ? 0 : broker->after.bytes;
     }
-    work->replicas = band_of(total.replicas, work->order_count, 0);
-    work->leaders = band_of(total.leaders, work->order_count, 0);
-    work->bytes = band_of(total.bytes, work->order_count, BALANCE_BYTES);
+    work->total = total;
+    work->replicas = band_of(total.replicas, work->order_count, work->tolerance.percent, 0);
+    work->leaders = band_of(total.leaders, work->order_count, work->tolerance.percent, 0);
+    work->bytes = band_of(total.bytes, work->order_count, work->tolerance.percent, work->tolerance.bytes);
+    set_biases(work);
 }
 
-static void begin(struct work *work, struct balance *balance)
+static bool is_outside(struct band band, int64_t load)
+{
+    return load < band.low || load > band.high;
+}
+
+bool balance_was_off(const struct balance_work *work, int32_t home, int32_t percent)
+{
+    const struct balance_load *load = &broker_at(work, home)->before, *total = &work->total;
+    int32_t count = work->order_count;
+    verify(broker_at(work, home)->role == BALANCE_TAKES);
+
+    return is_outside(band_of(total->replicas, count, percent, 0), load->replicas) ||
+           is_outside(band_of(total->leaders, count, percent, 0), load->leaders) ||
+           is_outside(band_of(total->bytes, count, percent, work->tolerance.bytes),
+                      load->bytes - work->homes[home].bias);
+}
+
+struct balance_work *balance_begin(struct balance *balance, struct balance_tolerance tolerance)
 {
     size_t brokers = (size_t)balance->broker_count;
-    *work =
-        (struct work){.balance = balance,
-                      .homes = mem_zalloc((brokers + 1) * sizeof *work->homes),
-                      .order = mem_zalloc((brokers + 1) * sizeof *work->order),
-                      .spread = mem_zalloc((brokers * (size_t)balance->topic_count + 1) * sizeof(int32_t))};
+    struct balance_work *work = mem_alloc(sizeof *work);
+    *work = (struct balance_work){
+        .balance = balance,
+        .tolerance = tolerance,
+        .held_at = mem_alloc(((size_t)balance->partition_count + 1) * sizeof *work->held_at),
+        .exhausted = mem_alloc((brokers * brokers + 1) * sizeof *work->exhausted),
+        .homes = mem_zalloc((brokers + 1) * sizeof *work->homes),
+        .order = mem_zalloc((brokers + 1) * sizeof *work->order),
+        .spread = mem_zalloc((brokers * (size_t)balance->topic_count + 1) * sizeof(int32_t))};
     for (int32_t i = 0; i < balance->broker_count; i++) {
         struct balance_broker *broker = &balance->brokers[i];
         broker->after = (struct balance_load){0};
@@ -428,6 +469,26 @@ static void begin(struct work *work, struct balance *balance)
     }
     for (int32_t i = 0; i < balance->broker_count; i++)
         balance->brokers[i].before = balance->brokers[i].after;
+    if (work->order_count)
+        set_bands(work);
+    return work;
+}
+
+void balance_end(struct balance_work *work)
+{
+    for (int32_t i = 0; i < work->balance->broker_count; i++)
+        vec_free(&work->homes[i].held);
+    mem_free(work->homes);
+    mem_free(work->order);
+    mem_free(work->spread);
+    mem_free(work->held_at);
+    mem_free(work->exhausted);
+    mem_free(work);
+}
+
+bool balance_is_same_disk(int64_t total_a, int64_t usable_a, int64_t total_b, int64_t usable_b)
+{
+    return total_a == total_b && llabs(usable_a - usable_b) < SAME_DISK_BYTES;
 }
 
 int64_t balance_disk_room(int64_t total_bytes, int64_t usable_bytes)
@@ -439,20 +500,12 @@ int64_t balance_disk_room(int64_t total_bytes, int64_t usable_bytes)
 
 void balance_plan(struct balance *balance)
 {
-    struct work work;
-    begin(&work, balance);
-    const struct goal bytes = {offsetof(struct balance_load, bytes), &work.bytes, even_bytes};
-    const struct goal replicas = {offsetof(struct balance_load, replicas), &work.replicas, even_replicas};
-    if (work.order_count) {
-        set_bands(&work);
-        settle_all(&work);
-        while (step(&work, &bytes) || step(&work, &replicas))
-            continue; /* Neither undoes the other: what lies outside of the bands only gets less. */
-        even_leads(&work);
+    struct balance_work *work =
+        balance_begin(balance, (struct balance_tolerance){BALANCE_PERCENT, BALANCE_BYTES});
+    balance_settle(work);
+    if (balance->scope == BALANCE_ALL) {
+        balance_even_load(work);
+        balance_even_leaders(work);
     }
-    for (int32_t i = 0; i < balance->broker_count; i++)
-        vec_free(&work.homes[i].held);
-    mem_free(work.homes);
-    mem_free(work.order);
-    mem_free(work.spread);
+    balance_end(work);
 }

@@ -5,6 +5,7 @@
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 enum { BROKERS = 12, PARTITIONS = 400, GIB = 1 << 30 };
 
@@ -252,7 +253,8 @@ Test(balance, fills_no_disk_beyond_the_limit)
     for (uint64_t seed = 1; seed <= 200; seed++) {
         struct prng prng = {seed};
         int64_t total[BROKERS], used[BROKERS];
-        balance = (struct balance){brokers, 3 + (int32_t)prng_below(&prng, 5), partitions, 60, 1};
+        balance =
+            (struct balance){brokers, 3 + (int32_t)prng_below(&prng, 5), partitions, 60, 1, BALANCE_ALL};
         for (int32_t i = 0; i < balance.broker_count; i++) {
             total[i] = (int64_t)(1 + prng_below(&prng, 40)) * GIB;
             used[i] = (int64_t)prng_below(&prng, (uint64_t)total[i]);
@@ -271,4 +273,57 @@ Test(balance, fills_no_disk_beyond_the_limit)
         }
     }
     cr_assert_gt(near_limit, 50);
+}
+
+Test(balance, bytes_are_shared_by_the_size_of_the_disks)
+{
+    begin(3);
+    for (int32_t t = 0; t < 120; t++)
+        add_topic(1, 1, 3, t % 3, t < 30 ? GIB : 0);
+    for (int32_t i = 0; i < 3; i++)
+        brokers[i].capacity = (i == 2 ? 400 : 100) * (int64_t)GIB;
+
+    plan();
+    for (int32_t i = 0; i < 3; i++) {
+        int64_t share = (i == 2 ? 20 : 5) * (int64_t)GIB;
+        cr_assert(brokers[i].after.bytes >= share - GIB && brokers[i].after.bytes <= share + GIB);
+    }
+    expect_empty_plan("the shares are stable", 0);
+}
+
+Test(balance, a_repair_moves_nothing_else)
+{
+    begin(6);
+    add_topic(120, 3, 4, 0, GIB);
+    brokers[0].role = BALANCE_LEAVES;
+    cr_assert_gt(plan(), 90 * (int64_t)GIB);
+
+    balance.scope = BALANCE_LEAVING_ONLY;
+    cr_assert_eq(plan(), 90 * (int64_t)GIB);
+    cr_assert_eq(brokers[0].after.replicas, 0);
+    for (int32_t i = 0; i < balance.partition_count; i++)
+        cr_assert(ids_has(&partitions[i].before, 0) || ids_eq(&partitions[i].before, &partitions[i].after));
+}
+
+Test(balance, a_large_cluster_is_evened_from_few_candidates)
+{
+    enum { MANY = 20000, OLD = 9 };
+    struct prng prng = {1};
+    struct balance_partition *many = mem_zalloc(MANY * sizeof *many);
+    begin(BROKERS);
+    balance = (struct balance){brokers, BROKERS, many, MANY, MANY / 10, BALANCE_ALL};
+    for (int32_t p = 0; p < MANY; p++) {
+        many[p] = (struct balance_partition){.topic = p / 10, .size = (int64_t)prng_below(&prng, GIB)};
+        while (many[p].before.count < 3)
+            ids_add(&many[p].before, (int32_t)prng_below(&prng, OLD));
+    }
+
+    balance_plan(&balance);
+    int64_t bytes = mean(offsetof(struct balance_load, bytes));
+    for (int32_t i = 0; i < BROKERS; i++) {
+        cr_assert(llabs(brokers[i].after.bytes - bytes) <= bytes / 10 + 1, "broker %d", i);
+        cr_assert(llabs(brokers[i].after.replicas - MANY * 3 / BROKERS) <= MANY * 3 / BROKERS / 10);
+        cr_assert(llabs(brokers[i].after.leaders - MANY / BROKERS) <= MANY / BROKERS / 10);
+    }
+    mem_free(many);
 }
