@@ -38,19 +38,24 @@ def parse_field(line):
 
 
 @functools.cache
-def api_keys():
-    keys = {}
+def definitions():
+    """The text of each API from its first line on. A file may have several."""
+    texts = {}
     for path in glob.glob(os.path.join(ROOT, "protocol", "schema", "*.schema")):
         with open(path) as file:
-            keys.update({name: int(key) for key, name in re.findall(r"^api (\d+) (\w+)", file.read(), re.MULTILINE)})
-    return keys
+            texts.update({part.split()[2]: part for part in re.split(r"^(?=api \d)", file.read(), flags=re.MULTILINE)[1:]})
+    return texts
+
+
+@functools.cache
+def api_keys():
+    return {name: int(text.split()[1]) for name, text in definitions().items()}
 
 
 @functools.cache
 def schema(api, side):
     """(fields, flexible versions) of its "request" or "response"."""
-    with open(os.path.join(ROOT, "protocol", "schema", api + ".schema")) as file:
-        text = re.sub(r"^#.*\n", "", file.read(), flags=re.MULTILINE)
+    text = re.sub(r"^#.*\n", "", definitions()[api], flags=re.MULTILINE)
     flexible, body = re.search(r"^%s \S+(?: flexible (\S+))?.*\n((?: .*\n)*)" % side, text, re.MULTILINE).groups()
     levels = [[]]
     for line in body.splitlines():
