@@ -11,10 +11,12 @@ COPY . .
 # The build context has no .git.
 ARG COMMIT
 # Compose files written for Kafka's image keep their data under /tmp or /var/lib/kafka/data, and call its
-# commands in /opt/kafka/bin.
+# commands in /opt/kafka/bin. The image's config also supplies the defaults of existing clusters, so it leaves
+# the balancer off.
 RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
     && deploy/image-libraries.sh build/cairn /image \
-    && install -D -m 644 deploy/server.properties /image/usr/share/cairn/server.properties \
+    && sed -i 's/^balancer.enable=/#&/' /image/etc/cairn/server.properties \
+    && install -D -m 644 /image/etc/cairn/server.properties /image/usr/share/cairn/server.properties \
     && install -d -m 1777 /image/tmp \
     && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/kafka /image/var/lib/kafka/data \
     && mkdir -p /image/etc/kafka/secrets /image/mnt/shared/config /image/opt/kafka \

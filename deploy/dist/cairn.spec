@@ -33,6 +33,9 @@ getent passwd cairn >/dev/null || useradd --system --gid cairn --home-dir /var/l
     --shell /sbin/nologin --comment 'Cairn broker' cairn
 
 %post
+if [ "$1" = 1 ] && [ ! -e /etc/cairn/server.properties ]; then
+    install -m 640 -g cairn /usr/share/cairn/server.properties /etc/cairn/
+fi
 [ -e /var/lib/cairn ] || install -d -m 700 -o cairn -g cairn /var/lib/cairn
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
@@ -40,17 +43,27 @@ getent passwd cairn >/dev/null || useradd --system --gid cairn --home-dir /var/l
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now cairn.service || true
 fi
+# rpm leaves a config that it has not installed itself.
+config=/etc/cairn/server.properties
+if [ "$1" = 0 ] && [ -e $config ]; then
+    if [ "$(cat $config)" = "$(cat /usr/share/cairn/server.properties)" ]; then
+        rm $config
+    else
+        mv $config $config.rpmsave && echo "Kept the config as $config.rpmsave."
+    fi
+fi
 
 %postun
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
 %files
 %dir /etc/cairn
-%attr(0640, root, cairn) %config(noreplace) /etc/cairn/server.properties
+%attr(0640, root, cairn) %ghost %config(noreplace) /etc/cairn/server.properties
 /usr/bin/cairn
 /usr/lib/cairn
 /usr/lib/systemd/system/cairn.service
 /usr/share/bash-completion/completions/cairn
+/usr/share/cairn
 /usr/share/fish/vendor_completions.d/cairn.fish
 /usr/share/zsh/site-functions/_cairn
 %doc /usr/share/doc/cairn

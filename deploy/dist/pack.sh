@@ -45,6 +45,10 @@ stage() {
         ln -s ../../../bin/cairn "$links/${link##*/}"
         rm "$link"
     done
+    # Only the first installation copies the sample config. dpkg and rpm would replace an unedited config of their
+    # own in an upgrade, and so switch on what is meant for new clusters, such as the balancer.
+    install -D -m 644 -t "$root/usr/share/cairn" "$root/etc/cairn/server.properties"
+    rm "$root/etc/cairn/server.properties"
     # The packages create the user. DynamicUser would move the data to /var/lib/private, where only root can go.
     sed -i '/^# systemd allocates/d; /^DynamicUser=/d' "$root/usr/lib/systemd/system/cairn.service"
     gzip -9n "$root/usr/share/man/man1/cairn.1"
@@ -89,7 +93,6 @@ pack_deb() {
     install -D -m 755 -t "$root/DEBIAN" deploy/dist/deb/{postinst,prerm,postrm}
     sed "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@DEPENDS@/$depends/; s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f 1)/" \
         deploy/dist/deb/control >"$root/DEBIAN/control"
-    echo /etc/cairn/server.properties >"$root/DEBIAN/conffiles"
     (cd "$root" && find lib usr -type f | LC_ALL=C sort | xargs md5sum >DEBIAN/md5sums)
     dpkg-deb --root-owner-group --build "$root" "$out/cairn_${version}_$arch.deb" >/dev/null
 }

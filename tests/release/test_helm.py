@@ -144,6 +144,38 @@ def test_upgrades_that_would_break_the_quorum_are_rejected(plane, namespace):
     namespace.install(SECURE, "--force-conflicts")
 
 
+def balancer_lines(namespace):
+    return [line for line in namespace.get("configmap", "cairn")["data"]["cairn-0.properties"].splitlines() if "balancer" in line]
+
+
+def test_a_new_cluster_has_the_balancer_and_keeps_it(namespace):
+    for values, line in (({}, "balancer.enable=true"), ({"replicas": 4}, "balancer.enable=true"),
+                         ({"config": {"balancer.enable": False}}, "balancer.enable=false"),
+                         ({"config": {"confluent.balancer.enable": False}}, "confluent.balancer.enable=false"),
+                         ({"replicas": 3}, "balancer.enable=true")):
+        assert namespace.try_install(values).returncode == 0
+        assert balancer_lines(namespace) == [line]
+
+
+def test_an_existing_cluster_gets_the_balancer_only_when_asked_for(plane, namespace, tmp_path):
+    archive = subprocess.run(["git", "archive", "fdf600c5:deploy/helm/cairn"], cwd=ROOT, capture_output=True, check=True).stdout
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
+    assert plane.run("helm", "install", "cairn", tmp_path, "-n", namespace.name).returncode == 0
+    revision = namespace.get("statefulset", "cairn")["spec"]["template"]
+
+    for options in (), ("--reuse-values",):
+        namespace.install({}, *options)
+        assert balancer_lines(namespace) == []
+        assert namespace.get("statefulset", "cairn")["spec"]["template"] == revision
+
+    assert plane.run("helm", "uninstall", "cairn", "-n", namespace.name).returncode == 0
+    assert namespace.try_install({}).returncode == 0
+    assert balancer_lines(namespace) == [], "the claims have an existing cluster"
+
+    assert namespace.try_install({"config": {"balancer.enable": True}}).returncode == 0
+    assert balancer_lines(namespace) == ["balancer.enable=true"]
+
+
 def test_plain_cluster_starts_rolls_grows_and_replaces_a_volume(namespace, machine):
     values = {"external": {"enabled": True, "type": "NodePort"}, "config": {"num.partitions": 6, "log.retention.bytes": 10 ** 12}}
     first, *rest = namespace.install(values)

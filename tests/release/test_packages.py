@@ -20,6 +20,7 @@ BLOCKS = {section.partition("\n")[0]: "".join(re.findall(r"```sh\n(.*?)```", sec
           for section in PAGE.split("\n## ")[1:] if "```" in section}
 REMOVE = dict(re.findall(r"^\| The (\S+) \| `(.*?)` \|", PAGE.partition("\n## Uninstall")[2], re.M))
 START, STOP, KAFKA_NAMES = BLOCKS["Start the service"], BLOCKS["Uninstall"], BLOCKS["Kafka's command names"]
+CONFIG, SAMPLE = "etc/cairn/server.properties", (ROOT / "deploy/server.properties").read_text()
 EDIT = "echo num.partitions=2 >>/etc/cairn/server.properties"
 
 
@@ -130,6 +131,62 @@ def test_the_rpm_serves_and_removing_it_keeps_the_data(debian):
     check_data_kept(debian)
     assert cairn_files(debian) == []
     assert "num.partitions=2" in (debian / "etc/cairn/server.properties.rpmsave").read_text()
+
+
+OLD_CONTROL = "Package: cairn\nVersion: 0.1\nArchitecture: all\nMaintainer: none\nDescription: none\n"
+OLD_SPEC = """Name: cairn
+Version: 0.1
+Release: 1
+Summary: none
+License: none
+BuildArch: noarch
+%description
+%install
+cp -a {root}/etc %{{buildroot}}
+%files
+%dir /etc/cairn
+%config(noreplace) /etc/cairn/server.properties
+"""
+
+
+def pack_old_config(kind, directory, package):
+    """Up to fdf600c5 the packages owned the config, which had no balancer."""
+    root = directory / "old"
+    (root / CONFIG).parent.mkdir(parents=True)
+    (root / CONFIG).write_text("node.id=1\n")
+
+    if kind == "deb":
+        (root / "DEBIAN").mkdir(0o755)
+        (root / "DEBIAN/control").write_text(OLD_CONTROL)
+        (root / "DEBIAN/conffiles").write_text(f"/{CONFIG}\n")
+        run("dpkg-deb", "--build", root, package)
+    else:
+        (directory / "old.spec").write_text(OLD_SPEC.format(root=root))
+        run("rpmbuild", "--quiet", "-bb", "--define", f"_topdir {directory}/rpm", "--define", f"_dbpath {directory}/rpm/db",
+            directory / "old.spec")
+        shutil.copy(directory / "rpm/RPMS/noarch/cairn-0.1-1.noarch.rpm", package)
+
+
+@pytest.mark.parametrize("kind", ["deb", "rpm"])
+def test_only_a_new_installation_gets_the_balancer(debian, tmp_path, kind):
+    old, new = f"root/old.{kind}", "root/" + one("*." + kind).name
+    pack_old_config(kind, tmp_path, debian / old)
+    rpm = 'rpm --root "$0" --dbpath /var/lib/rpm --nodeps'
+    install, remove = {"deb": ('chroot "$0" dpkg --force-depends --install /', 'chroot "$0" dpkg --purge cairn'),
+                       "rpm": (f'{rpm} --upgrade --force "$0"/', f"{rpm} --erase cairn")}[kind]
+
+    for package in old, new, new:
+        in_namespaces(debian.path, install + package)
+        assert (debian / CONFIG).read_text() == "node.id=1\n"
+    in_namespaces(debian.path, remove)
+    assert not (debian / CONFIG).exists()
+
+    for package in new, new:
+        in_namespaces(debian.path, install + package)
+        assert (debian / CONFIG).read_text() == SAMPLE and "\nbalancer.enable=true\n" in SAMPLE
+        assert debian.shell(f"stat -c '%G %a' /{CONFIG}") == "cairn 640\n"
+    in_namespaces(debian.path, remove)
+    assert not (debian / CONFIG).exists()
 
 
 def test_the_tarball_installs_serves_and_uninstalls(debian):

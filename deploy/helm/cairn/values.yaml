@@ -18,6 +18,7 @@ clusterDomain: cluster.local
 fullnameOverride: ""
 
 # Lines of server.properties, such as `num.partitions: 6`. They go into a ConfigMap: use extraEnv for secrets.
+# `balancer.enable` defaults to true in a new cluster; an upgrade does not switch it on.
 config: {}
 extraEnv: []
 

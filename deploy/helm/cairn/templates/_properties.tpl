@@ -35,6 +35,9 @@ default.replication.factor: {{ min 3 .Values.controllers }}
 min.insync.replicas: {{ min 2 .Values.controllers }}
 # A controller that starts with an empty volume becomes a voter again.
 controller.quorum.auto.join.enable: true
+{{- if and (include "cairn.balancesByDefault" .) (not (hasKey (.Values.config | default dict) "confluent.balancer.enable")) }}
+balancer.enable: true
+{{- end }}
 {{- if .Values.sasl.secretName }}
 sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 {{- end }}
@@ -42,6 +45,19 @@ sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 {{- $name := include "cairn.name" . }}
 schema.registry.allowed.hosts: {{ $name }}.{{ .Release.Namespace }},{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
+{{- end -}}
+
+{{/*
+"true" for a cluster that was created with the balancer on, which its ConfigMap records. Neither an upgrade nor an
+installation onto existing claims switches it on, because it may move replicas that were placed by hand.
+*/}}
+{{- define "cairn.balancesByDefault" -}}
+{{- $name := include "cairn.name" . -}}
+{{- if .Release.IsUpgrade -}}
+  {{- dig "metadata" "annotations" "cairn/balances-by-default" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) -}}
+{{- else if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) -}}
+  true
+{{- end -}}
 {{- end -}}
 
 {{- define "cairn.commonProperties" -}}

@@ -4,6 +4,10 @@ metadata:
   name: {{ include "cairn.name" . }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "cairn.labels" . | nindent 4 }}
+  {{- with include "cairn.balancesByDefault" . }}
+  annotations:
+    cairn/balances-by-default: {{ quote . }}
+  {{- end }}
 data:
   client.properties: |
     {{- include "cairn.clientProperties" . | nindent 4 }}
