@@ -110,6 +110,8 @@
     ROW(API_ACT_AS, 0, 0, 0, ON_BROKER, handle_act_as, &all->security)                                       \
     ROW(API_UPDATE_TIER, 0, 0, 0, ON_CONTROLLER, handle_update_tier, &all->controller)                       \
     ROW(API_ALTER_MIRROR, 0, 0, 0, ON_BOTH, handle_alter_mirror, &all->controller)                           \
+    ROW(API_ALTER_BALANCER, 0, 0, 0, ON_BOTH, handle_alter_balancer, &all->controller)                       \
+    ROW(API_DESCRIBE_BALANCER, 0, 0, 0, ON_BOTH, handle_describe_balancer, &all->controller)                 \
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \
     ROW(API_DESCRIBE_MIRRORS, 0, 0, 0, ON_BROKER, handle_describe_mirrors, &all->admin)                      \
     ROW(API_DESCRIBE_NODE, 0, 0, 0, ON_BROKER, handle_describe_node, &all->admin)                            \

@@ -9,8 +9,8 @@
  *   balancer.c     a round; since when each broker is down
  *   reports.c      the brokers' disks and sizes, from their heartbeats
  *   moves.c        starting planned moves, and watching those that run
- *   commands.c     AlterBalancer; maintenance.c has the check before a node is stopped
- *   status.c       DescribeBalancer
+ *   commands.c     AlterBalancer; stop_check.c has the check before a node is stopped
+ *   status.c       DescribeBalancer; stalls.c has its texts
  *
  * NEVER does it move a partition without a leader, elect uncleanly, touch a manual reassignment or the
  * voters, or change a replication factor or unregister a broker unasked.
@@ -23,11 +23,11 @@
 #include "broker/controller/controller.h"
 
 struct balancer;
-struct plan;
+struct balancer_plan;
 
 struct voter_health {
     struct id_list all;
-    struct id_list in_sync; /* They have fetched a moment ago, and lack nothing that is committed. */
+    int64_t caught_up_ms[REPLICAS_MAX]; /* When each of them last had the whole metadata log. */
 };
 
 struct balancer *balancer_new(struct controller *controller, int64_t now_ms);
@@ -35,12 +35,13 @@ void balancer_free(struct balancer *balancer);
 
 /* false: it is off, and has nothing to finish or to report. Then it needs no tick. */
 bool balancer_is_active(const struct balancer *balancer, int64_t now_ms);
-/* May decide records. Returns when to call it again. */
+/* May decide records. Returns when to call it again; INT64_MAX: when it is active again. */
 int64_t balancer_tick(struct balancer *balancer, int64_t now_ms);
 
-/* NULL: no plan is due. The caller runs plan_run() on it, and then returns it or calls plan_free(). */
-struct plan *balancer_begin_plan(struct balancer *balancer, int64_t now_ms);
-void balancer_take_plan(struct balancer *balancer, struct plan *plan, int64_t now_ms);
+/* NULL: no plan is due. The caller runs balancer_plan_run() on it, and then returns it or calls
+ * balancer_plan_free(). */
+struct balancer_plan *balancer_begin_plan(struct balancer *balancer, int64_t now_ms);
+void balancer_take_plan(struct balancer *balancer, struct balancer_plan *plan, int64_t now_ms);
 
 /* Of a heartbeat that the controller has accepted. Returns the response's `usage_wanted`. */
 int32_t balancer_on_heartbeat(struct balancer *balancer, const struct broker_heartbeat_request *request,

@@ -258,6 +258,14 @@ static void take_endpoints(const struct broker_registration_request *request, st
     }
 }
 
+static void take_features(const struct broker_registration_request *request, struct broker_feature *supported)
+{
+    for (int32_t i = 0; i < request->features.count; i++)
+        supported[i] = (struct broker_feature){request->features.items[i].name,
+                                               request->features.items[i].min_supported_version,
+                                               request->features.items[i].max_supported_version};
+}
+
 /* A running broker has added or removed a listener. It keeps its epoch and its partitions. */
 static void amend_endpoints(struct controller *controller, const struct meta_broker *old,
                             const struct broker_registration_request *request)
@@ -294,10 +302,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
     take_endpoints(request, endpoints);
     struct broker_feature supported[BROKER_FEATURES_MAX];
-    for (int32_t i = 0; i < request->features.count; i++)
-        supported[i] = (struct broker_feature){request->features.items[i].name,
-                                               request->features.items[i].min_supported_version,
-                                               request->features.items[i].max_supported_version};
+    take_features(request, supported);
     const char *lacking = find_lacking(controller, supported, request->features.count);
     if (lacking) {
         log_event(controller->logger, LOG_WARN, "controller",
@@ -315,6 +320,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     if (old)
         former = disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
+    const struct meta_broker marks = known ? *old : (struct meta_broker){0};
     live = live_broker(controller, request->broker_id); /* Nothing is kept of a stranger who is refused. */
     controller_forget_logs(live);
     if (old && !has_bug(BUG_REGISTERED_OVER))
@@ -335,7 +341,9 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .features = supported,
                    .feature_count = request->features.count > 0 ? request->features.count : 0,
                    .fenced = true,
-                   .cordoned = cordoned}};
+                   .cordoned = cordoned,
+                   .removing = marks.removing,
+                   .repairs_held_until_ms = marks.repairs_held_until_ms}};
     controller_decide(controller, &record);
     live->heard_ms = now_ms;
     controller_hears(controller, live->id, now_ms);

@@ -1,6 +1,7 @@
 /* config_values.c - see config_values.h. */
 #include "broker/controller/config_values.h"
 
+#include "broker/metadata/balancing.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/sasl/oauth.h"
 #include "broker/telemetry/subscriptions.h"
@@ -185,6 +186,8 @@ static const char *broker_key_fault(const struct dynamic_config *config, struct 
                "prefix";
     if (config->per_broker && str_empty(name))
         return "Cannot update these configs at default cluster level, broker id must be specified";
+    if (is_balancer_config(key) && !str_empty(name))
+        return "The balancer's configs apply to the whole cluster; set them without a broker id";
     if (str_empty(key) || key.size >= OPTION_NAME_MAX || str_has_nul(key))
         return "A config name must be 1 to 255 bytes long and contain no NUL character";
     return NULL;

@@ -48,6 +48,8 @@ static void check_partition(const struct image *image, const struct meta_partiti
     verify(check_subset(replicas, replicas) != 0);
     verify(!(isr & check_subset(&partition->eligible, replicas)));
     verify(!(check_subset(&partition->adding, replicas) & check_subset(&partition->removing, replicas)));
+    verify(implies(partition->move_reason || partition->former_count,
+                   partition->adding.count || partition->removing.count));
     verify(partition->leader_epoch >= 0);
     verify(partition->partition_epoch >= 0);
     if (partition->leader < 0)

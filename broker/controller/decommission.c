@@ -15,7 +15,7 @@ static bool has_cordon_config(const struct image *image, int32_t id)
 
 bool decommission_is_cordoned(const struct image *image, const struct meta_broker *broker)
 {
-    return broker->cordoned || has_cordon_config(image, broker->id);
+    return broker->cordoned || broker->removing || has_cordon_config(image, broker->id);
 }
 
 /* A replica that a reassignment is still filling does not count, nor does one on an unregistered broker. */
@@ -48,12 +48,12 @@ void decommission_unregister(struct controller *controller, const struct unregis
     int64_t stranded = broker ? count_only_replicas(controller->image, id) : 0;
     if (stranded) {
         response->error_code = KE_INVALID_REQUEST;
-        response->error_message = arena_printf(
-            arena,
-            "Broker %d has the only replica of %lld partitions. Start it and run `cairn rebalance "
-            "--exclude-broker %d --execute`. If its disk is lost, delete those topics, or start it with an "
-            "empty one.",
-            id, (long long)stranded, id);
+        response->error_message =
+            arena_printf(arena,
+                         "Broker %d has the only replica of %lld partitions. Start it and run `cairn broker "
+                         "remove %d`. If its disk is lost, delete those topics, or start it with an "
+                         "empty one.",
+                         id, (long long)stranded, id);
         return;
     }
 

@@ -8,6 +8,7 @@
  * lets another replica lead, which may lose records, or one that is damaged where no other has any.
  */
 #include "broker/controller/controller.h"
+#include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
 
 #include "common/bugs.h"
@@ -78,7 +79,7 @@ static void elect(const struct controller *controller, struct meta_partition *ne
 {
     int32_t preferred = next->replicas.ids[0];
     if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) && can_lead(controller, next, preferred) &&
-        !has_too_little(controller, next, preferred)) {
+        !has_too_little(controller, next, preferred) && !maintenance_has(controller->image, preferred)) {
         next->leader = preferred;
         return;
     }
@@ -171,7 +172,7 @@ static bool same(const struct meta_partition *a, const struct meta_partition *b)
            ids_eq(&a->isr, &b->isr) && ids_eq(&a->eligible, &b->eligible) &&
            ids_eq(&a->last_eligible, &b->last_eligible) && ids_eq(&a->adding, &b->adding) &&
            ids_eq(&a->removing, &b->removing) && ids_eq(&a->offline, &b->offline) &&
-           ids_eq(&a->blank, &b->blank) && a->damaged == b->damaged;
+           ids_eq(&a->blank, &b->blank) && a->damaged == b->damaged && a->move_reason == b->move_reason;
 }
 
 /*
@@ -220,6 +221,7 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
             drop_absent(controller, next);
         end_move(next, min_isr);
     }
+    maintenance_spare_leader(controller, next);
     next->damaged &= (next->leader < 0 || next->leader == meta_damaged(next)) &&
                      (!old.damaged || meta_damaged(next) == meta_damaged(&old));
     keep(&next->blank, &next->replicas);

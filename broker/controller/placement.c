@@ -50,7 +50,7 @@ static bool has_rack(const struct ring *ring, const struct id_list *placed, cons
 
 static bool is_away(const struct meta_broker *broker)
 {
-    return broker->fenced || broker->in_shutdown;
+    return broker->fenced || broker->in_shutdown || broker->in_maintenance;
 }
 
 /*

@@ -7,20 +7,45 @@
  */
 #include "broker/controller/controller.h"
 
-/* What the assignment will be when everything has moved: the targets stand first, in their order. */
-static struct id_list target_of(const struct meta_partition *partition)
+#include "broker/metadata/balancing.h"
+#include "broker/metadata/levels.h"
+#include "common/bugs.h"
+
+static void forget_move(struct meta_partition *next)
 {
-    struct id_list target = partition->replicas;
-    for (int32_t i = 0; i < partition->removing.count; i++)
-        ids_remove(&target, partition->removing.ids[i]);
-    return target;
+    next->adding.count = next->removing.count = 0;
+    next->move_reason = MOVE_MANUAL;
+    next->former_count = 0;
+}
+
+static bool may_store_order(const struct controller *controller)
+{
+    struct buf why = {0};
+    bool is_supported = controller_supports_level(controller, CAIRN_BALANCER, &why);
+    buf_free(&why);
+    return is_supported;
+}
+
+/* The targets stand first in `replicas`, so a cancellation needs to be told the order of `origin`. */
+static void store_order(const struct controller *controller, struct meta_partition *next,
+                        const struct id_list *origin)
+{
+    next->former_count = 0;
+    struct id_list natural = meta_origin(next);
+    if (!meta_is_moving(next) || ids_eq(&natural, origin) || !may_store_order(controller))
+        return;
+
+    for (int32_t i = 0; i < origin->count; i++)
+        for (int32_t at = 0; at < next->replicas.count; at++)
+            if (next->replicas.ids[at] == origin->ids[i])
+                next->former_order[next->former_count++] = (uint8_t)at;
 }
 
 void controller_finish_reassignment(struct meta_partition *next)
 {
     if (next->adding.count == 0 && next->removing.count == 0)
         return;
-    struct id_list target = target_of(next);
+    struct id_list target = meta_target(next);
     bool all = true, come = true;
     for (int32_t i = 0; i < target.count; i++)
         if (!ids_has(&next->isr, target.ids[i])) {
@@ -36,7 +61,7 @@ void controller_finish_reassignment(struct meta_partition *next)
         ids_remove(&next->offline, next->removing.ids[i]);
     }
     next->replicas = target;
-    next->adding.count = next->removing.count = 0;
+    forget_move(next);
 }
 
 /* The new replicas are deleted. One of them that counts is given up only for an old one that is in sync now:
@@ -66,11 +91,10 @@ static int16_t cancel(struct controller *controller, const struct topic *topic, 
                        "would require an unclean leader election.");
         return KE_INVALID_REPLICA_ASSIGNMENT;
     }
-    for (int32_t i = 0; i < next->adding.count; i++) {
-        ids_remove(&next->replicas, next->adding.ids[i]);
+    next->replicas = meta_origin(next);
+    for (int32_t i = 0; i < next->adding.count; i++)
         ids_remove(&next->isr, next->adding.ids[i]);
-    }
-    next->adding.count = next->removing.count = 0;
+    forget_move(next);
     controller_settle(controller, topic, next, ELECT_NEEDED);
     return KE_NONE;
 }
@@ -78,6 +102,7 @@ static int16_t cancel(struct controller *controller, const struct topic *topic, 
 static int16_t start(struct controller *controller, const struct topic *topic, struct meta_partition *next,
                      const int32_t *ids, int32_t count, struct arena *arena, struct str *message)
 {
+    struct id_list origin = meta_origin(next);
     /* A move that is under way starts over from the replicas that it began with. */
     for (int32_t i = 0; i < next->adding.count; i++)
         if (!meta_counts_on(next, next->adding.ids[i]))
@@ -96,7 +121,7 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
         }
         ids_add(&target, ids[i]);
     }
-    next->adding.count = next->removing.count = 0;
+    forget_move(next);
     next->replicas = target;
     for (int32_t i = 0; i < old.count; i++)
         if (!ids_has(&target, old.ids[i])) {
@@ -109,8 +134,44 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
         if (!ids_has(&old, target.ids[i]) || ids_has(&coming, target.ids[i]))
             ids_add(&next->adding, target.ids[i]);
     *message = STR_NULL;
+    store_order(controller, next, &origin);
     controller_settle(controller, topic, next, ELECT_NEEDED);
     return KE_NONE;
+}
+
+bool controller_move(struct controller *controller, const struct topic *topic, int32_t index,
+                     const struct id_list *target, uint8_t reason)
+{
+    const struct meta_partition *now = &topic->partitions[index];
+    struct meta_partition next = *now;
+    struct id_list origin = meta_origin(now);
+    verify(reason != MOVE_MANUAL);
+    verify(implies(meta_is_moving(now), now->move_reason != MOVE_MANUAL));
+
+    forget_move(&next);
+    next.replicas = *target;
+    for (int32_t i = 0; i < origin.count; i++) {
+        if (ids_has(target, origin.ids[i]))
+            continue;
+        if (next.replicas.count == REPLICAS_MAX)
+            return false;
+        ids_add(&next.replicas, origin.ids[i]);
+        ids_add(&next.removing, origin.ids[i]);
+    }
+    for (int32_t i = 0; i < target->count; i++)
+        if (!ids_has(&origin, target->ids[i]))
+            ids_add(&next.adding, target->ids[i]);
+
+    for (int32_t i = 0; i < now->isr.count; i++)
+        verify(ids_has(&next.replicas, now->isr.ids[i]));
+    if (has_bug(BUG_MOVE_ENDS_EARLY) && next.adding.count)
+        ids_add(&next.isr, next.adding.ids[0]);
+
+    bool only_reorders = !meta_is_moving(now) && !meta_is_moving(&next);
+    next.move_reason = meta_is_moving(&next) ? reason : MOVE_MANUAL;
+    store_order(controller, &next, &origin);
+    controller_settle(controller, topic, &next, only_reorders ? ELECT_PREFERRED : ELECT_NEEDED);
+    return true;
 }
 
 void controller_reassign(struct controller *controller,
@@ -151,7 +212,7 @@ void controller_reassign(struct controller *controller,
                 continue;
             }
             struct meta_partition next = topic->partitions[move->partition_index];
-            int32_t wanted = move->replicas.count, has = target_of(&next).count;
+            int32_t wanted = move->replicas.count, has = meta_target(&next).count;
             if (!request->allow_replication_factor_change && wanted > 0 && wanted != has) { /* KIP-860 */
                 result->error_code = KE_INVALID_REPLICATION_FACTOR;
                 result->error_message =

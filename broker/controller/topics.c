@@ -1,5 +1,6 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
 #include "broker/controller/controller.h"
+#include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/validation.h"
 
@@ -171,6 +172,7 @@ static void decide_partition(struct controller *controller, struct uuid topic_id
     else /* Nobody has written yet, so whoever comes first lacks nothing. */
         partition.eligible = *replicas;
     note_absent(controller, &partition);
+    maintenance_spare_leader(controller, &partition);
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = partition});
 }
 

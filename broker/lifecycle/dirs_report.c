@@ -20,6 +20,9 @@ enum { CALL_TIMEOUT_MS = 4000 };
 
 static bool is_cordoned(const struct registration *registration, const struct log_dir *dir)
 {
+    const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
+    if (self && self->removing)
+        return true;
     struct str item;
     const char *at = image_feature(registration->view->image, "metadata.version") < METADATA_CORDONS
                          ? NULL

@@ -242,6 +242,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     if (registration->runtime->state == NODE_STOPPED || registration->parting)
         return;
     int16_t error = err ? KE_NETWORK_EXCEPTION : response->error_code;
+    usage_on_response(&registration->usage, error ? -1 : response->usage_wanted);
     if (!error)
         registration->replicas->answered_ms = env_now(registration->runtime->env);
     if (is_registration_lost(registration, error)) {
@@ -266,7 +267,8 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
         begin_service(registration);
     }
     bool untold = registration->cordons_untold ||
-                  (registration->replicas->logs_untold && registration->runtime->state == NODE_RUNNING);
+                  ((registration->replicas->logs_untold || registration->usage.is_wanted) &&
+                   registration->runtime->state == NODE_RUNNING);
     again_in(registration, untold ? 0
                            : registration->runtime->state == NODE_RUNNING
                                ? config_int(registration->runtime->config, "broker.heartbeat.interval.ms")
@@ -332,6 +334,8 @@ static void report(struct registration *registration, bool shuts_down)
                     registration->log_dirs->dirs.items[i]->id;
     }
     tell_logs(registration, &arena, request);
+    if (registration->runtime->state == NODE_RUNNING)
+        usage_put_page(&registration->usage, registration->replicas, request);
     registration->cordons_untold = false;
     registration->reporting = true;
     channel_call(registration->quorum,
@@ -476,4 +480,5 @@ void lifecycle_free(struct registration *registration)
     timer_cancel(&registration->runtime->timers, &registration->unfenced);
     timer_cancel(&registration->runtime->timers, &registration->internal_growth.timer);
     timer_cancel(&registration->runtime->timers, &registration->stalls.timer);
+    usage_free(&registration->usage);
 }

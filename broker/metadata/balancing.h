@@ -64,6 +64,12 @@ struct balancer_settings {
 struct balancer_settings balancer_settings_of(const struct settings *settings);
 bool is_balancer_config(struct str key); /* By either name. */
 
+/* The bytes that a disk can take until that fraction of it is used. Negative: it is fuller. */
+static inline int64_t disk_room_below(int64_t total_bytes, int64_t usable_bytes, double load)
+{
+    return usable_bytes - (int64_t)((double)total_bytes * (1 - load));
+}
+
 const char *move_reason_name(enum move_reason reason);
 
 static inline bool meta_is_moving(const struct meta_partition *partition)

@@ -87,6 +87,7 @@ void node_apply(struct node *node, const struct meta_record *record)
     if (record->type == META_BROKER && uuid_eq(record->broker.incarnation, node->runtime.incarnation))
         replicas_compare_wall(&node->replicas, node->view.decided_ms);
     if (record->type == META_FEATURE ||
+        (record->type == META_BROKER && record->broker.id == node->runtime.id) ||
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(&node->registration);
     note_keys(node, record);

@@ -8,10 +8,11 @@ struct quorum;
 
 void balancing_start(struct quorum *quorum); /* With the controller. */
 void balancing_stop(struct quorum *quorum);
-/* A request or a config may have given it work. */
+/* A request may have given it work. It notices a config with the next heartbeat. */
 void balancing_wake(struct quorum *quorum);
 
 /* These need an active controller. The caller appends what is decided. */
+int32_t balancing_on_heartbeat(struct quorum *quorum, const struct broker_heartbeat_request *request);
 void balancing_alter(struct quorum *quorum, const struct alter_balancer_request *request, struct arena *arena,
                      struct alter_balancer_response *response);
 /* It starts no collection of sizes, so metrics can use it. */

@@ -3,6 +3,7 @@
 
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
+#include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
 #include "broker/quorum/watchman.h"
 #include "broker/replica/replicas.h"
@@ -175,6 +176,7 @@ static void end_controller(struct quorum *quorum)
         log_event(&quorum->runtime->logger, LOG_INFO, "controller",
                   "Renouncing the leadership: this node is no longer the active controller", "epoch=%d",
                   quorum->raft.durable.epoch);
+    balancing_stop(quorum);
     controller_free(quorum->controller);
     quorum->controller = NULL;
     quorum->controller_due = false;
@@ -384,6 +386,7 @@ static void start_controller(struct quorum *quorum)
     quorum_append_decided(quorum, &end);
     timer_set(&quorum->runtime->timers, &quorum->controller_timer, env_now(quorum->runtime->env));
     watchman_look_around(quorum);
+    balancing_start(quorum);
 }
 
 /*

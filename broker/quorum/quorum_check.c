@@ -1,4 +1,5 @@
 /* quorum_check.c - the invariants of struct quorum; those of Raft itself are in raft/. */
+#include "broker/balancer/balancer.h"
 #include "broker/controller/controller.h"
 #include "broker/quorum/quorum.h"
 
@@ -21,8 +22,11 @@ static void check_controller(const struct quorum *quorum)
     const struct controller *controller = quorum->controller;
     verify(implies(quorum->controller_due || quorum->change_due, quorum->seen_role == RAFT_LEADER));
     verify(timer_is_set(&quorum->controller_timer) == (controller != NULL));
+    verify((quorum->balancer != NULL) == (controller != NULL));
+    verify(implies(timer_is_set(&quorum->balancer_timer), controller != NULL));
     if (!controller)
         return;
+    balancer_check(quorum->balancer);
     verify(quorum->seen_role == RAFT_LEADER);
     verify(!quorum->controller_due);
     /* The controller decides on its own copy, which is ahead by what is not committed. */

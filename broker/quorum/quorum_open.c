@@ -1,6 +1,7 @@
 /* quorum_open.c - what a node needs to take part in the quorum: its log, and where the others are. */
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/peers.h"
+#include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
@@ -485,6 +486,7 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
 
 void quorum_close(struct quorum *quorum)
 {
+    balancing_stop(quorum);
     controller_free(quorum->controller);
     quorum->controller = NULL; /* Whoever waits for the quorum may look. */
     timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);

@@ -240,6 +240,7 @@ static struct plog *close_but_log(struct partition *partition)
     list_unlink(&partition->touched);
     list_unlink(&partition->pending_isr);
     scrubbing_leave(partition);
+    moving_leave(partition);
     tiered_free(partition);
     struct partition_key key = {partition->topic_id, partition->index};
     map_remove(&replicas->partitions, &key, sizeof key);
@@ -365,6 +366,8 @@ static void put_away(struct partition *partition, bool keep)
         replicas_remove_later(replicas, partition->former, 0);
     struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);
+    if (log && !keep)
+        moving_note_freed(replicas, dir, plog_size(log));
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));

@@ -17,15 +17,18 @@
 struct log_dir;
 struct meta_partition;
 struct partition;
+struct plog;
+struct plog_slice;
 struct replicas;
 
 struct moves_in {
     int64_t bytes_per_second; /* -1: there is no throttle. */
-    int32_t count;            /* Partitions that have `moves_in`. */
+    int32_t count;            /* Partitions that have `moves_in`. Atomic. */
 };
 
-struct move_pace {  /* Of one replica, in its fetcher. */
-    double paid_ms; /* The time at which its share of the rate has paid for all that it has received. */
+struct move_pace {       /* Of one replica, in its fetcher. */
+    double paid_ms;      /* The time at which its share of the rate has paid for all that it has received. */
+    double bytes_per_ms; /* That share, when `paid_ms` was set. */
 };
 
 struct freed_replica { /* It was removed, and its files may still be on the disk. */
@@ -43,7 +46,11 @@ int32_t move_pace_fetch_bytes(const struct move_pace *pace, const struct partiti
                               int64_t now_ms);
 void move_pace_count(struct move_pace *pace, const struct partition *partition, int64_t bytes,
                      int64_t now_ms);
-int64_t move_pace_wait_ms(const struct move_pace *pace, int64_t now_ms); /* 0: it may fetch. */
+/* 0: it may fetch. */
+int64_t move_pace_wait_ms(struct move_pace *pace, const struct partition *partition, int64_t now_ms);
+
+/* For the leader: ends a slice from `offset` between two batches, so that no part is sent twice. */
+void moving_trim_slice(struct plog *log, int64_t offset, struct plog_slice *slice);
 
 /* The open directory with the most room below balancer.disk.max.load; NULL: there is none. */
 struct log_dir *moving_choose_dir(const struct replicas *replicas);

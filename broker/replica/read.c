@@ -231,6 +231,8 @@ static void read_local(struct partition *partition, const struct read_want *want
     bool careful = follower && !ids_has(&partition->state.isr, want->replica_id);
     struct plog_want range = {want->offset, limit, want->max_bytes, want->whole_batch, careful};
     enum err err = plog_read(log, &range, &result->slice);
+    if (!err && careful && result->slice.size && move_is_filling(&partition->state, want->replica_id))
+        moving_trim_slice(log, want->offset, &result->slice);
     if (err == ERR_IO)
         partition_fail_dir(partition, err);
     if (!err && result->slice.size && want->committed_only && !want->bare)

@@ -132,6 +132,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
     const struct meta_partition before = partition->state;
     bool renewed = false;
     partition->state = *state;
+    moving_take_state(partition);
     mirrored_take_phase(partition);
     if (known && partition->role == PARTITION_LEADER) {
         /* A snapshot tells it again. What this leader has proposed since may have been accepted, and counts.

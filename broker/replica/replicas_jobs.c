@@ -496,4 +496,5 @@ void replicas_stop_jobs(struct replicas *replicas)
     for (size_t i = 0; i < replicas->garbage.count; i++)
         mem_free(replicas->garbage.items[i].path);
     vec_free(&replicas->garbage);
+    vec_free(&replicas->freed);
 }

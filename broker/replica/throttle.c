@@ -6,6 +6,7 @@
  * All throttled replicas of a broker share its rate.
  */
 #include "broker/replica/throttle.h"
+#include "broker/metadata/balancing.h"
 #include "common/bugs.h"
 
 #include <stdlib.h>
@@ -23,6 +24,7 @@ static const char *const window_names[COPY_KINDS] = {"replication.quota.window.s
 
 void replicas_set_rates(struct replicas *replicas)
 {
+    replicas->moves_in.bytes_per_second = balancer_settings_of(replicas->settings).throttle_bytes;
     for (int kind = 0; kind < COPY_KINDS; kind++) {
         const char *rate = broker_setting(replicas->settings, rate_names[kind]);
         double per_second = rate ? strtod(rate, NULL) : UNLIMITED;

@@ -360,6 +360,11 @@ static void put_partition(struct fetched *fetched, struct arena *arena, struct f
     /* Without room it still has to hear what is deleted. Who asks for nothing does not count as keeping up.
      */
     fetched->full = partition->dir->full;
+    if (partition->moves_in) {
+        fetched->fetcher->move_named_in = fetched->named_in;
+        max_bytes =
+            move_pace_fetch_bytes(&fetched->pace, partition, max_bytes, env_now(partition->replicas->env));
+    }
     out->partition_max_bytes = fetched->full ? 0 : max_bytes > 0 ? max_bytes : 1;
 }
 
@@ -402,6 +407,8 @@ static bool is_pausing(struct fetched *fetched, bool needs_reservation)
     }
     int64_t wait_ms =
         fetched->partition->throttled[COPY_IN] ? fetched_throttle_ms(fetched, needs_reservation) : 0;
+    if (wait_ms <= 0 && fetched->partition->moves_in)
+        wait_ms = move_pace_wait_ms(&fetched->pace, fetched->partition, now);
     if (wait_ms > 0)
         fetched_pause(fetched, wait_ms);
     return wait_ms > 0;
@@ -465,6 +472,9 @@ static bool has_news(const struct fetcher *fetcher)
 {
     list_each(&fetcher->due, link) {
         struct fetched *fetched = fetched_of(link);
+        /* That request returns at once. If it were overtaken, the leader would send its records twice. */
+        if (fetched->partition->moves_in && fetcher->move_named_in > fetcher->answered)
+            continue;
         if (fetched->partition->log && has_changed(fetched) && !is_pausing(fetched, false))
             return true;
     }

@@ -33,6 +33,7 @@ struct fetcher {
     int64_t queued_ms, tried_ms; /* When it first and last tried to reserve in this turn; 0: it has not. */
     int64_t turn_count;          /* Its reservations in this turn. */
     int64_t yields_until_ms;     /* It reserves nothing before this time. */
+    int64_t move_named_in;       /* The last request that has named a partition that moves in. */
 };
 
 struct partition_id {
@@ -55,6 +56,7 @@ struct fetched {                  /* A partition as its leader last heard of it.
     int64_t pause_until_ms;
     int64_t retry_ms;  /* How long it paused last; 0: all is well. */
     bool awaits_flush; /* That is why it pauses. */
+    struct move_pace pace;
 };
 
 /* ---- fetcher.c ---- */

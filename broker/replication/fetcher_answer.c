@@ -155,6 +155,9 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     if (!err) {
         if (partition->throttled[COPY_IN] && answer->records.size > 0)
             fetched_count(fetched, answer->records.size);
+        if (partition->moves_in && partition->log->end_offset < answer->high_watermark)
+            move_pace_count(&fetched->pace, partition, answer->records.size > 0 ? answer->records.size : 0,
+                            env_now(partition->replicas->env));
         /* Without a session the leader serves them in the order of the request. */
         if (answer->records.size > 0) {
             list_unlink(&fetched->link);

@@ -13,6 +13,7 @@
 #include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/tiers.h"
+#include "broker/quorum/balancing.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 
@@ -233,6 +234,7 @@ void handle_broker_heartbeat(struct controller_api *api, struct request *request
     if (!response->error_code) {
         watch_session(api);
         request->conn->broker_id = asked->broker_id;
+        response->usage_wanted = balancing_on_heartbeat(api->quorum, asked);
     }
     /* Whoever leaves may be this very controller: those who take over have to know it before he goes. */
     reply_when_committed(api, request, response, response->should_shut_down);

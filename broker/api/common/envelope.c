@@ -7,6 +7,8 @@
  */
 #include "broker/api/common/envelope.h"
 
+#include "broker/api/common/access.h"
+#include "broker/metadata/levels.h"
 #include "broker/net/header.h"
 #include "broker/quorum/quorum.h"
 #include "common/address.h"
@@ -166,9 +168,24 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
     }
 }
 
+/* An older controller would close the connection that all forwarded requests share. */
+static bool is_too_new(const struct api_common *common, const struct request *request)
+{
+    int32_t leader = raft_known_leader(&common->quorum->raft);
+    return (request->key == API_ALTER_BALANCER || request->key == API_DESCRIBE_BALANCER) && leader >= 0 &&
+           leader != common->runtime->id && !node_supports_level(common->view->image, leader, CAIRN_BALANCER);
+}
+
 void forward(struct request *request)
 {
     struct api_common *common = api_common_of(request);
+    if (is_too_new(common, request)) {
+        request_refuse(
+            request, KE_UNSUPPORTED_VERSION,
+            STR("The active controller does not support cairn.version 6, which the balancer needs; "
+                "finish the rolling upgrade first."));
+        return;
+    }
     if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&common->quorum->raft) < 0) {
         if (env_now(common->runtime->env) - request->arrived_ms < LEADERLESS_WAIT_MS &&
             !common->runtime->closing)
