@@ -375,7 +375,7 @@ static void resume(const struct command *command)
 {
     if (!balancer_settings_of(&command->controller->settings).is_enabled)
         command->response->warning =
-            STR("The balancer is off. To switch it on: cairn config set balancer.enable=true");
+            STR("The balancer is off. To switch it on: cairn config set balancer.enable=true --all-brokers");
     balancer_set_flag(command->balancer, BALANCER_PAUSED, false);
 }
 

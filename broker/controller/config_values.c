@@ -187,7 +187,7 @@ static const char *broker_key_fault(const struct dynamic_config *config, struct 
     if (config->per_broker && str_empty(name))
         return "Cannot update these configs at default cluster level, broker id must be specified";
     if (is_balancer_config(key) && !str_empty(name))
-        return "The balancer's configs apply to the whole cluster; set them without a broker id";
+        return "The balancer's configs apply to the whole cluster; set them for all brokers";
     if (str_empty(key) || key.size >= OPTION_NAME_MAX || str_has_nul(key))
         return "A config name must be 1 to 255 bytes long and contain no NUL character";
     return NULL;

@@ -49,7 +49,9 @@ def definitions():
 
 @functools.cache
 def api_keys():
-    return {name: int(text.split()[1]) for name, text in definitions().items()}
+    """As they are on the wire, where Cairn's own begin at 31000."""
+    keys = {name: int(text.split()[1]) for name, text in definitions().items()}
+    return {name: key if key < 95 else key - 95 + 31000 for name, key in keys.items()}
 
 
 @functools.cache
