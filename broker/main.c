@@ -117,10 +117,14 @@ const struct command commands[] = {
     {"txn describe", cli_txn_describe, "TOPIC", "Show a topic's producers and their open transactions"},
     {"txn abort", cli_txn_abort, "TOPIC [--partition N] [--producer ID] [--epoch N] [--coordinator-epoch N]",
      "Abort a hanging transaction in a partition"},
-    {"rebalance", cli_rebalance, "[--dry-run|--execute|--cancel] [--exclude-broker ID]... [--throttle BYTES]",
-     "Plan a partition reassignment that balances the brokers; --execute runs it, --cancel cancels it;\n"
-     "      --exclude-broker cordons and empties a broker; --throttle limits replication in bytes per "
-     "second"},
+    {"rebalance", cli_rebalance,
+     "[--dry-run|--execute|--cancel|--status|--resume] [--exclude-broker ID]... [--repair-only] "
+     "[--max-moves N] [--throttle BYTES]",
+     "Plan a partition reassignment that balances the brokers; --execute runs it, N moves at a time for\n"
+     "      each broker (default 5); --throttle limits its replication in bytes per second;\n"
+     "      --exclude-broker cordons and empties a broker; --repair-only moves only the replicas of brokers\n"
+     "      that are down or excluded; --status shows what moves, why, and what stalls it; --cancel cancels\n"
+     "      all moves, removals and replication changes, and pauses the balancer until --resume"},
     {"mirror create", cli_mirror_create, MIRROR_SETTINGS,
      "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"
      "      offsets; FILE is a client.properties for it; --throttle limits each broker in bytes per second"},

@@ -63,7 +63,7 @@ static bool covers_all_brokers(const struct rebalance *it)
     for (size_t i = 0; i < it->carriers.count; i++)
         if (it->carriers.items[i].is_excluded || !it->carriers.items[i].has_responded)
             return false;
-    return true;
+    return it->balance.scope == BALANCE_ALL && !it->balancer_count;
 }
 
 /* Yields whether there is anything to do. */
@@ -120,16 +120,6 @@ static int complain_stuck(struct rebalance *it, bool excluded)
 
 /* ---- the command ---- */
 
-static int cancel(struct rebalance *it, const moving_partitions *moving)
-{
-    struct table table = table_of(it->args, "topic partition");
-    if (!moving->topics.count && !table.json)
-        printf("No partition reassignment is in progress.\n");
-    int status = moving->topics.count ? rebalance_cancel(it, moving, &table) : 0;
-    table_print_if_json(&table);
-    return rebalance_finish(it) | status;
-}
-
 static int count_unseen(const struct rebalance *it)
 {
     int unseen = 0;
@@ -148,6 +138,8 @@ static bool must_be_empty(const struct rebalance *it, int32_t place)
 static int count_left(const struct rebalance *it)
 {
     int left = count_unseen(it);
+    for (size_t i = 0; i < it->carriers.count; i++)
+        left += must_be_empty(it, (int32_t)i) ? it->carriers.items[i].departing : 0;
     for (size_t p = 0; p < it->partitions.count; p++) {
         const struct id_list *replicas = &it->partitions.items[p].before;
         for (int32_t i = 0; i < replicas->count; i++)
@@ -168,6 +160,11 @@ static int complain_left(struct rebalance *it)
     if (count_left(it))
         fprintf(stderr, "cairn: %d replicas are still on %s\n", count_left(it),
                 arg_text(it->args, "--exclude-broker", NULL) ? "excluded brokers" : "brokers that are down");
+    if (count_left(it) && it->balancer_count)
+        fprintf(stderr,
+                "cairn: the balancer is moving %d partitions, which this command does not wait for; "
+                "see `cairn rebalance --status`\n",
+                it->balancer_count);
     if (count_unseen(it))
         fprintf(stderr, "cairn: %d of them belong to topics that you are not authorized to describe\n",
                 count_unseen(it));
@@ -207,12 +204,12 @@ static void cordon_excluded(struct rebalance *it)
     rebalance_look(it);
 }
 
-static int execute(struct rebalance *it, const moving_partitions *moving, int64_t throttle)
+static int execute(struct rebalance *it)
 {
     bool excludes = arg_text(it->args, "--exclude-broker", NULL) != NULL;
-    if (moving->topics.count) { /* An earlier command, or somebody else's, is not done. */
-        if (rebalance_cancel_futile(it, moving) || rebalance_throttle(it, moving, throttle) ||
-            rebalance_follow(it))
+    bool adopts = it->manual_count > 0; /* An earlier command, or somebody else's, is not done. */
+    if (adopts) {
+        if (rebalance_adopt(it) || rebalance_follow_running(it) == FOLLOW_BLOCKED)
             return 1;
         rebalance_look(it);
     }
@@ -221,50 +218,80 @@ static int execute(struct rebalance *it, const moving_partitions *moving, int64_
 
     bool any = print_plan(it);
     if (complain_stuck(it, true))
-        return moving->topics.count ? rebalance_finish(it) | 1 : 1; /* Their throttle has to go. */
+        return adopts ? rebalance_finish(it) | 1 : 1; /* Their throttle has to go. */
     int status = complain_stuck(it, false) && !excludes;
+    if (any && rebalance_prepare(it))
+        return rebalance_finish(it) | 1;
 
-    status |= any && rebalance_start(it, throttle);
-    if (any && rebalance_follow(it))
+    enum follow_result result = any ? rebalance_follow_plan(it) : FOLLOW_DONE;
+    if (result == FOLLOW_BLOCKED)
         return 1; /* The moves go on later, so their throttle stays. */
+
     status |= rebalance_finish(it);
-    return status ? status : complain_left(it);
+    if (!status)
+        status = complain_left(it);
+    return status || (result == FOLLOW_INCOMPLETE && !excludes);
+}
+
+static int dry_run(struct rebalance *it)
+{
+    bool any = print_plan(it);
+    int status = complain_stuck(it, true);
+    complain_stuck(it, false);
+
+    if (it->manual_count || it->balancer_count)
+        fprintf(stderr, "A reassignment is already in progress; the plan assumes that it completes.\n");
+    if (any)
+        fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
+    return status;
+}
+
+/* NULL: the options fit together. */
+static const char *find_misuse(const struct args *args)
+{
+    bool run = arg_flag(args, "--execute"), back = arg_flag(args, "--cancel");
+    int others = arg_flag(args, "--status") + arg_flag(args, "--resume");
+    bool excludes = arg_text(args, "--exclude-broker", NULL) != NULL;
+
+    if (run + back + others + arg_flag(args, "--dry-run") > 1)
+        return "use only one of --dry-run, --execute, --cancel, --status and --resume";
+    if (!run && arg_text(args, "--throttle", NULL))
+        return "--throttle requires --execute";
+    if (!run && arg_text(args, "--max-moves", NULL))
+        return "--max-moves requires --execute";
+    if (back && excludes)
+        return "--cancel cancels all reassignments; use it without --exclude-broker";
+    if ((back || others) && (excludes || arg_flag(args, "--repair-only")))
+        return "--exclude-broker and --repair-only choose a plan; use them with --dry-run or --execute";
+    return NULL;
 }
 
 int cli_rebalance(const struct args *args)
 {
-    struct rebalance it = {.args = args};
-    struct arena arena = {0};
-    bool run = arg_flag(args, "--execute"), back = arg_flag(args, "--cancel");
-    int64_t throttle = arg_int(args, "--throttle", -1, 1, INT64_MAX);
-    if (run + back + arg_flag(args, "--dry-run") > 1 || (throttle >= 0 && !run)) {
-        fprintf(stderr,
-                "cairn: use only one of --dry-run, --execute and --cancel; --throttle requires --execute\n");
+    enum { MOVES_DEFAULT = 5 };
+    struct rebalance it = {.args = args,
+                           .throttle = arg_int(args, "--throttle", -1, 1, INT64_MAX),
+                           .moves_max = (int32_t)arg_int(args, "--max-moves", MOVES_DEFAULT, 1, INT32_MAX)};
+    const char *misuse = find_misuse(args);
+    if (misuse) {
+        fprintf(stderr, "cairn: %s\n", misuse);
         return 2;
     }
-    if (back && arg_text(args, "--exclude-broker", NULL)) {
-        fprintf(stderr, "cairn: --cancel cancels all reassignments; use it without --exclude-broker\n");
-        return 2;
-    }
+    if (arg_flag(args, "--status"))
+        return rebalance_status(args);
+    if (arg_flag(args, "--resume"))
+        return rebalance_resume(args);
+
+    int status;
     it.client = client_open(args);
-    rebalance_look(&it);
-    const moving_partitions *moving = rebalance_moving(it.client, &arena);
-    int status = 0;
-    if (back) {
-        status = cancel(&it, moving);
-    } else if (run) {
-        status = execute(&it, moving, throttle);
+    if (arg_flag(args, "--cancel")) {
+        status = rebalance_cancel_all(&it);
     } else {
-        bool any = print_plan(&it);
-        status = complain_stuck(&it, true);
-        complain_stuck(&it, false);
-        if (moving->topics.count)
-            fprintf(stderr, "A reassignment is already in progress; the plan assumes that it completes.\n");
-        if (any)
-            fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
+        rebalance_look(&it);
+        status = arg_flag(args, "--execute") ? execute(&it) : dry_run(&it);
     }
+
     rebalance_forget(&it);
     client_close(it.client);
-    arena_free(&arena);
     return status;
 }

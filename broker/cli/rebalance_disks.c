@@ -6,18 +6,6 @@
  */
 #include "broker/cli/rebalance.h"
 
-#include <stdlib.h>
-
-/* Writes go on between the measurements of two directories. */
-enum { SAME_DISK_BYTES = 16 << 20 };
-
-/* A response does not name file systems. Two disks that look alike count as one, which can only plan less. */
-static bool is_same_disk(const struct describe_log_dirs_response_result *a,
-                         const struct describe_log_dirs_response_result *b)
-{
-    return a->total_bytes == b->total_bytes && llabs(a->usable_bytes - b->usable_bytes) < SAME_DISK_BYTES;
-}
-
 void rebalance_add_dir(struct carrier *carrier, const struct describe_log_dirs_response_result *dir)
 {
     struct open_dir *added = &carrier->dirs[carrier->dir_count++];
@@ -25,12 +13,25 @@ void rebalance_add_dir(struct carrier *carrier, const struct describe_log_dirs_r
     *added = (struct open_dir){.described = dir, .disk = added, .room = room};
 
     for (struct open_dir *other = carrier->dirs; other < added; other++)
-        if (is_same_disk(other->described, dir)) {
+        if (balance_is_same_disk(other->described->total_bytes, other->described->usable_bytes,
+                                 dir->total_bytes, dir->usable_bytes)) {
             added->disk = other->disk;
             added->disk->room = room < added->disk->room ? room : added->disk->room;
             return;
         }
     carrier->disk_count++;
+}
+
+int64_t rebalance_capacity(const struct carrier *carrier)
+{
+    int64_t bytes = 0;
+    for (const struct open_dir *dir = carrier->dirs; dir < carrier->dirs + carrier->dir_count; dir++) {
+        if (dir->described->total_bytes <= 0)
+            return 0;
+        if (dir->disk == dir)
+            bytes += dir->described->total_bytes;
+    }
+    return bytes;
 }
 
 static struct open_dir *emptiest_dir(const struct carrier *carrier)

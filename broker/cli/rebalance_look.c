@@ -43,11 +43,54 @@ static void exclude_brokers(struct rebalance *it)
     }
 }
 
+/* The balancer empties a broker that is being removed, and one in maintenance is expected back. */
+static void respect_marks(struct rebalance *it, const balancer_status *status)
+{
+    for (size_t i = 0; status && i < it->carriers.count; i++) {
+        struct carrier *carrier = &it->carriers.items[i];
+        const struct describe_balancer_response_broker *marks = balancer_status_broker(status, carrier->id);
+        if (!marks)
+            continue;
+
+        if (marks->is_removing && !carrier->is_down) {
+            carrier->state = "removing";
+            it->brokers.items[i].role = BALANCE_KEEPS;
+        } else if (marks->is_in_maintenance || (carrier->is_down && marks->repairs_held_ms > 0)) {
+            carrier->state = "maintenance";
+            carrier->is_down = false;
+            it->brokers.items[i].role = BALANCE_KEEPS;
+        }
+    }
+}
+
 /* ---- partitions ---- */
+
+struct visit {
+    struct rebalance *it;
+    const balancer_status *status;
+};
+
+/* The controller elects no broker in maintenance. */
+static bool awaits_election(const struct visit *visit,
+                            const struct describe_topic_partitions_response_partition *partition)
+{
+    if (partition->replica_nodes.count < 1)
+        return false;
+
+    int32_t first = partition->replica_nodes.items[0];
+    if (partition->leader_id == first ||
+        !has_id(partition->isr_nodes.items, partition->isr_nodes.count, first))
+        return false;
+
+    const struct describe_balancer_response_broker *marks =
+        visit->status ? balancer_status_broker(visit->status, first) : NULL;
+    return !marks || !marks->is_in_maintenance;
+}
 
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
 {
-    struct rebalance *it = context;
+    const struct visit *visit = context;
+    struct rebalance *it = visit->it;
     struct str name = topic->name;
     if (!map_get_str(&it->topics, name)) { /* Otherwise it goes on from the page before. */
         name = arena_str(&it->arena, name);
@@ -64,11 +107,14 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
         to->stuck = from->leader_id < 0 || count > REPLICAS_MAX;
         for (int32_t r = 0; r < count && r < REPLICAS_MAX; r++)
             ids_add(&to->before, place_of(it, ids[r]));
-        vec_push(&it->carried,
-                 ((struct carried){name, from->partition_index,
-                                   !count || from->leader_id == ids[0] ||
-                                       !has_id(from->isr_nodes.items, from->isr_nodes.count, ids[0]),
-                                   to->stuck ? "the partition has no leader to replicate from" : NULL}));
+
+        struct carried carried = {.topic = name,
+                                  .partition = from->partition_index,
+                                  .led_by_first = !awaits_election(visit, from),
+                                  .obstacle =
+                                      to->stuck ? "the partition has no leader to replicate from" : NULL,
+                                  .leader_place = from->leader_id < 0 ? 0 : place_of(it, from->leader_id)};
+        vec_push(&it->carried, carried);
     }
 }
 
@@ -94,19 +140,65 @@ const moving_partitions *rebalance_moving(struct client *client, struct arena *a
     return moving;
 }
 
-/* Those that are on their way out count no more. */
-static void drop_leaving(struct rebalance *it)
+/* Replicas that are on their way out count no more. */
+static void note_moves(struct rebalance *it, const moving_partitions *moving)
 {
-    const moving_partitions *moving = rebalance_moving(it->client, &it->arena);
     for (int32_t t = 0; t < moving->topics.count; t++)
         for (int32_t p = 0; p < moving->topics.items[t].partitions.count; p++) {
-            const struct list_partition_reassignments_response_partition *move =
-                &moving->topics.items[t].partitions.items[p];
+            const moving_partition *move = &moving->topics.items[t].partitions.items[p];
             struct balance_partition *partition =
                 rebalance_find(it, moving->topics.items[t].name, move->partition_index);
-            for (int32_t r = 0; partition && r < move->removing_replicas.count; r++)
-                ids_remove(&partition->before, place_of(it, move->removing_replicas.items[r]));
+            if (!partition)
+                continue;
+
+            it->carried.items[partition - it->partitions.items].running = move;
+            for (int32_t r = 0; r < move->removing_replicas.count; r++) {
+                int32_t place = place_of(it, move->removing_replicas.items[r]);
+                ids_remove(&partition->before, place);
+                it->carriers.items[place].departing++;
+            }
         }
+}
+
+static void note_manual(struct rebalance *it, struct carried *carried)
+{
+    carried->manual = carried->running;
+    it->manual_count += carried->manual != NULL;
+}
+
+/* A status lists only so many moves, but counts all. */
+static bool has_only_manual_moves(const balancer_status *status)
+{
+    for (int32_t i = 0; i < status->reasons.count; i++)
+        if (str_is(status->reasons.items[i].reason, move_reason_name(MOVE_MANUAL)))
+            return status->reasons.items[i].running_count == status->running_count;
+    return false;
+}
+
+/* Where there is a balancer, a move is manual only if the status says so. */
+static void note_owners(struct rebalance *it, const balancer_status *status)
+{
+    if (!status || (status->moves.count < status->running_count && has_only_manual_moves(status))) {
+        for (size_t i = 0; i < it->carried.count; i++)
+            note_manual(it, &it->carried.items[i]);
+        return;
+    }
+
+    for (int32_t i = 0; i < status->moves.count; i++) {
+        const struct describe_balancer_response_move *move = &status->moves.items[i];
+        struct balance_partition *partition = rebalance_find(it, move->topic, move->partition);
+        if (!partition)
+            continue;
+
+        struct carried *carried = &it->carried.items[partition - it->partitions.items];
+        if (is_balancers_move(move)) {
+            it->balancer_count++;
+            carried->obstacle = "the balancer is moving it; see `cairn rebalance --status`";
+            partition->stuck = true;
+        } else {
+            note_manual(it, carried);
+        }
+    }
 }
 
 /* ---- bytes ---- */
@@ -151,6 +243,7 @@ static void weigh_broker(struct rebalance *it, struct carrier *carrier, struct b
         if (!dir->error_code && !dir->is_cordoned)
             rebalance_add_dir(carrier, dir);
     }
+    broker->capacity = rebalance_capacity(carrier);
     if (!carrier->dir_count) {
         broker->role = BALANCE_KEEPS;
         carrier->state = "cordoned";
@@ -222,6 +315,7 @@ void rebalance_forget(struct rebalance *it)
     map_free(&it->topics);
     arena_free(&it->arena);
     it->balance = (struct balance){0};
+    it->manual_count = it->balancer_count = 0;
 }
 
 void rebalance_look(struct rebalance *it)
@@ -231,14 +325,22 @@ void rebalance_look(struct rebalance *it)
     for (int32_t i = 0; i < cluster->brokers.count; i++)
         add_broker(it, cluster->brokers.items[i].broker_id, cluster->brokers.items[i].rack,
                    cluster->brokers.items[i].is_fenced ? "fenced" : NULL);
-    if (cluster_topics(it->client, NULL, 0, visit_topic, it))
+
+    const moving_partitions *moving = rebalance_moving(it->client, &it->arena);
+    struct visit visit = {it, balancer_client_describe_if_any(it->client, &it->arena)};
+    if (cluster_topics(it->client, NULL, 0, visit_topic, &visit))
         exit(1);
-    drop_leaving(it);
+    note_moves(it, moving);
+    note_owners(it, visit.status);
+
     for (size_t i = 0; i < it->brokers.count; i++)
         if (it->brokers.items[i].role == BALANCE_TAKES)
             weigh_broker(it, &it->carriers.items[i], &it->brokers.items[i]);
+    respect_marks(it, visit.status);
     exclude_brokers(it);
+
     it->looked = true;
+    it->balance.scope = arg_flag(it->args, "--repair-only") ? BALANCE_LEAVING_ONLY : BALANCE_ALL;
     it->balance.brokers = it->brokers.items;
     it->balance.broker_count = (int32_t)it->brokers.count;
     it->balance.partitions = it->partitions.items;
