@@ -59,6 +59,8 @@ const struct command commands[] = {
     {"topic describe", cli_topic_describe, "[TOPIC...]", "Show partitions, leaders and replicas"},
     {"topic add-partitions", cli_topic_add, "TOPIC... [--count N]",
      "Add one partition, or N; this can change the partition that a key maps to"},
+    {"topic set-replication", cli_topic_set_replication, "TOPIC N",
+     "Change a topic's replication factor to N, and wait until all its partitions have N replicas"},
     {"topic elect-leaders", cli_topic_elect, "", "Run a preferred leader election for all partitions"},
     {"topic offsets", cli_topic_offsets, "TOPIC... [--time WHERE]",
      "Show each partition's earliest and latest offset, and its offset at a time (-15m, 2026-01-31T12:30)"},
@@ -125,6 +127,15 @@ const struct command commands[] = {
      "      --exclude-broker cordons and empties a broker; --repair-only moves only the replicas of brokers\n"
      "      that are down or excluded; --status shows what moves, why, and what stalls it; --cancel cancels\n"
      "      all moves, removals and replication changes, and pauses the balancer until --resume"},
+    {"broker remove", cli_broker_remove, "ID [--cancel]",
+     "Cordon and drain a broker, and exit with status 0 when it is safe to stop; it is unregistered once\n"
+     "      it has stopped; the removal continues if the command is interrupted, until --cancel"},
+    {"broker maintenance", cli_broker_maintenance, "ID [--for DURATION] [--force] [--end]",
+     "Prepare a broker for a restart: move its leaders away, and hold its repairs for DURATION (default "
+     "1h);\n"
+     "      fails if stopping it would take a partition below min.insync.replicas or cost the quorum, "
+     "unless\n"
+     "      --force is given; the leaders return after the restart, or with --end"},
     {"mirror create", cli_mirror_create, MIRROR_SETTINGS,
      "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"
      "      offsets; FILE is a client.properties for it; --throttle limits each broker in bytes per second"},

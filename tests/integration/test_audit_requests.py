@@ -15,7 +15,8 @@ from listener_tools import Connection
 AUDITED = """create_acls delete_acls alter_user_scram_credentials alter_configs incremental_alter_configs
     alter_client_quotas create_delegation_token renew_delegation_token expire_delegation_token delete_topics
     delete_records delete_groups offset_delete alter_share_group_offsets delete_share_group_offsets write_txn_markers
-    elect_leaders update_features unregister_broker add_raft_voter remove_raft_voter alter_mirror schema_registry"""
+    elect_leaders update_features unregister_broker add_raft_voter remove_raft_voter alter_mirror schema_registry
+    alter_balancer"""
 READING = """fetch metadata offset_fetch find_coordinator api_versions offset_for_leader_epoch search_records
     verify_mirror get_telemetry_subscriptions"""
 KEEPING_ALL_DATA = "create_topics create_partitions alter_partition_reassignments alter_replica_log_dirs"
@@ -157,6 +158,23 @@ def test_mirrors(shared: Cluster, clusters: Callable[..., Cluster]) -> None:
         shared.cairn("mirror", action, "copy")
     for event in "created", "paused", "resumed", "deleted":
         assert authors(shared, f"mirror {event}", resource="copy") == ["ANONYMOUS"]
+
+
+def test_the_balancers_commands(clusters: Callable[..., Cluster]) -> None:
+    cluster = clusters(audit_log_enable="true", num_io_threads=2, min_insync_replicas=1, balancer_disk_max_load=1, **PATIENT)
+    cluster.cairn("broker", "remove", 1, status=1)  # It is a voter.
+    for line in "remove 1 --cancel", "maintenance 2 --force", "maintenance 2 --end":
+        cluster.cairn("broker", *line.split())
+    cluster.create("t", replicas=1)
+    cluster.cairn("topic", "set-replication", "t", 2)
+    cluster.cairn("config", "set", "balancer.enable=true", "--all-brokers")
+    for option in "--cancel", "--status", "--resume":
+        cluster.cairn("rebalance", option)
+
+    for event, broker in ("removal started", 1), ("removal cancelled", 1), ("maintenance started", 2), ("maintenance ended", 2):
+        assert authors(cluster, f"broker {event}", broker=broker) == ["ANONYMOUS"]
+    assert authors(cluster, "replication factor set", resource="t", value=2) == ["ANONYMOUS"]
+    assert authors(cluster, "balancer moves cancelled") == authors(cluster, "balancer resumed") == ["ANONYMOUS"]
 
 
 def test_voters_features_elections_and_brokers(clusters: Callable[..., Cluster]) -> None:
