@@ -300,6 +300,11 @@ CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
+build/release/planning: build/release/tests/bench/planning.o build/release/libcairn.a
+	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+-include build/release/tests/bench/planning.d
+
 INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks bench/lab_loops sim/disk)
 build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -313,11 +318,12 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 BENCH_TOOLS_apps := build/release/clients build/bench/classes/App.class
 BENCH_TOOLS_latency := build/release/clients build/release/baseline
 BENCH_TOOLS_append := build/release/generator build/release/baseline
+BENCH_TOOLS_heal := build/release/load build/release/planning
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency or append; ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append or heal; ROWS=help)
 	@deploy/deps.sh bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py
