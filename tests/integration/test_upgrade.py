@@ -1,11 +1,15 @@
-"""Stores, checkpoints and mirrors of the release in OTHER open and go on. tests/upgrade.sh runs these tests."""
+"""Stores, checkpoints and mirrors of the release in OTHER open and go on, and newer features wait for its last node.
+
+tests/upgrade.sh runs these tests.
+"""
 import os
 import re
 import subprocess
 
 import pytest
-from cluster import CAIRN, Node, wait_for
+from cluster import CAIRN, GUARD_S, Node, wait_for
 from mirror_tools import Mirror
+from schemas import call
 from test_restore import lose, offsets_of, restore, wait_for_cut
 from tiered_tools import EARLIEST, TieredCluster
 
@@ -37,6 +41,9 @@ class ReleasedCluster(TieredCluster):
     def level(self):
         return int(re.search(r"cairn.version.*FinalizedVersionLevel: (\d+)", self.cairn("kafka-features", "describe"))[1])
 
+    def level_max(self):
+        return int(re.search(r"cairn.version.*MaxVersion: (\d+)", self.cairn("kafka-features", "describe"))[1])
+
     def write(self, topic):
         """Returns the records as records() does."""
         return [(offset, value) for _, offset, value in self.fill(topic, idempotent=True).acknowledged]
@@ -56,7 +63,7 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     written = cluster.write("t")
     cluster.wait_offloaded("t")
     released_objects = set(cluster.objects("t"))
-    has_claims = int(re.search(r"cairn.version.*MaxVersion: (\d+)", cluster.cairn("kafka-features", "describe"))[1]) >= 4
+    has_claims = cluster.level_max() >= 4
 
     for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
         assert cluster.level() == (4 if has_claims else 2)
@@ -115,3 +122,48 @@ def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
     written += target.write("t")
     assert target.records("t") == written
     target.wait_healthy()
+
+
+def check_balancer_refused(cluster):
+    """At an old broker, and at a new one with an old or a new controller."""
+    for node in cluster.nodes.values():
+        for line in "broker remove 3", "broker maintenance 3", "topic set-replication t 2":
+            done = subprocess.run([CAIRN, *line.split(), "--bootstrap-server", node.address], capture_output=True, text=True,
+                                  timeout=GUARD_S, check=False)
+            assert done.returncode == 1 and re.search("upgrade", done.stderr, re.I), f"{line}: {done.stdout}{done.stderr}"
+    assert cluster.level() == 0
+
+
+def test_the_balancer_is_refused_until_the_last_node_is_upgraded(clusters):
+    cluster = clusters(balancer_disk_max_load=1)
+    if cluster.level_max() >= 6:
+        pytest.skip("OTHER has the balancer")
+    cluster.create("t")
+    written, replicas = cluster.write("t"), cluster.partition("t")["replicas"]
+
+    # An old controller stays in office for the first two restarts. Then it rolls once more, under a new one.
+    last = cluster.controller()
+    for node in cluster.nodes.values():
+        if node is not last:
+            cluster.replace_binary(node, CAIRN, "t")
+    check_balancer_refused(cluster)
+    cluster.replace_binary(last, OTHER, "t")
+    check_balancer_refused(cluster)
+
+    cluster.replace_binary(last, CAIRN, "t")
+    assert (cluster.level(), cluster.partition("t")["replicas"]) == (0, replicas)
+    assert call(last, "describe_balancer", 0)["state"] == "off"
+
+    cluster.cairn("topic", "set-replication", "t", 2)
+    wait_for(lambda: len(cluster.partition("t")["replicas"]) == 2 and cluster.level() == 6, "two replicas, and level 6")
+    assert cluster.records("t") == written
+
+
+def test_an_upgrade_applies_confluents_switch_which_the_release_only_stored(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    cluster.cairn("kafka-configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "confluent.balancer.enable=true")
+
+    cluster.replace_binary(node, CAIRN, "t")
+    assert call(node, "describe_balancer", 0)["is_enabled"]
