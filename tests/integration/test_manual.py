@@ -1,4 +1,4 @@
-"""Runs the commands of README.md, docs/operations.md and docs/security.md, as the pages have them.
+"""Runs the commands of README.md and docs/operations.md, balancer.md and security.md, as the pages have them.
 
 Only addresses and directories are substituted. What is not run as written:
 - README, `apt-get install make` and `make test`: one needs root and the other is what runs this file. `make fresh`
@@ -6,6 +6,7 @@ Only addresses and directories are substituted. What is not run as written:
 - README, `make cluster` and `make stop`: the recipes' `build/cairn` commands run, without the installation and build.
 - README, `docker compose`: it needs a Docker engine. `make compose-test` runs the same file.
 - Operations, `systemctl`: the test starts and stops the node's process itself.
+- Operations, the balancer's waits of a minute and of 15 minutes: the tests that need them lower its threshold.
 A test fails if its page gets a block that it does not run.
 """
 import contextlib
@@ -153,9 +154,13 @@ class Operator:
         terminal.hide_kafka_commands()
         self.blocks = pages.blocks("docs/operations.md")
         self.nodes = {**cluster.nodes, 4: Node(cluster, 4)}
+        self.configure("balancer.enable=true", "balancer.disk.max.load=1")  # This machine's disk may be nearly full.
         cluster.create("orders", partitions=4)
         self.produce(RECORDS)
         self.follow("Operations")
+
+    def configure(self, *configs):
+        self.cluster.cairn("config", "set", *configs, "--all-brokers")
 
     def produce(self, records):
         self.cluster.cairn("produce", "orders", "--partition", 0, text="\n".join(records) + "\n")
@@ -244,14 +249,66 @@ def test_operations_runs_without_the_links_to_cairn(terminal):
     assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / "docs/operations.md").read_text()) == []
 
 
-def test_add_and_remove_a_node(operator):
-    operator.follow("Add a node")
-    assert set(operator.voters()) == operator.brokers_with_replicas() == {1, 2, 3, 4}
-    operator.follow("Remove a node")
+def wait_until_filled(operator):
+    operator.configure("balancer.heal.broker.failure.threshold.ms=3000")
+    wait_for(lambda: 4 in operator.brokers_with_replicas(), "the balancer to fill broker 4")
+
+
+def check_removed(operator):
     del operator.cluster.nodes[4]
-    assert set(operator.voters()) == operator.brokers_with_replicas() == {1, 2, 3}
+    wait_for(lambda: operator.brokers_with_replicas() == {1, 2, 3}, "every broker to know of the moves")
+    assert set(operator.voters()) == {1, 2, 3}
     wait_for(lambda: len(operator.cluster.ask("cluster", "describe")) == 3, "broker 4 to be unregistered")
     assert operator.records() == RECORDS
+
+
+def test_add_and_remove_a_node(operator):
+    operator.follow("Add a node")
+    wait_until_filled(operator)
+    assert set(operator.voters()) == {1, 2, 3, 4}
+    operator.follow("Remove a node")
+    check_removed(operator)
+
+
+def test_a_lost_broker_is_repaired_and_then_removed(operator):
+    operator.follow("Add a node")
+    wait_until_filled(operator)
+    operator.nodes[4].kill()
+    wait_for(lambda: operator.brokers_with_replicas() == {1, 2, 3}, "the repair")
+    operator.follow("A lost broker")
+    check_removed(operator)
+
+
+def test_rebalance_and_remove_a_lost_broker_with_the_balancer_off(operator):
+    operator.configure("balancer.enable=false")
+    operator.follow("Add a node")
+    operator.follow("Rebalancing")
+    assert operator.brokers_with_replicas() == {1, 2, 3, 4}
+    operator.nodes[4].kill()
+    operator.follow("A lost broker")
+    check_removed(operator)
+
+
+def test_change_a_replication_factor(operator):
+    operator.follow("Change a replication factor")
+    wait_for(lambda: {len(row["replicas"]) for row in operator.cluster.ask("topic", "describe", "orders")} == {2}, "two replicas")
+    assert operator.records() == RECORDS
+
+
+def test_the_commands_of_the_balancer_page(cluster, terminal):
+    terminal.run("export CAIRN_BOOTSTRAP=" + cluster.bootstrap)
+    for block in pages.blocks("docs/balancer.md"):
+        for line in pages.lines(block):
+            terminal.run(line)
+
+
+def test_the_balancer_page_names_all_configs_and_stalls():
+    page, options, stalls = ((pages.ROOT / path).read_text()
+                             for path in ("docs/balancer.md", "common/options_balancer.c", "broker/balancer/stalls.c"))
+    assert set(re.findall(r"`(balancer\.[a-z.]+)`", page)) == set(re.findall(r'name = "(balancer\.[a-z.]+)"', options))
+
+    causes = re.findall(r"^\| `(\w+)` ", page.partition("\n## Stalls")[2], re.M)
+    assert sorted(causes) == sorted(re.findall(r'\[STALL_\w+\] =\s+\{"(\w+)"', stalls))
 
 
 def test_restart_and_replace_a_node(operator):
