@@ -215,6 +215,9 @@ static void print_brokers(const struct args *args, const balancer_status *status
         (json ? table_marks_json : table_marks)(&table, status, broker);
     }
     print_section(&table, "brokers");
+
+    if (!json && status->running_count)
+        printf("BYTES counts the running moves as complete.\n");
 }
 
 /* ---- the command ---- */

@@ -104,7 +104,7 @@ static bool holds_up_removal(const struct describe_balancer_response *status, co
     return stall->broker_id == broker_id || !named || !named->is_removing;
 }
 
-/* A replica stays on the broker until its copy is complete, so what has been copied is taken off. */
+/* A broker's bytes count running moves as complete, so what these still lack is added. */
 static int64_t bytes_to_drain(const struct describe_balancer_response *status,
                               const struct describe_balancer_response_broker *broker)
 {
@@ -116,12 +116,15 @@ static int64_t bytes_to_drain(const struct describe_balancer_response *status,
     int64_t left = broker->bytes;
     for (int32_t m = 0; m < status->moves.count; m++) {
         const struct describe_balancer_response_move *move = &status->moves.items[m];
-        bool has_copied = move->bytes_left >= 0 && move->bytes > move->bytes_left;
-        for (int32_t r = 0; r < move->removing.count && has_copied && left > 0; r++)
-            if (move->removing.items[r] == broker->broker_id)
-                left -= move->bytes - move->bytes_left;
+        for (int32_t r = 0; r < move->removing.count; r++) {
+            if (move->removing.items[r] != broker->broker_id)
+                continue;
+            if (move->bytes_left < 0)
+                return -1;
+            left += move->bytes_left;
+        }
     }
-    return left > 0 ? left : 0;
+    return left;
 }
 
 struct removal_progress removal_progress_of(const struct describe_balancer_response *status,

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import subprocess
 import threading
 
@@ -162,7 +163,7 @@ def test_a_removal_is_interrupted_repeated_and_cancelled(clusters, begin):  # no
     again = begin(cluster, "broker", "remove", 1)
     assert cluster.ask("broker", "remove", 1, "--cancel")[0]["state"] == "not_removing"
     code, said = outcome(again)
-    assert code == 1 and "cancelled by somebody else" in said and "2 replicas left" in said
+    assert code == 1 and "cancelled by somebody else" in said and re.search(r"2 replicas left, [1-9][0-9.]* .iB to copy", said)
     wait_for(lambda: homes(cluster, "t") == [[1, 2], [2, 1]], "the former replicas")
     cluster.cairn("broker", "remove", 1, "--cancel")
     cluster.create("wide", replicas=3)

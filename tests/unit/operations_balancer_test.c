@@ -71,18 +71,18 @@ Test(operations_balancer, only_a_marked_empty_broker_that_is_no_voter_is_safe_to
     cr_assert_eq(removal_progress_of(&status, 4).bytes_left, -1);
 }
 
-Test(operations_balancer, what_is_copied_does_not_count_as_left)
+Test(operations_balancer, the_bytes_left_are_those_that_wait_and_what_running_moves_lack)
 {
     int32_t own = 4, other = 3;
     struct describe_balancer_response_move moves[] = {{.removing = {&own, 1}, .bytes = 50, .bytes_left = 20},
-                                                      {.removing = {&own, 1}, .bytes = 9, .bytes_left = -1},
-                                                      {.removing = {&other, 1}, .bytes = 9}};
+                                                      {.removing = {&own, 1}, .bytes = 9, .bytes_left = 3},
+                                                      {.removing = {&other, 1}, .bytes_left = 9}};
     struct describe_balancer_response_broker broker = {.broker_id = 4, .replica_count = 2, .bytes = 100};
     struct describe_balancer_response status = {.brokers = {&broker, 1}, .moves = {moves, 3}};
-    cr_assert_eq(removal_progress_of(&status, 4).bytes_left, 70);
+    cr_assert_eq(removal_progress_of(&status, 4).bytes_left, 123);
 
-    broker.bytes = 10;
-    cr_assert_eq(removal_progress_of(&status, 4).bytes_left, 0);
+    moves[1].bytes_left = -1;
+    cr_assert_eq(removal_progress_of(&status, 4).bytes_left, -1);
 }
 
 Test(operations_balancer, a_removal_is_stalled_only_by_a_lasting_stall_of_its_own)
