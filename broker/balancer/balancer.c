@@ -520,15 +520,14 @@ void balancer_check(const struct balancer *balancer)
 {
     const struct watched_broker *watched;
     for (size_t at = 0; map_next(&balancer->brokers, &at, &watched);) {
-        verify(implies(watched->report, watched->down_ms < 0));
-        verify(implies(watched->report, watched->report->replicas.count == (size_t)watched->report->total));
-        verify(
-            implies(watched->incoming, watched->incoming->replicas.count < (size_t)watched->incoming->total));
+        verify(!watched->report || watched->down_ms < 0);
+        verify(!watched->report || watched->report->replicas.count == (size_t)watched->report->total);
+        verify(!watched->incoming || watched->incoming->replicas.count < (size_t)watched->incoming->total);
         verify(watched->unreported_bytes >= 0);
     }
 
-    verify(implies(balancer->plan, !balancer->plan->is_trial));
-    verify(implies(balancer->plan, balancer->plan->moves.count <= PLAN_MOVES_MAX));
-    verify(implies(balancer->plan, balancer->plan->topics.count == 0));
+    verify(!balancer->plan || !balancer->plan->is_trial);
+    verify(!balancer->plan || balancer->plan->moves.count <= PLAN_MOVES_MAX);
+    verify(!balancer->plan || balancer->plan->topics.count == 0);
     verify(implies(balancer->inquiry.verdict, balancer->inquiry.is_open));
 }
