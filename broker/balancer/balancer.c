@@ -345,7 +345,6 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
                                    .was_empty = watched->was_empty,
                                    .repair = watched->repair,
                                    .report = report,
-                                   .unreported_bytes = watched->unreported_bytes,
                                    .is_relieving = watched->is_relieving}));
 }
 
@@ -523,7 +522,6 @@ void balancer_check(const struct balancer *balancer)
         verify(!watched->report || watched->down_ms < 0);
         verify(!watched->report || watched->report->replicas.count == (size_t)watched->report->total);
         verify(!watched->incoming || watched->incoming->replicas.count < (size_t)watched->incoming->total);
-        verify(watched->unreported_bytes >= 0);
     }
 
     verify(!balancer->plan || !balancer->plan->is_trial);

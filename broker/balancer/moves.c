@@ -49,16 +49,8 @@ bool move_gains_no_ground(const struct balancer *balancer, const struct own_move
            idle_ms >= NO_GROUND_INTERVALS * balancer_interval_ms(balancer, now_ms);
 }
 
-/* Its targets' reports may be from before its last bytes. */
 static void forget_ended(struct balancer *balancer, struct own_move *move)
 {
-    for (int32_t i = 0; i < move->adding.count && move->figures.bytes_left > 0; i++) {
-        struct watched_broker *watched = balancer_watched(balancer, move->adding.ids[i]);
-        if (watched)
-            watched->unreported_bytes +=
-                move->figures.bytes_left < move->figures.size ? move->figures.bytes_left : move->figures.size;
-    }
-
     map_remove(&balancer->moves, &move->figures.key, sizeof move->figures.key);
     mem_free(move);
     balancer->is_plan_due |= balancer->moves.count == 0;
@@ -90,7 +82,6 @@ static void count_running(struct balancer *balancer)
             forget_ended(balancer, move);
             continue;
         }
-        move->adding = state->adding;
         count_move(balancer, state, 1);
     }
 }
@@ -174,7 +165,6 @@ static void start(struct balancer *balancer, const struct planned_move *move, in
 
     struct own_move *own = track(
         balancer, &(struct running_move){move->key, move->size, move->size * state->adding.count}, now_ms);
-    own->adding = state->adding;
     own->least_left = own->figures.bytes_left;
     own->gained_ms = now_ms;
 }

@@ -188,7 +188,7 @@ static enum stall_cause obstacle_of(const struct planner *planner, int32_t index
         return STALL_NO_LEADER;
     if (!has_serving_leader(state))
         return STALL_WAITING_FOR_BROKERS;
-    return planner_knows_size(planner, index) ? STALL_CAUSES : STALL_WAITING_FOR_SIZES;
+    return planner->partitions[index].has_size ? STALL_CAUSES : STALL_WAITING_FOR_SIZES;
 }
 
 static void meet_need(struct planner *planner, const struct need *need)

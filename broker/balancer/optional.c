@@ -123,5 +123,6 @@ void plan_optional(struct planner *planner)
 
     if (is_evening_wanted(planner, false))
         even_out(planner);
-    plan->is_even = !planner->has_optional_moves && !plan->waiting[MOVE_BALANCE].count;
+    plan->is_even =
+        !planner->lacks_size && !planner->has_optional_moves && !plan->waiting[MOVE_BALANCE].count;
 }

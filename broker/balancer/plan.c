@@ -113,7 +113,7 @@ static void restrict_to_optional(struct planner *planner)
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
         const struct planner_partition *partition = &planner->partitions[index];
         planner->balance.partitions[index].stuck = partition->is_planned || partition->is_excluded ||
-                                                   meta_is_moving(partition->state) ||
+                                                   !partition->has_size || meta_is_moving(partition->state) ||
                                                    !has_serving_leader(partition->state);
     }
 }

@@ -54,7 +54,6 @@ struct plan_broker {
     bool was_empty;              /* While the cluster had partitions, and it has not been filled since. */
     enum repair_wait repair;     /* Of all its replicas if it is down, otherwise of the offline ones. */
     struct usage_report *report; /* NULL: there is no recent one. */
-    int64_t unreported_bytes;    /* That moves have brought since the report. */
     bool is_relieving; /* A disk has not yet come down to its goal. balancer_plan_run() sets it again. */
 
     /* Results. */

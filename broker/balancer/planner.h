@@ -27,6 +27,8 @@ struct planner_partition {
     const struct meta_partition *state;
     int64_t *copied;           /* Of a moving one: the size of each replica in `state`. */
     int8_t disk[REPLICAS_MAX]; /* For each replica in `state`; -1: it is not reported. */
+    uint16_t in_sync;          /* A bit for each of them that was in the ISR when it was reported. */
+    bool has_size;             /* A report has a replica of it that was in the ISR. */
     bool is_excluded;          /* From relief and the later goals. */
     bool is_planned;           /* It has a move in this plan. */
 };
@@ -45,6 +47,7 @@ struct planner {
     bool has_needed_work; /* A move of goals 1 to 3, or a manual one, runs or is planned. */
     bool is_replicated;   /* Every partition has all its replicas in the ISR, apart from adding ones. */
     bool has_optional_moves;
+    bool lacks_size; /* Of some partition. */
 };
 
 /* survey.c */
@@ -52,7 +55,6 @@ void planner_survey(struct planner *planner);
 void planner_free(struct planner *planner);
 int32_t planner_place(const struct planner *planner, int32_t broker_id);
 int32_t planner_slot(const struct meta_partition *state, int32_t broker_id); /* -1: it has no replica. */
-bool planner_knows_size(const struct planner *planner, int32_t index);
 
 /* plan.c */
 /* Adds the move to the partition's `after`. */

@@ -75,7 +75,7 @@ static enum stall_cause why_stuck(const struct planner *planner, int32_t index)
         return STALL_NO_LEADER;
     if (meta_is_moving(partition->state) && partition->state->move_reason == MOVE_MANUAL)
         return STALL_MANUAL_REASSIGNMENT;
-    return STALL_WAITING_FOR_BROKERS;
+    return partition->has_size ? STALL_WAITING_FOR_BROKERS : STALL_WAITING_FOR_SIZES;
 }
 
 static void move_away(struct planner *planner, struct crowded_disk *disk, int32_t index)

@@ -81,7 +81,6 @@ static bool take_page(struct balancer *balancer, struct watched_broker *watched,
     if (page->usage_first == 0) {
         usage_report_unref(watched->incoming);
         watched->incoming = begin_report(page, now_ms);
-        watched->unreported_before = watched->unreported_bytes;
     }
     if (!watched->incoming || !add_page(watched->incoming, page))
         return false;
@@ -92,7 +91,6 @@ static bool take_page(struct balancer *balancer, struct watched_broker *watched,
     usage_report_unref(watched->report);
     watched->report = watched->incoming;
     watched->incoming = NULL;
-    watched->unreported_bytes -= watched->unreported_before;
     return true;
 }
 

@@ -17,8 +17,6 @@ struct watched_broker { /* One that is registered, or has replicas. */
 
     struct usage_report *report;   /* Its last complete one; NULL: none. */
     struct usage_report *incoming; /* The one of which pages are arriving. */
-    int64_t unreported_bytes;      /* That moves have brought since `report`... */
-    int64_t unreported_before;     /* ...and the part of them that `incoming` has. */
 
     /* By the last plan, less what has started since. */
     int64_t needed_room, optional_room;
@@ -27,7 +25,6 @@ struct watched_broker { /* One that is registered, or has replicas. */
 
 struct own_move {
     struct running_move figures;
-    struct id_list adding;
     int64_t least_left; /* The fewest bytes that it has lacked... */
     int64_t gained_ms;  /* ...and when that was. */
 };

@@ -20,13 +20,6 @@ int32_t planner_slot(const struct meta_partition *state, int32_t broker_id)
     return -1;
 }
 
-/* A partition that the leader's report lacks is newer than that, and so is small. */
-bool planner_knows_size(const struct planner *planner, int32_t index)
-{
-    const struct meta_partition *state = planner->partitions[index].state;
-    return state->leader >= 0 && planner_broker(planner, state->leader)->report;
-}
-
 /* ---- brokers and partitions ---- */
 
 static void add_broker(struct planner *planner)
@@ -45,8 +38,7 @@ static void add_broker(struct planner *planner)
         disks[disks[i].same_as].leaving_bytes += all[i].freeing_bytes;
     }
 
-    vec_push(&planner->brokers,
-             ((struct planner_broker){.disks = disks, .pending_bytes = broker->unreported_bytes}));
+    vec_push(&planner->brokers, ((struct planner_broker){.disks = disks}));
     map_put_int(&planner->places, broker->id, (void *)planner->brokers.count);
 }
 
@@ -139,6 +131,20 @@ static int32_t find_partition(const struct planner *planner, const struct map *f
     return first + replica->partition_index;
 }
 
+static void note_replica(struct planner_broker *broker, struct planner_partition *partition, int32_t slot,
+                         const reported_replica *replica)
+{
+    const struct meta_partition *state = partition->state;
+    partition->disk[slot] = (int8_t)broker->disks[replica->disk].same_as;
+    if (partition->copied)
+        partition->copied[slot] = replica->size;
+
+    if (replica->is_in_sync)
+        partition->in_sync |= (uint16_t)(1U << slot);
+    else if (!ids_has(&state->offline, state->replicas.ids[slot]))
+        broker->pending_bytes -= replica->size;
+}
+
 static void read_report(struct planner *planner, const struct map *firsts, int32_t place)
 {
     const struct plan_broker *broker = &planner->plan->brokers.items[place];
@@ -152,20 +158,18 @@ static void read_report(struct planner *planner, const struct map *firsts, int32
 
         if (slot < 0 || ids_has(&partition->state->removing, broker->id))
             own->disks[own->disks[replica->disk].same_as].leaving_bytes += replica->size;
-        if (slot < 0 || partition->disk[slot] >= 0)
+        if (!partition)
             continue;
 
         struct balance_partition *placed = &planner->balance.partitions[index];
         placed->size = replica->size > placed->size ? replica->size : placed->size;
-        partition->disk[slot] = (int8_t)own->disks[replica->disk].same_as;
-        if (partition->copied)
-            partition->copied[slot] = replica->size;
-        if (!ids_has(&partition->state->isr, broker->id) && !ids_has(&partition->state->offline, broker->id))
-            own->pending_bytes -= replica->size;
+        partition->has_size |= replica->is_in_sync;
+        if (slot >= 0 && partition->disk[slot] < 0)
+            note_replica(own, partition, slot, replica);
     }
 }
 
-/* A replica that is not in sync, or is newer than the report, counts with its full size. */
+/* A replica that was not in sync at the report, or is newer than that, counts with its full size. */
 static void count_pending(struct planner *planner, int32_t index)
 {
     const struct planner_partition *partition = &planner->partitions[index];
@@ -173,7 +177,7 @@ static void count_pending(struct planner *planner, int32_t index)
 
     for (int32_t slot = 0; slot < state->replicas.count; slot++) {
         int32_t id = state->replicas.ids[slot];
-        if ((partition->disk[slot] < 0 || !ids_has(&state->isr, id)) && !ids_has(&state->offline, id))
+        if (!(partition->in_sync & 1U << slot) && !ids_has(&state->offline, id))
             planner->brokers.items[planner_place(planner, id)].pending_bytes +=
                 planner->balance.partitions[index].size;
     }
@@ -187,7 +191,7 @@ static void note_running(struct planner *planner, int32_t index)
     struct running_move *move = arena_alloc(&plan->results, sizeof *move);
 
     *move = (struct running_move){.key = {state->topic_id, state->index}, .size = -1, .bytes_left = -1};
-    if (planner_knows_size(planner, index)) {
+    if (partition->has_size) {
         move->size = planner->balance.partitions[index].size;
         move->bytes_left = 0;
         for (int32_t slot = 0; slot < state->replicas.count; slot++)
@@ -325,6 +329,7 @@ void planner_survey(struct planner *planner)
 
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
         count_pending(planner, index);
+        planner->lacks_size |= !planner->partitions[index].has_size;
         if (planner->partitions[index].copied)
             note_running(planner, index);
     }

@@ -44,11 +44,12 @@ static void measure_replicas(struct usage_pages *usage, const struct replicas *r
         if (!partition->log || disk >= replicas->dirs.count || disk >= BROKER_DIRECTORIES_MAX)
             continue;
 
-        vec_push(&usage->replicas,
-                 ((struct broker_heartbeat_request_usage_replica){.topic_id = partition->topic_id,
-                                                                  .partition_index = partition->index,
-                                                                  .size = partition_figures(partition).size,
-                                                                  .disk = (int8_t)disk}));
+        vec_push(&usage->replicas, ((struct broker_heartbeat_request_usage_replica){
+                                       .topic_id = partition->topic_id,
+                                       .partition_index = partition->index,
+                                       .size = partition_figures(partition).size,
+                                       .disk = (int8_t)disk,
+                                       .is_in_sync = ids_has(&partition->state.isr, replicas->node_id)}));
     }
 }
 

@@ -390,7 +390,7 @@ Test(balancer, survives_reports_that_make_no_sense)
                 (reported_disk){draw_number(&prng), draw_number(&prng), draw_number(&prng), true, round % 2};
         for (size_t i = 0; i < countof(replicas); i++)
             replicas[i] = (reported_replica){cluster_partition(0)->topic_id, (int32_t)draw_number(&prng),
-                                             draw_number(&prng), (int8_t)draw_number(&prng)};
+                                             draw_number(&prng), (int8_t)draw_number(&prng), round % 3 == 0};
 
         struct broker_heartbeat_request page = {.broker_id = 1,
                                                 .usage_total = (int32_t)draw_number(&prng),

@@ -123,7 +123,8 @@ static void report(int32_t id)
     cluster_beat(id, false);
     for (int32_t i = 0; i < partition_count(); i++)
         if (ids_has(&cluster_partition(i)->replicas, id))
-            replicas[count++] = (reported_replica){cluster_partition(i)->topic_id, i, world.copied[i][id], 0};
+            replicas[count++] = (reported_replica){cluster_partition(i)->topic_id, i, world.copied[i][id], 0,
+                                                   ids_has(&cluster_partition(i)->isr, id)};
 
     while ((first = balancer_on_heartbeat(world.balancer, &request, cluster.now_ms)) >= 0) {
         request.usage_total = count;
