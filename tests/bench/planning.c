@@ -95,8 +95,10 @@ static void take_report(struct world *world, int32_t id)
             if (!ids_has(&topic->partitions[i].isr, id))
                 continue;
             vec_push(&broker->replicas,
-                     ((struct broker_heartbeat_request_usage_replica){
-                         .topic_id = topic->id, .partition_index = i, .size = size_of(topic, i)}));
+                     ((struct broker_heartbeat_request_usage_replica){.topic_id = topic->id,
+                                                                      .partition_index = i,
+                                                                      .size = size_of(topic, i),
+                                                                      .is_in_sync = true}));
             broker->disk.usable_bytes -= size_of(topic, i);
         }
 }
