@@ -3,6 +3,7 @@
 
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
+#include "broker/metadata/balancing.h"
 #include "broker/sasl/strimzi.h"
 #include "common/store_config.h"
 
@@ -52,7 +53,7 @@ static enum config_verdict review_known(const struct config *config, const char 
         buf_printf(reason, "%s", note);
         return CONFIG_ADJUSTED;
     }
-    if (store_config_ignores(config, name, reason))
+    if (store_config_ignores(config, name, reason) || balancer_config_ignores(config, name, reason))
         return CONFIG_IGNORED;
     if (text_ends_with(name, ".callback.handler.class") &&
         (strstr(value, ".oauthbearer.") || strimzi_is_validator(value)))

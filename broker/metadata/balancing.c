@@ -22,6 +22,23 @@ bool is_balancer_config(struct str key)
     return (has_prefix(key, STR(PREFIX)) || has_prefix(key, STR(CONFLUENT PREFIX))) && broker_option(key);
 }
 
+/* Confluent's balancer runs on a broker, so its users' files have these keys on the wrong nodes. */
+bool balancer_config_ignores(const struct config *config, const char *name, struct buf *why)
+{
+    const char *roles = config_text(config, "process.roles");
+    if (!has_prefix(str_of(name), STR(CONFLUENT PREFIX)))
+        return false;
+
+    const char *own = name + strlen(CONFLUENT);
+    if (config_given(config, own))
+        buf_printf(why, "%s is set too, and counts instead", own);
+    else if (roles && !strstr(roles, "controller") && strcmp(own, PREFIX "throttle.bytes.per.second") != 0)
+        buf_printf(why, "the balancer runs on the active controller; set this in the controllers' files");
+    else
+        return false;
+    return true;
+}
+
 /* An older release has stored any value under these names, so each is checked again. */
 static const char *valid_value(const struct settings *settings, enum setting_source source, const char *name)
 {

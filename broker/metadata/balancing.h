@@ -63,6 +63,9 @@ struct balancer_settings {
 /* The cluster-wide dynamic value counts, then this node's file. In each, Cairn's name beats Confluent's. */
 struct balancer_settings balancer_settings_of(const struct settings *settings);
 bool is_balancer_config(struct str key); /* By either name. */
+/* Whether this key of a node's file is a name of Confluent's that has no effect there. Then `why` says why.
+ */
+bool balancer_config_ignores(const struct config *config, const char *name, struct buf *why);
 
 /* The bytes that a disk can take until that fraction of it is used. Negative: it is fuller. */
 static inline int64_t disk_room_below(int64_t total_bytes, int64_t usable_bytes, double load)

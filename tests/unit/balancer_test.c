@@ -368,6 +368,23 @@ Test(balancer, takes_confluents_names_and_ignores_what_an_older_release_has_stor
                  KE_INVALID_REQUEST);
 }
 
+Test(balancer, warns_of_a_name_of_confluents_that_has_no_effect)
+{
+    struct buf why = {0};
+    world_begin(1, NULL);
+    cr_assert_not(balancer_config_ignores(&cluster.config, "confluent.balancer.enable", &why));
+
+    cr_assert_eq(
+        config_parse(&cluster.config, STR("process.roles=broker\nbalancer.disk.max.load=0.5\n"), &why), OK);
+    cr_assert_not(
+        balancer_config_ignores(&cluster.config, "confluent.balancer.throttle.bytes.per.second", &why));
+    cr_assert(balancer_config_ignores(&cluster.config, "confluent.balancer.enable", &why));
+    cr_assert_not_null(strstr((char *)why.data, "controllers' files"));
+    cr_assert(balancer_config_ignores(&cluster.config, "confluent.balancer.disk.max.load", &why));
+    cr_assert_not_null(strstr((char *)why.data, "balancer.disk.max.load is set too"));
+    buf_free(&why);
+}
+
 static int64_t draw_number(struct prng *prng)
 {
     static const int64_t edges[] = {INT64_MIN, -1, 0, 1, 2, 3, INT32_MAX, INT64_MAX};
