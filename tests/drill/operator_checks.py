@@ -43,14 +43,14 @@ def check_passwords(node, password, old_passwords):
 
 
 def check_in_sync(cluster):
-    """Every node knows exactly the brokers that the drill runs, and three in-sync replicas of each partition."""
+    """Every node knows exactly the brokers that the drill runs, and has all replicas of each partition in sync."""
     ids = {node.id for node in cluster.nodes}
     for node in cluster.nodes:
         brokers, partitions = metadata(node)
         expect(brokers == ids, "%s lists the brokers %s instead of %s" % (node, brokers, ids))
         for name, one in partitions.items():
             replicas = set(one["replica_nodes"])
-            is_whole = len(replicas) == 3 and replicas <= ids and replicas == set(one["isr_nodes"])
+            is_whole = len(replicas) == cluster.factors.get(name[0], 3) and replicas <= ids and replicas == set(one["isr_nodes"])
             expect(is_whole and one["leader_id"] in replicas, "%s has %s-%d as %s" % (node, *name, one))
 
 

@@ -26,6 +26,8 @@ CONFIGS = {
     "log.retention.check.interval.ms": 1000,
     "remote.log.storage.system.enable": "true",
     "remote.log.upload.interval.ms": 2000,
+    "balancer.enable": "true",
+    "balancer.disk.max.load": 1,  # This machine's disk may be nearly full.
 }
 
 
@@ -138,6 +140,7 @@ class Cluster:
         self.store = self.directory / "store"
         self.store.mkdir(parents=True)
         self.partitions = list(PARTITIONS)  # Those that denied users try.
+        self.factors = {}  # Of the topics that do not have three replicas.
         self.nodes, self.last_id = [], 0
         self.voters = [self.add(binary, random) for _ in range(3)]
         site.clusters.append(self)

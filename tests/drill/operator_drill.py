@@ -36,13 +36,15 @@ BEGIN = {}  # The time and the CPU time after the last release was built.
 
 
 def is_possible(steps):
-    """A node is added before one is removed, and some steps need a tiered topic. A mirror leads to a new cluster."""
-    added = tiered = False
+    """Some steps need a node that was added, and some a tiered topic. A mirror leads to a new cluster."""
+    spares, tiered = 0, False
     for step in steps:
-        if (step == "remove" and not added) or (step in ("restore", "tier_off") and not tiered) or (step == "tier_on" and tiered):
+        if step in ("remove", "lose", "maintain") and not spares:
+            return False
+        if (step in ("restore", "tier_off") and not tiered) or (step == "tier_on" and tiered):
             return False
         moves = step in ("promote", "fail_over")
-        added = step == "add" or (added and not moves and step != "remove")
+        spares = 0 if moves else spares + (step == "add") - (step in ("remove", "lose"))
         tiered = step == "tier_on" or (tiered and not moves and step != "tier_off")
     return True
 
@@ -51,7 +53,7 @@ def plan(seed):
     """Every procedure occurs. The roll comes early, since the faults of the last release cannot be fixed."""
     draw = random.Random("plan %d" % seed)
     first = draw.choice((["roll"], ["tier_on", "roll"]))
-    rest = [step for step in PROCEDURES if step not in first] + ["tier_on"]
+    rest = [step for step in PROCEDURES if step not in first] + ["tier_on", "add"]
     while True:
         draw.shuffle(rest)
         if is_possible(first + rest):
@@ -127,7 +129,8 @@ def main():
     first = int(os.environ.get("SEED") or random.randrange(1000000))
     steps = os.environ.get("STEPS", "").replace(",", " ").split()
     if set(steps) - set(PROCEDURES) or not is_possible(steps):
-        sys.exit("STEPS takes %s. Put add before remove, and tier_on before restore and tier_off." % ", ".join(PROCEDURES))
+        sys.exit("STEPS takes %s. Put add before maintain and before each remove or lose, and tier_on before restore and tier_off."
+                 % ", ".join(PROCEDURES))
 
     binary = last_release() if not steps or "roll" in steps else CAIRN
     BEGIN.update(time=time.monotonic(), cpu=sum(os.times()[:4]))

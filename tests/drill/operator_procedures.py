@@ -2,12 +2,14 @@
 import copy
 import json
 import subprocess
+import time
 
+import operator_balancer as balancer
 import operator_checks as checks
 from cluster import CAIRN
-from operator_client import EARLIEST, EARLIEST_LOCAL, LATEST, LATEST_TIERED, metadata, offset_of
+from operator_client import EARLIEST, EARLIEST_LOCAL, LATEST, LATEST_TIERED, offset_of
 from operator_cluster import CLIENT_PORT, expect, write_properties
-from operator_history import ARCHIVE, PARTITIONS, require
+from operator_history import ARCHIVE, PARTITIONS, TOPICS, require
 from operator_load import now_ms
 from operator_run import says
 
@@ -32,16 +34,52 @@ def check_reached(cluster, which, goals):
 
 def roll(run):
     """upgrading.md, and operations.md, "Restart a node"."""
+    before = run.wait_settled()
     for node in run.random.sample(run.cluster.nodes, len(run.cluster.nodes)):
-        node.binary = CAIRN
+        in_maintenance = run.is_upgraded() and run.random.random() < 0.5
+        if in_maintenance:
+            run.cairn("broker maintenance %d" % node.id)
         run.stop(node)
+        node.binary = CAIRN
         run.start(node)
         wait_ready(run)
-        if all(other.binary == CAIRN for other in run.cluster.nodes):
+        if in_maintenance:
+            run.cairn("broker maintenance %d --end" % node.id)
+
+        if run.is_upgraded():
             run.wait_healthy()
         else:
             run.wait_in_sync(run.cluster)
             run.wait_commits()
+        run.wait(balancer.check_unmoved, run.cluster, before, "the nodes were only restarted")
+
+
+def maintain(run):
+    """operations.md, "Restart a node": a rolling restart, and then one node stays down beyond the repair's threshold."""
+    cluster, before = run.cluster, run.wait_settled()
+    roll(run)
+
+    node = run.random.choice(cluster.nodes)
+    sharing = {one for replicas in before.values() if node.id in replicas for one in replicas} - {node.id}
+    run.kill_chance = 0  # The kill of another node would be a reason for a repair.
+    with balancer.configured(run, balancer.HURRIED):
+        run.cairn("broker maintenance %d --for 10m" % node.id)
+        run.wait(balancer.check_leads_nothing, cluster, node)
+        run.wait(balancer.check_refused, cluster, "broker maintenance %d" % min(sharing), "min.insync.replicas")
+
+        run.random.choice((run.stop, run.kill))(node)
+        run.wait(balancer.check_stalled, cluster, before, "maintenance")
+        end = time.monotonic() + 2 * balancer.THRESHOLD_S
+        while time.monotonic() < end:
+            run.wait_commits()
+            run.wait(balancer.check_stalled, cluster, before, "maintenance")
+
+        run.start(node)
+        run.wait_in_sync(cluster)
+        run.cairn("broker maintenance %d --end" % node.id)
+        run.wait_settled()
+        run.wait(balancer.check_unmoved, cluster, before, "%s was in maintenance" % node)
+    run.allow_kills()
 
 
 def list_voters_in_configs(run):
@@ -60,6 +98,16 @@ def add_voter(run, node):
     run.cairn("quorum add " + node.voter, done=lambda _: {(node.id, "voter"), (node.id, "leader")} & checks.roles(run.cluster))
 
 
+def rebalance(run):
+    """operations.md, "Rebalancing"."""
+    with balancer.configured(run, {"balancer.enable": "false"}):
+        run.cairn("rebalance --cancel")  # The balancer may have begun.
+        run.cairn("rebalance")
+        run.cairn("rebalance --execute --throttle 50000000")
+        run.wait_in_sync(run.cluster)
+        run.cairn("rebalance --cancel")  # An interrupted rebalance leaves its throttles.
+
+
 def add(run):
     """operations.md, "Add a node"."""
     cluster = run.cluster
@@ -69,10 +117,10 @@ def add(run):
     wait_ready(run)
     run.wait_in_sync(cluster)
 
-    run.cairn("rebalance")
-    run.cairn("rebalance --execute --throttle 50000000")
-    run.wait_in_sync(cluster)
-    run.cairn("rebalance --cancel")  # An interrupted rebalance leaves its throttles.
+    if run.random.random() < 0.3:
+        rebalance(run)
+    with balancer.configured(run, balancer.HURRIED):
+        run.wait_settled()
 
     if run.random.random() < 0.7:
         add_voter(run, node)
@@ -80,34 +128,80 @@ def add(run):
         list_voters_in_configs(run)
 
 
-def check_drained(cluster, node):
-    left = [name for name, one in metadata(cluster.nodes[0])[1].items() if node.id in one["replica_nodes"]]
-    expect(not left, "the rebalance has succeeded, but %s has replicas of %s" % (node, left))
-
-
-def remove(run):
-    """operations.md, "Remove a node", for one that runs or one that is lost. Three voters remain."""
+def choose_spare(run):
+    """A node without which three voters remain."""
     cluster = run.cluster
-    node = run.random.choice([one for one in cluster.nodes if len(cluster.voters) > 3 or one not in cluster.voters])
-    is_lost, is_voter = run.random.random() < 0.3, node in cluster.voters
-    node.registered = False
-    if is_lost:
-        run.kill(node)
-        cluster.nodes.remove(node)
-        run.wait(checks.check_doctor_reports, cluster, "%s is lost" % node, "broker %d is down" % node.id)
+    return run.random.choice([one for one in cluster.nodes if len(cluster.voters) > 3 or one not in cluster.voters])
 
-    run.cairn("rebalance --exclude-broker %d --execute" % node.id)
-    run.wait(check_drained, cluster, node)
+
+def kill_for_good(run, node):
+    node.registered = False
+    run.kill(node)
+    run.cluster.nodes.remove(node)
+    run.wait(checks.check_doctor_reports, run.cluster, "%s is lost" % node, "broker %d is down" % node.id)
+
+
+def check_drained(cluster, node):
+    left = [name for name, replicas in balancer.placement(cluster).items() if node.id in replicas]
+    expect(not left, "%s still has replicas of %s" % (node, left))
+
+
+def retire(run, node):
+    """The commands of "Remove a node" and of "A lost broker"."""
+    cluster, is_voter = run.cluster, node in run.cluster.voters
+    node.registered = False
     if is_voter:
         run.cairn("quorum remove %d" % node.id, done=says("is not a voter"))
         cluster.voters.remove(node)
-    if not is_lost:
+    run.cairn("broker remove %d" % node.id)
+
+    if node.process:
         run.stop(node)
         cluster.nodes.remove(node)
-    run.cairn("kafka-cluster unregister --id %d" % node.id, done=says("BrokerIdNotRegistered"))
-
+    run.wait(check_drained, cluster, node)
     if is_voter:
         list_voters_in_configs(run)
+
+
+def remove(run):
+    """operations.md, "Remove a node", for one that runs or one that is lost."""
+    cluster, before, node = run.cluster, run.wait_settled(), choose_spare(run)
+    with balancer.configured(run, balancer.full_disks(run)):
+        run.wait_in_sync(cluster)
+        run.wait(balancer.check_refused, cluster, "broker remove %d" % node.id, "disk")
+        run.wait(balancer.check_unmoved, cluster, before, "all disks are above the limit")
+
+    if run.random.random() < 0.3:
+        kill_for_good(run, node)
+    retire(run, node)
+
+
+def lose(run):
+    """operations.md, "A lost broker". The repair first waits for disk space, and then loses its controller."""
+    cluster, before, node = run.cluster, run.wait_settled(), choose_spare(run)
+    with balancer.configured(run, balancer.CRAWLING):
+        with balancer.configured(run, balancer.full_disks(run)):
+            run.cairn("config set %s=%s --all-brokers" % next(iter(balancer.HURRIED.items())))
+            kill_for_good(run, node)
+            run.wait(balancer.check_stalled, cluster, before, "no_disk_space")
+
+        run.wait(balancer.check_moved, cluster, before)
+        run.crash(run.wait(balancer.controller, cluster))
+
+    run.wait(check_drained, cluster, node)
+    run.wait_in_sync(cluster)
+    run.cairn("config unset %s --all-brokers" % " ".join(balancer.HURRIED))
+    retire(run, node)
+
+
+def replicate(run):
+    """operations.md, "Change a replication factor": to another one, and back."""
+    cluster, topic = run.cluster, run.random.choice(TOPICS)
+    for factor in 4 if len(cluster.nodes) > 3 else 2, 3:
+        run.cairn("topic set-replication %s %d" % (topic, factor))
+        cluster.factors[topic] = factor
+        run.wait_settled()
+        run.check_records()
 
 
 def replace(run):
@@ -296,4 +390,5 @@ def fail_over(run):
     move_to(run, target)
 
 
-PROCEDURES = {one.__name__: one for one in (roll, add, remove, replace, password, backup, restore, tier_on, tier_off, promote, fail_over)}
+PROCEDURES = {one.__name__: one for one in (roll, maintain, add, remove, lose, replicate, replace, password, backup, restore,
+                                            tier_on, tier_off, promote, fail_over)}

@@ -7,8 +7,9 @@ import subprocess
 import threading
 import time
 
+import operator_balancer as balancer
 import operator_checks as checks
-from cluster import GUARD_S
+from cluster import CAIRN, GUARD_S
 from operator_client import metadata, read
 from operator_cluster import Cluster, NotYet, Site, expect
 from operator_history import PARTITION_COUNT, PARTITIONS, TOPICS, require
@@ -190,6 +191,16 @@ class Run:
         self.wait_in_sync(self.cluster)
         self.wait(checks.check_doctor_passes, self.cluster)
 
+    def is_upgraded(self):
+        return all(node.binary == CAIRN for node in self.cluster.nodes)
+
+    def wait_settled(self):
+        """All partitions have their replicas, and the moves have stopped. Returns where the replicas are."""
+        if self.is_upgraded():
+            self.wait(balancer.check_idle, self.cluster)
+        self.wait_in_sync(self.cluster)
+        return self.wait(balancer.placement, self.cluster)
+
     def wait_commits(self, count=2):
         self.load.update()
         goal = self.load.acknowledged + count * len(PARTITIONS)
@@ -213,9 +224,10 @@ class Run:
                 self.wait(checks.check_denied, node, user)
 
     def check(self):
-        self.note("check access, records, voters and doctor")
+        self.note("check access, records, voters, the balancer and doctor")
         self.check_access()
         self.check_records()
         self.wait(checks.check_voters, self.cluster)
+        self.wait_settled()
         self.wait_healthy()
         self.site.check_alive()
