@@ -219,6 +219,27 @@ def test_plain_cluster_starts_rolls_grows_and_replaces_a_volume(namespace, machi
     assert namespace.get("statefulset", "cairn")["spec"]["template"] != revision, "a new config would not restart the pods"
 
 
+def test_the_balancer_fills_a_new_pod_and_the_last_one_is_removed(namespace, machine):
+    """The steps of "Scaling" in docs/kubernetes.md. The short threshold replaces the wait of a minute."""
+    values = {"config": {"balancer.heal.broker.failure.threshold.ms": 3000, "balancer.disk.max.load": 1}}
+    first, *_ = start_all(machine, namespace.install(values))
+    first.exec("cairn", "topic", "create", "t", "--partitions", "8")
+    first.exec("cairn", "produce", "t", text="first\n")
+
+    def ask(*words):
+        return json.loads(first.exec("cairn", *words, "-o", "json"))
+
+    fourth = machine.start(namespace.install({**values, "replicas": 4})[3])
+    first.exec("cairn", "rebalance", "--status")
+    wait_for(lambda: any(3 in row["isr"] for row in ask("topic", "describe", "t")), "the new broker to get replicas")
+
+    first.exec("cairn", "broker", "remove", "3")
+    assert namespace.try_install({**values, "replicas": 3}).returncode == 0
+    fourth.stop()
+    wait_for(lambda: len(ask("cluster", "describe")) == 3, "broker 3 to be unregistered")
+    assert first.exec("cairn", "consume", "t", "--until-end") == "first\n"
+
+
 def test_tls_and_sasl_come_from_secrets(namespace, machine, tmp_path):
     create_secrets(namespace, tmp_path / "certs")
     pods = start_all(machine, namespace.install(SECURE))
