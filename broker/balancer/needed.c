@@ -184,10 +184,8 @@ static enum stall_cause obstacle_of(const struct planner *planner, int32_t index
     const struct meta_partition *state = planner->partitions[index].state;
     if (meta_is_moving(state) && state->move_reason == MOVE_MANUAL)
         return STALL_MANUAL_REASSIGNMENT;
-    if (state->leader < 0)
-        return STALL_NO_LEADER;
     if (!has_serving_leader(state))
-        return STALL_WAITING_FOR_BROKERS;
+        return STALL_NO_LEADER;
     return planner->partitions[index].has_size ? STALL_CAUSES : STALL_WAITING_FOR_SIZES;
 }
 

@@ -80,10 +80,10 @@ static inline const struct plan_topic *planner_topic(const struct planner *plann
     return &planner->plan->topics.items[planner->balance.partitions[index].topic];
 }
 
-/* A leader that an unclean election has chosen serves no replica until it has recovered. */
+/* A leader that is `recovering` counts: it serves followers, and loses that mark only when its ISR grows. */
 static inline bool has_serving_leader(const struct meta_partition *state)
 {
-    return state->leader >= 0 && !state->recovering;
+    return state->leader >= 0;
 }
 
 #endif

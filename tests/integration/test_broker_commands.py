@@ -208,6 +208,19 @@ def test_a_removal_that_stays_stalled_ends_the_command_and_stays_in_force(cluste
     check_complete(cluster, "t", writer)
 
 
+def test_a_partition_is_drained_after_an_unclean_election(clusters):
+    """Its leader is marked as recovering until the ISR grows, which here only the move can bring about."""
+    cluster = clusters(nodes=2, **SETTINGS)
+    cluster.place("t", "1")
+    writer = fill(cluster, "t", 1, kilobytes=100)
+    lose(cluster, 1)
+    cluster.nodes[1].start()
+    cluster.wait_ready()
+    wait_for(lambda: "UNCLEAN leader election" in cluster.nodes[2].log(), "the election")
+    cluster.cairn("broker", "remove", 1)
+    check_complete(cluster, "t", writer)
+
+
 @with_three_voters
 def test_a_removal_survives_the_loss_of_the_controller_that_the_command_asks(clusters, begin):  # noqa: F811
     cluster = clusters(**SETTINGS)
