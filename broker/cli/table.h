@@ -12,6 +12,7 @@
 
 #include "broker/cli/args.h"
 #include "common/buf.h"
+#include "common/size_text.h"
 #include "common/vec.h"
 
 struct table_cell {
@@ -38,8 +39,5 @@ void table_ids(struct table *table, const int32_t *ids, int32_t count); /* "1,2,
 void table_print(struct table *table);                                  /* And frees it. */
 /* The same for what a command has done, of which people need no more than the exit status. */
 void table_print_if_json(struct table *table);
-
-enum { SIZE_TEXT = 16 };
-const char *size_print(int64_t bytes, char text[SIZE_TEXT]);
 
 #endif
