@@ -11,7 +11,9 @@
 #include "broker/client/cluster.h"
 #include "broker/diagnosis/findings.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/levels.h"
 #include "broker/net/certificate.h"
+#include "broker/operations/balancer.h"
 #include "broker/shell/tls.h"
 #include "common/version.h"
 
@@ -28,7 +30,7 @@ struct patient { /* A broker. */
     enum err err;
     int16_t error;
     struct str features; /* That it can have, as text. */
-    bool has_describe_node;
+    int16_t level;       /* The highest cairn.version that it supports. */
 };
 
 struct doctor {
@@ -42,6 +44,9 @@ struct doctor {
     struct map reachable;   /* The set of brokers that respond at their advertised address. */
     int32_t unread_configs; /* Topics whose min.insync.replicas is not known. */
     int16_t config_error;
+    bool has_controller;
+    struct map reassignments; /* "TOPIC-PARTITION" -> its entry in ListPartitionReassignments. */
+    VEC(struct diagnosed_partition) lagging; /* Partitions with a replica that is not in the ISR. */
 };
 
 #define TEXT(doctor, ...) arena_printf(&(doctor)->arena, __VA_ARGS__)
@@ -62,8 +67,8 @@ static void on_versions(void *context, enum err err, void *body, struct arena *a
     if (patient->error != KE_REBOOTSTRAP_REQUIRED)
         map_put_int(&patient->doctor->reachable, patient->broker->broker_id, patient);
     for (int32_t i = 0; i < response->supported_features.count; i++)
-        patient->has_describe_node |= str_is(response->supported_features.items[i].name, CAIRN_FEATURE) &&
-                                      response->supported_features.items[i].max_version >= CAIRN_HTTP_API;
+        if (str_is(response->supported_features.items[i].name, CAIRN_FEATURE))
+            patient->level = response->supported_features.items[i].max_version;
     for (int32_t i = 0; i < response->supported_features.count; i++)
         buf_printf(&text, "%s%.*s %d-%d", i ? ", " : "", STR_ARG(response->supported_features.items[i].name),
                    response->supported_features.items[i].min_version,
@@ -170,6 +175,56 @@ static void take_min_insync(struct doctor *doctor, struct str topic)
     map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 1));
 }
 
+/* Adds to those that are known. */
+static void list_reassignments(struct doctor *doctor)
+{
+    struct list_partition_reassignments_request request = {.timeout_ms = REACH_MS, .topics.count = -1};
+    void *body;
+    if (!doctor->has_controller || client_ask(doctor->client, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0,
+                                              &request, &doctor->arena, &body))
+        return;
+
+    struct list_partition_reassignments_response *response = body;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
+            struct list_partition_reassignments_response_partition *move =
+                &response->topics.items[t].partitions.items[p];
+            map_put_str(
+                &doctor->reassignments,
+                TEXT(doctor, "%.*s-%d", STR_ARG(response->topics.items[t].name), move->partition_index),
+                move);
+        }
+}
+
+static const int32_t *copy_ids(struct doctor *doctor, const int32_t *ids, int32_t count)
+{
+    int32_t *copy = arena_alloc(&doctor->arena, ((size_t)count + 1) * sizeof *copy);
+    for (int32_t i = 0; i < count; i++)
+        copy[i] = ids[i];
+    return copy;
+}
+
+static void keep_lagging(struct doctor *doctor, struct diagnosed_partition partition)
+{
+    partition.topic = arena_str(&doctor->arena, partition.topic);
+    partition.replicas = copy_ids(doctor, partition.replicas, partition.replica_count);
+    partition.isr = copy_ids(doctor, partition.isr, partition.isr_count);
+    vec_push(&doctor->lagging, partition);
+}
+
+static void check_lagging(struct doctor *doctor, struct diagnosed_partition *partition)
+{
+    const struct list_partition_reassignments_response_partition *move = map_get_str(
+        &doctor->reassignments, TEXT(doctor, "%.*s-%d", STR_ARG(partition->topic), partition->index));
+
+    /* The list may be of an earlier or a later reassignment than the partition's replicas. */
+    if (move && move->replicas.count == partition->replica_count) {
+        partition->adding = move->adding_replicas.items;
+        partition->adding_count = move->adding_replicas.count;
+    }
+    diagnose_partition(&doctor->diagnosis, partition);
+}
+
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
 {
     struct doctor *doctor = context;
@@ -179,31 +234,76 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
     bool readable = topic->partitions.count > 0;
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_topic_partitions_response_partition *p = &topic->partitions.items[i];
+        struct diagnosed_partition partition = {.topic = topic->name,
+                                                .is_internal = topic->is_internal,
+                                                .min_isr = least,
+                                                .index = p->partition_index,
+                                                .leader = p->leader_id,
+                                                .replicas = p->replica_nodes.items,
+                                                .replica_count = p->replica_nodes.count,
+                                                .isr = p->isr_nodes.items,
+                                                .isr_count = p->isr_nodes.count};
+
         readable &= map_get_int(&doctor->reachable, p->leader_id) != NULL;
-        diagnose_partition(&doctor->diagnosis,
-                           &(struct diagnosed_partition){.topic = topic->name,
-                                                         .is_internal = topic->is_internal,
-                                                         .min_isr = least,
-                                                         .index = p->partition_index,
-                                                         .leader = p->leader_id,
-                                                         .replicas = p->replica_nodes.items,
-                                                         .replica_count = p->replica_nodes.count,
-                                                         .isr = p->isr_nodes.items,
-                                                         .isr_count = p->isr_nodes.count});
+        if (partition.isr_count < partition.replica_count)
+            keep_lagging(doctor, partition);
+        else
+            diagnose_partition(&doctor->diagnosis, &partition);
     }
     if (readable)
         map_put_str(&doctor->readable, topic->name, doctor);
 }
 
+/*
+ * A topic's description does not say which replicas are being added. Moves start and end while the topics are
+ * read, so they are listed before and after. Without a list, such a replica is reported as out of the ISR.
+ */
 static void check_partitions(struct doctor *doctor)
 {
+    list_reassignments(doctor);
     if (cluster_topics(doctor->client, NULL, 0, visit_topic, doctor))
         diagnose_failed_check(&doctor->diagnosis, STR("some topics"), KE_UNKNOWN_TOPIC_OR_PARTITION);
+    if (doctor->lagging.count)
+        list_reassignments(doctor);
+    for (size_t i = 0; i < doctor->lagging.count; i++)
+        check_lagging(doctor, &doctor->lagging.items[i]);
+
     if (doctor->unread_configs)
         diagnose_failed_check(&doctor->diagnosis,
                               TEXT(doctor, "min.insync.replicas of %d topics", doctor->unread_configs),
                               doctor->config_error);
     diagnose_partition_totals(&doctor->diagnosis);
+}
+
+/* ---- the balancer ---- */
+
+/* NULL: no response. */
+static const struct describe_balancer_response *ask_balancer(struct doctor *doctor, int32_t broker)
+{
+    void *body;
+    if (client_ask(doctor->client, broker, API_DESCRIBE_BALANCER, 0, &(struct describe_balancer_request){0},
+                   &doctor->arena, &body))
+        return NULL;
+    return body;
+}
+
+static void read_balancer(struct doctor *doctor)
+{
+    const struct patient *forwarder = NULL;
+    for (int32_t i = 0; !forwarder && i < doctor->patient_count; i++)
+        if (doctor->patients[i].level >= CAIRN_BALANCER &&
+            map_get_int(&doctor->reachable, doctor->patients[i].broker->broker_id))
+            forwarder = &doctor->patients[i];
+    if (!forwarder || !doctor->has_controller)
+        return;
+
+    int64_t until_ms = client_now(doctor->client) + BALANCER_CURRENT_MS_MAX;
+    const struct describe_balancer_response *status = ask_balancer(doctor, forwarder->broker->broker_id);
+    while (balancer_status_is_incomplete(status) && client_now(doctor->client) < until_ms) {
+        cluster_pause(doctor->client, BALANCER_RETRY_MS);
+        status = ask_balancer(doctor, forwarder->broker->broker_id);
+    }
+    diagnosis_set_balancer(&doctor->diagnosis, status);
 }
 
 /* ---- quorum, clocks, disks ---- */
@@ -253,7 +353,7 @@ static void check_disks(struct doctor *doctor, int32_t broker)
 static const struct describe_node_response *ask_health(struct doctor *doctor, const struct patient *patient)
 {
     void *body = wire_new(&doctor->arena, describe_node_response);
-    if (patient->has_describe_node &&
+    if (patient->level >= CAIRN_HTTP_API &&
         client_ask(doctor->client, patient->broker->broker_id, API_DESCRIBE_NODE, 0,
                    &(struct describe_node_request){.include_health = true}, &doctor->arena, &body))
         return NULL;
@@ -327,12 +427,16 @@ static int print_report(const struct doctor *doctor, const struct args *args)
 static void examine(struct doctor *doctor)
 {
     call_brokers(doctor);
-    bool has_controller = check_quorum(doctor);
+    doctor->has_controller = check_quorum(doctor);
+    read_balancer(doctor);
     check_brokers(doctor);
     check_partitions(doctor);
+    diagnose_balancer(&doctor->diagnosis);
     check_mirrors(doctor);
     check_machines(doctor);
-    if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
+
+    /* Without a controller the leaders in the metadata may be down, and would be waited for. */
+    if (doctor->has_controller)
         lag_diagnose(doctor->client, &doctor->reachable, &doctor->readable, &doctor->diagnosis);
 }
 
@@ -342,6 +446,8 @@ static void forget(struct doctor *doctor)
     map_free(&doctor->min_insync);
     map_free(&doctor->readable);
     map_free(&doctor->reachable);
+    map_free(&doctor->reassignments);
+    vec_free(&doctor->lagging);
     arena_free(&doctor->arena);
     *doctor = (struct doctor){.client = doctor->client};
 }

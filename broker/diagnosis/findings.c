@@ -98,6 +98,9 @@ void diagnose_mirror_responses(struct diagnosis *diagnosis, int32_t responses, i
 
 void diagnose_fenced(struct diagnosis *diagnosis, int32_t broker)
 {
+    if (diagnosis_is_removed(diagnosis, broker))
+        return;
+
     diagnosis_add(diagnosis, TEXT(diagnosis, "broker %d is down", broker),
                   "The broker is registered but fenced: the controller receives no heartbeats. Its replicas "
                   "fall behind.",
@@ -151,14 +154,14 @@ static void count_one(struct diagnosis *diagnosis, struct partition_tally *tally
  * One broker down stops acks=all. That is a finding where min.insync.replicas was made to fit the topic, and
  * only a note where the topic has fewer replicas than it, or is an internal one of a cluster of two.
  */
-static void report_no_spare_replica(struct diagnosis *diagnosis, const struct diagnosed_partition *partition)
+static void report_no_spare_replica(struct diagnosis *diagnosis, const struct diagnosed_partition *partition,
+                                    int32_t factor)
 {
     struct str text = TEXT(diagnosis, "topic %.*s needs all of its %d replicas in the ISR",
-                           STR_ARG(partition->topic), partition->replica_count);
-    struct str cure = TEXT(diagnosis, "cairn config set min.insync.replicas=%d --topic %.*s",
-                           partition->replica_count - 1, STR_ARG(partition->topic));
-    if (partition->min_isr > partition->replica_count ||
-        (partition->is_internal && diagnosis->brokers.count <= 2))
+                           STR_ARG(partition->topic), factor);
+    struct str cure = TEXT(diagnosis, "cairn config set min.insync.replicas=%d --topic %.*s", factor - 1,
+                           STR_ARG(partition->topic));
+    if (partition->min_isr > factor || (partition->is_internal && diagnosis->brokers.count <= 2))
         vec_push(&diagnosis->notes,
                  TEXT(diagnosis, "%.*s for acks=all. To tolerate a broker that is down: %.*s", STR_ARG(text),
                       STR_ARG(cure)));
@@ -183,22 +186,59 @@ static struct diagnosed_broker *broker_of_replica(struct diagnosis *diagnosis, i
     return &vec_last(&diagnosis->unregistered);
 }
 
+/* A replica that a reassignment adds is not expected in the ISR yet, as long as its broker is up. */
+static bool is_catching_up(struct diagnosis *diagnosis, const struct diagnosed_partition *partition,
+                           int32_t id)
+{
+    if (!includes(partition->adding, partition->adding_count, id))
+        return false;
+
+    const struct diagnosed_broker *broker = find_broker(diagnosis, id);
+    return broker && !broker->is_fenced;
+}
+
+/* Returns how many replicas are out of the ISR although they should be in it. */
+static int32_t count_out_of_sync(struct diagnosis *diagnosis, const struct diagnosed_partition *partition)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        int32_t id = partition->replicas[i];
+        if (includes(partition->isr, partition->isr_count, id) || is_catching_up(diagnosis, partition, id))
+            continue;
+        count_one(diagnosis, &broker_of_replica(diagnosis, id)->out_of_sync, partition);
+        count++;
+    }
+    return count;
+}
+
+static bool could_elect_preferred(const struct diagnosis *diagnosis,
+                                  const struct diagnosed_partition *partition)
+{
+    if (partition->leader < 0 || partition->replica_count == 0)
+        return false;
+
+    int32_t preferred = partition->replicas[0];
+    return partition->leader != preferred && includes(partition->isr, partition->isr_count, preferred) &&
+           !diagnosis_is_in_maintenance(diagnosis, preferred);
+}
+
 void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_partition *partition)
 {
-    int32_t replicas = partition->replica_count;
+    int32_t out_of_sync = count_out_of_sync(diagnosis, partition);
+    int32_t factor = partition->replica_count - partition->adding_count;
+    bool is_under_min_isr =
+        partition->isr_count < partition->min_isr && partition->isr_count < partition->replica_count;
+
     if (partition->leader < 0)
         count_one(diagnosis, &diagnosis->offline, partition);
-    else if (partition->isr_count < partition->min_isr && partition->isr_count < replicas)
-        count_one(diagnosis, &diagnosis->unwritable, partition);
-    for (int32_t i = 0; i < replicas; i++)
-        if (!includes(partition->isr, partition->isr_count, partition->replicas[i]))
-            count_one(diagnosis, &broker_of_replica(diagnosis, partition->replicas[i])->out_of_sync,
-                      partition);
-    diagnosis->moved += partition->leader >= 0 && replicas > 0 &&
-                        partition->leader != partition->replicas[0] &&
-                        includes(partition->isr, partition->isr_count, partition->replicas[0]);
-    if (partition->index == 0 && replicas > 1 && partition->min_isr >= replicas)
-        report_no_spare_replica(diagnosis, partition);
+    else if (is_under_min_isr)
+        count_one(diagnosis, out_of_sync ? &diagnosis->unwritable : &diagnosis->unwritable_by_move,
+                  partition);
+
+    diagnosis->moved += could_elect_preferred(diagnosis, partition);
+    diagnosis->reassigned += partition->adding_count > 0;
+    if (partition->index == 0 && factor > 1 && partition->min_isr >= factor)
+        report_no_spare_replica(diagnosis, partition, factor);
 }
 
 static void report_out_of_sync(struct diagnosis *diagnosis, const struct diagnosed_broker *broker)
@@ -208,12 +248,7 @@ static void report_out_of_sync(struct diagnosis *diagnosis, const struct diagnos
         TEXT(diagnosis, "broker %d is out of the ISR of %lld partitions, for example %.*s", broker->id,
              (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example));
     if (broker->is_fenced)
-        diagnosis_add(
-            diagnosis, text, meaning,
-            TEXT(
-                diagnosis,
-                "restart broker %d; if it is permanently lost: cairn rebalance --exclude-broker %d --execute",
-                broker->id, broker->id));
+        diagnosis_add(diagnosis, text, meaning, diagnosis_cure_for_fenced(diagnosis, broker->id));
     else
         diagnosis_add_transient(
             diagnosis, text, meaning,
@@ -250,6 +285,17 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
                  (long long)diagnosis->unwritable.count, STR_ARG(diagnosis->unwritable.example)),
             "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
             STR("start the brokers that are down"));
+    if (diagnosis->unwritable_by_move.count)
+        diagnosis_add_transient(
+            diagnosis,
+            TEXT(diagnosis,
+                 "%lld partitions are under min ISR until their reassignment ends, for example %.*s",
+                 (long long)diagnosis->unwritable_by_move.count,
+                 STR_ARG(diagnosis->unwritable_by_move.example)),
+            "They have fewer replicas than min.insync.replicas, so a new replica counts toward it at once: "
+            "produce "
+            "requests with acks=all fail until that has caught up.",
+            STR("wait, or lower min.insync.replicas of the topic to its former replication factor"));
     for (size_t i = 0; i < diagnosis->brokers.count; i++)
         if (diagnosis->brokers.items[i].out_of_sync.count)
             report_out_of_sync(diagnosis, &diagnosis->brokers.items[i]);
@@ -308,7 +354,7 @@ void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_r
             "elected.",
             STR("start controllers until more than half of controller.quorum.voters are up"));
         vec_push(&diagnosis->unchecked,
-                 STR("the voters and the lag of groups: there is no active controller"));
+                 STR("the voters, the balancer and the lag of groups: there is no active controller"));
         return;
     }
     for (int32_t i = 0; i < quorum->current_voters.count; i++)

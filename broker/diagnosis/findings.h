@@ -55,11 +55,12 @@ struct diagnosis { /* All zero at first. */
     bool has_authorizer;             /* Some broker has one. */
     VEC(int32_t) without_authorizer; /* Brokers that have not been reported for it yet. */
     struct diagnosed_txns txns;
+    const struct describe_balancer_response *balancer; /* NULL: there is none, or its status is not known. */
 
     /* For diagnose_partition_totals(). */
     VEC(struct diagnosed_broker) brokers, unregistered;
-    struct partition_tally offline, unwritable;
-    int64_t moved;
+    struct partition_tally offline, unwritable, unwritable_by_move;
+    int64_t moved, reassigned;
 };
 
 struct diagnosed_partition {
@@ -67,8 +68,8 @@ struct diagnosed_partition {
     bool is_internal;
     int64_t min_isr;
     int32_t index, leader;
-    const int32_t *replicas, *isr;
-    int32_t replica_count, isr_count;
+    const int32_t *replicas, *isr, *adding; /* The last: those replicas that a reassignment is adding. */
+    int32_t replica_count, isr_count, adding_count;
 };
 
 struct lag { /* Of the partition in which a group is furthest behind. */
@@ -88,7 +89,7 @@ void diagnosis_free(struct diagnosis *diagnosis);
 /* The error code of any response; NULL stands for a request that got none. */
 #define diagnosis_error_of(response) ((response) ? (response)->error_code : (int16_t)KE_NETWORK_EXCEPTION)
 
-/* These add a finding. */
+/* These add a finding, unless the fenced broker was removed. */
 void diagnose_failed_check(struct diagnosis *diagnosis, struct str what, int16_t error);
 void diagnose_fenced(struct diagnosis *diagnosis, int32_t broker);
 void diagnose_versions(struct diagnosis *diagnosis, int32_t one, struct str its_features, int32_t other,
@@ -119,5 +120,21 @@ void diagnose_txns(struct diagnosis *diagnosis, int32_t broker, const struct des
 void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                        const struct describe_log_dirs_response *response);
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror);
+
+/* ---- findings_balancer.c ---- */
+
+/* Whether the balancer has work to plan, but no recent plan. Then it is worth asking again. */
+bool balancer_status_is_incomplete(const struct describe_balancer_response *status);
+/*
+ * Before diagnose_fenced() and any partition, unless the cluster has no balancer or no active controller.
+ * `status` is NULL if the request failed, and is borrowed until the diagnosis has been reported.
+ */
+void diagnosis_set_balancer(struct diagnosis *diagnosis, const struct describe_balancer_response *status);
+void diagnose_balancer(struct diagnosis *diagnosis); /* After the last partition, also without a status. */
+
+/* For the other rules. */
+bool diagnosis_is_in_maintenance(const struct diagnosis *diagnosis, int32_t id);
+bool diagnosis_is_removed(const struct diagnosis *diagnosis, int32_t id); /* It is safe to stop. */
+struct str diagnosis_cure_for_fenced(struct diagnosis *diagnosis, int32_t id);
 
 #endif

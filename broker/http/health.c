@@ -7,6 +7,7 @@
 #include "broker/coordinator/owners.h"
 #include "broker/http/admin.h"
 #include "broker/http/node_health.h"
+#include "broker/http/replica_health.h"
 #include "broker/sasl/provider.h"
 #include "broker/sasl/sasl.h"
 #include "common/printable.h"
@@ -220,7 +221,7 @@ static void check_isr(struct report *report, struct admin *admin)
     int behind = 0;
     for (size_t at = 0; !admin->rejoined_isr && map_next(&admin->replicas->partitions, &at, &partition);) {
         const struct meta_partition *state = &partition->state;
-        behind += state->leader >= 0 && !ids_has(&state->isr, id) && !ids_has(&state->adding, id);
+        behind += state->leader >= 0 && is_out_of_sync(state, id);
     }
     if (behind)
         snprintf(problem, sizeof problem, "replicas that have not rejoined the ISR since the start: %d",

@@ -6,6 +6,7 @@
  */
 #include "broker/http/access.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/http/replica_health.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "common/printable.h"
@@ -54,13 +55,13 @@ static void add_topic(struct summary *summary, const struct topic *topic)
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *partition = &topic->partitions[i];
         row.offline += partition->leader < 0;
-        row.lacking += partition->isr.count < partition->replicas.count;
+        row.lacking += is_under_replicated(partition);
         if (partition->leader >= 0)
             row_of(summary, partition->leader)->leads++;
         for (int32_t r = 0; r < partition->replicas.count; r++) {
             struct broker_row *broker = row_of(summary, partition->replicas.ids[r]);
             broker->replicas++;
-            broker->missing += !ids_has(&partition->isr, partition->replicas.ids[r]);
+            broker->missing += is_out_of_sync(partition, partition->replicas.ids[r]);
         }
     }
     summary->partitions += topic->partition_count;

@@ -44,6 +44,8 @@ def use_existing_names(case: schemathesis.Case, body: dict[str, Any]) -> None:
     if case.path == "/v1/topics" and pick(body.get("name"), SCRATCH_TOPICS) in SCRATCH_TOPICS:
         body["name"] = pick(body["name"], SCRATCH_TOPICS)
         body.update({key: body[key] % 3 + 1 for key in ("partitions", "replicationFactor") if isinstance(body.get(key), int)})
+    if case.path.endswith("/replication-factor") and isinstance(body.get("replicationFactor"), int):
+        body["replicationFactor"] = body["replicationFactor"] % 4 + 1
     if "topic" in body:
         body["topic"] = pick(body["topic"], NAMES["topics"])
     if case.path == "/v1/reassignments" and isinstance(body.get("partitions"), list):

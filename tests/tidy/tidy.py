@@ -51,7 +51,7 @@ MAY_SEE = {
     "broker/balancer": CORE | broker("acl", "controller", "metadata"),
     "broker/quota": {"common", "broker/metadata"},
     "broker/telemetry": CORE | {"broker/metadata"},
-    "broker/diagnosis": CORE | {"broker/metadata"},
+    "broker/diagnosis": CORE | broker("metadata", "operations"),
     "broker/loop": {"common"},
     "broker/replica": DATA | {"broker/loop"},
     "broker/net": CORE | {"broker/loop", "broker/sasl"},

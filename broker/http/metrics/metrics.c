@@ -6,6 +6,7 @@
  * made at a time, for they can be large.
  */
 #include "broker/http/metrics/metrics.h"
+#include "broker/http/replica_health.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 
@@ -68,7 +69,7 @@ static int64_t in_sync(const struct row *row)
 
 static int64_t under_replicated(const struct row *row)
 {
-    return row->state->isr.count < row->state->replicas.count;
+    return is_under_replicated(row->state);
 }
 
 static int64_t under_min(const struct row *row)

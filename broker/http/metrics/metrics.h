@@ -21,6 +21,9 @@ void metrics_of_dlq(const struct admin *admin, struct buf *out);
 void metrics_of_quorum(const struct admin *admin, struct buf *out);
 void metrics_of_dirs(const struct admin *admin, struct buf *out);
 
+/* ---- metrics_balancer.c ---- */
+void metrics_of_balancer(const struct admin *admin, struct buf *out);
+
 /* ---- metrics_node.c ---- */
 /* What is told of the node as a whole, and by one broker for all of them. */
 void metrics_of_node(struct admin *admin, struct buf *out);

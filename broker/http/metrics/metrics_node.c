@@ -2,6 +2,7 @@
 #include "broker/http/metrics/metrics.h"
 #include "broker/http/metrics_loops.h"
 #include "broker/http/node_health.h"
+#include "broker/http/replica_health.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
 #include "messages.h"
@@ -187,7 +188,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
         if (partition->role != PARTITION_LEADER)
             continue;
         leads++;
-        under += partition->state.isr.count < partition->state.replicas.count;
+        under += is_under_replicated(&partition->state);
         under_min += partition->state.isr.count < effective_min_isr(partition);
         at_min += partition->state.isr.count == effective_min_isr(partition);
     }
@@ -334,6 +335,7 @@ void metrics_of_node(struct admin *admin, struct buf *out)
         tell_replicas(admin, out);
     if (admin->runtime->roles.controller)
         tell_controller(admin, out);
+    metrics_of_balancer(admin, out);
     if (metrics_for_all(admin))
         tell_for_all(admin, out);
 }

@@ -1,4 +1,5 @@
 /* rest_brokers.c - GET /v1/overview, /v1/brokers and /v1/brokers/{id}; see rest_cluster.h. */
+#include "broker/http/replica_health.h"
 #include "broker/http/routes/rest_cluster.h"
 #include "broker/http/samples.h"
 
@@ -24,7 +25,7 @@ static struct partition_health partition_health(const struct cluster_view *view)
             const struct meta_partition *partition = &topic->partitions[i];
             bool lacks_replica = partition->isr.count < partition->replicas.count;
             health.offline += partition->leader < 0;
-            health.under_replicated += lacks_replica;
+            health.under_replicated += is_under_replicated(partition);
             health.under_min_isr +=
                 partition->leader >= 0 && lacks_replica &&
                 partition->isr.count <
@@ -102,7 +103,7 @@ static void count_replicas(struct rest_call *call, struct map *counts)
                     continue;
                 its->replicas++;
                 its->leaders += partition->leader == id;
-                its->out_of_sync += !ids_has(&partition->isr, id);
+                its->out_of_sync += is_out_of_sync(partition, id);
             }
 }
 
@@ -115,10 +116,15 @@ static void put_registration(struct rest_call *call, const struct meta_broker *b
     json_out_int(out, "id", broker->id);
     json_out_str(out, "rack", broker->rack);
     json_out_text(out, "state", broker->fenced ? "fenced" : broker->in_shutdown ? "shutting-down" : "up");
-    if (counts)
+    if (counts) {
         json_out_bool(out, "activeController", raft_known_leader(&call->admin->quorum->raft) == broker->id);
-    else
+        json_out_bool(out, "removing", broker->removing);
+        json_out_bool(out, "inMaintenance", broker->in_maintenance);
+    } else {
         json_out_text(out, "activeController", NULL);
+        json_out_text(out, "removing", NULL);
+        json_out_text(out, "inMaintenance", NULL);
+    }
     json_out_array(out, "listeners");
     for (int32_t i = 0; counts && i < broker->endpoint_count; i++) {
         const struct endpoint *endpoint = &broker->endpoints[i];
@@ -271,15 +277,11 @@ static void reply_broker(struct rest_call *call)
 void rest_get_broker(struct rest_call *call)
 {
     struct one_broker *answers = call->state = arena_alloc(&call->arena, sizeof *answers);
-    int64_t id = -1;
-    if (!rest_parse_int(call->params[0], &id) || id < 0 || id > INT32_MAX) {
-        rest_fail(call, 400, "INVALID_REQUEST", "a broker id is a whole number from 0 to %d", INT32_MAX);
-        return;
-    }
-    if (!rest_authorize_cluster(call))
+    int32_t id = rest_broker_param(call);
+    if (call->ended || !rest_authorize_cluster(call))
         return;
     call->timeout_ms = REST_BRIEF_TIMEOUT_MS;
-    answers->node = rest_ask(call, (int32_t)id, API_DESCRIBE_NODE, 0, &USAGE);
-    answers->dirs = rest_ask(call, (int32_t)id, API_DESCRIBE_LOG_DIRS, 5, &NO_TOPICS);
+    answers->node = rest_ask(call, id, API_DESCRIBE_NODE, 0, &USAGE);
+    answers->dirs = rest_ask(call, id, API_DESCRIBE_LOG_DIRS, 5, &NO_TOPICS);
     rest_then(call, reply_broker);
 }

@@ -56,6 +56,16 @@ bool rest_authorize_cluster(struct rest_call *call)
     return rest_authorize(call, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
+int32_t rest_broker_param(struct rest_call *call)
+{
+    int64_t id = -1;
+    if (rest_parse_int(call->params[0], &id) && id >= 0 && id <= INT32_MAX)
+        return (int32_t)id;
+
+    rest_fail(call, 400, "INVALID_REQUEST", "a broker id is a whole number from 0 to %d", INT32_MAX);
+    return -1;
+}
+
 bool rest_may_describe_topic(const struct rest_call *call, struct str topic)
 {
     return rest_may(call, ACL_DESCRIBE, ACL_TOPIC, topic, true);

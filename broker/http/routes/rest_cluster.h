@@ -27,6 +27,7 @@ struct rest_answers rest_ask_all(struct rest_call *call, int16_t key, int16_t ve
 /* The member "unreachable": the brokers that were asked and did not respond. */
 void rest_put_unreachable(struct rest_call *call, struct rest_answers answers);
 bool rest_authorize_cluster(struct rest_call *call); /* For Describe; false: the call has ended with 403. */
+int32_t rest_broker_param(struct rest_call *call); /* The id in the path; -1: the call has ended with 400. */
 bool rest_may_describe_topic(const struct rest_call *call, struct str topic);
 /* In thousands, such as seconds for milliseconds. Below zero is null. */
 void rest_put_thousands(struct rest_call *call, const char *key, int64_t value);

@@ -1,6 +1,6 @@
 /* rest_doctor.c - GET /v1/doctor: collects the facts for broker/diagnosis/findings.h; see rest_cluster.h. */
 #include "broker/diagnosis/findings.h"
-#include "broker/http/routes/rest_cluster.h"
+#include "broker/http/routes/rest_balancer.h"
 #include "broker/http/routes/rest_groups.h"
 
 enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10 };
@@ -8,9 +8,9 @@ enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10 };
 struct examination {
     struct group_query groups; /* First. */
     struct diagnosis diagnosis;
-    struct rest_answer *quorum;
+    struct rest_answer *quorum, *balancer;
     struct rest_answers nodes, nodes_again, dirs, mirrors;
-    int64_t nodes_asked_ms;
+    int64_t nodes_asked_ms, balancer_until_ms;
     size_t unresponsive; /* So many of groups.unreachable have a finding before the groups are listed. */
     int64_t sent_ms, topics;
     int retries;
@@ -181,6 +181,8 @@ static void check_partitions(struct rest_call *call, struct examination *examina
             facts.replica_count = partition->replicas.count;
             facts.isr = partition->isr.ids;
             facts.isr_count = partition->isr.count;
+            facts.adding = partition->adding.ids;
+            facts.adding_count = partition->adding.count;
             diagnose_partition(&examination->diagnosis, &facts);
         }
     }
@@ -242,6 +244,7 @@ static void check_cluster(struct rest_call *call)
     check_brokers(call, examination);
     diagnose_dedicated_controllers(&examination->diagnosis, described_quorum(examination->quorum));
     check_partitions(call, examination);
+    diagnose_balancer(&examination->diagnosis);
 
     rest_merge_mirrors(call, examination->mirrors, &view);
     if (examination->mirrors.count)
@@ -254,6 +257,45 @@ static void check_cluster(struct rest_call *call)
     if (examination->diagnosis.txns.any_open)
         examination->nodes_again = ask_health(call);
     rest_then(call, check_txns);
+}
+
+static void ask_brokers(struct rest_call *call)
+{
+    struct examination *examination = call->state;
+    examination->nodes_asked_ms = env_now(call->admin->runtime->env);
+    examination->nodes = ask_health(call);
+    examination->dirs =
+        rest_ask_all(call, API_DESCRIBE_LOG_DIRS, 4,
+                     &(struct describe_log_dirs_request){.topics.count = -1, .check_store = true});
+    examination->mirrors = rest_ask_mirrors(call);
+    rest_then(call, check_cluster);
+}
+
+/* ---- the balancer ---- */
+
+static rest_step ask_balancer;
+
+static void read_balancer(struct rest_call *call)
+{
+    struct examination *examination = call->state;
+    const struct describe_balancer_response *status = examination->balancer->response;
+    if (balancer_status_is_incomplete(status) &&
+        env_now(call->admin->runtime->env) < examination->balancer_until_ms) {
+        rest_then_after(call, BALANCER_RETRY_MS, ask_balancer);
+        return;
+    }
+
+    diagnosis_set_balancer(&examination->diagnosis, status);
+    ask_brokers(call);
+}
+
+static void ask_balancer(struct rest_call *call)
+{
+    struct examination *examination = call->state;
+    call->timeout_ms = REST_REQUIRED_TIMEOUT_MS;
+    examination->balancer =
+        rest_ask_balancer(call, API_DESCRIBE_BALANCER, &(struct describe_balancer_request){0});
+    rest_then(call, read_balancer);
 }
 
 /* ---- the quorum ---- */
@@ -282,13 +324,12 @@ static void check_quorum(struct rest_call *call)
     }
     diagnose_quorum(&examination->diagnosis, quorum, examination->sent_ms,
                     env_wall(call->admin->runtime->env));
-    examination->nodes_asked_ms = env_now(call->admin->runtime->env);
-    examination->nodes = ask_health(call);
-    examination->dirs =
-        rest_ask_all(call, API_DESCRIBE_LOG_DIRS, 4,
-                     &(struct describe_log_dirs_request){.topics.count = -1, .check_store = true});
-    examination->mirrors = rest_ask_mirrors(call);
-    rest_then(call, check_cluster);
+
+    examination->balancer_until_ms = env_now(call->admin->runtime->env) + BALANCER_CURRENT_MS_MAX;
+    if (quorum)
+        ask_balancer(call);
+    else
+        ask_brokers(call);
 }
 
 static void ask_quorum(struct rest_call *call)

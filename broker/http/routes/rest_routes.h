@@ -8,8 +8,8 @@
 extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_reassignment_routes[],
     rest_acl_routes[], rest_user_routes[], rest_quota_routes[];
 
-/* Brokers, the quorum, groups and diagnosis. */
-extern const struct rest_route rest_cluster_routes[], rest_group_routes[];
+/* Brokers, the quorum, the balancer, groups and diagnosis. */
+extern const struct rest_route rest_cluster_routes[], rest_balancer_routes[], rest_group_routes[];
 
 /* Records. */
 extern const struct rest_route rest_records_routes[], rest_produce_routes[];

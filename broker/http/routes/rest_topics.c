@@ -7,6 +7,7 @@
 #include "broker/http/routes/rest_topics.h"
 
 #include "broker/http/admin.h"
+#include "broker/http/replica_health.h"
 #include "broker/http/routes/rest_routes.h"
 
 #include <stdlib.h>
@@ -69,7 +70,7 @@ static struct topic_usage *add_topic(struct listing *listing, struct topic *topi
     struct topic_usage usage = {.topic = topic_ref(topic), .count = topic->partition_count};
     for (int32_t i = 0; i < topic->partition_count; i++) {
         usage.offline += topic->partitions[i].leader < 0;
-        usage.under_replicated += topic->partitions[i].isr.count < topic->partitions[i].replicas.count;
+        usage.under_replicated += is_under_replicated(&topic->partitions[i]);
     }
     vec_push(&listing->topics, usage);
     return &vec_last(&listing->topics);
