@@ -53,6 +53,20 @@ groups:
         annotations:
           summary: "Replicas on unregistered brokers: {{ $value }}. Run cairn rebalance."
 
+      - alert: CairnBalancerStalled
+        expr: max by (namespace, strimzi_io_cluster) (cairn_balancer_state{job="kafka", state="stalled"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The balancer cannot make moves that are needed. Run cairn rebalance --status.
+
+      - alert: CairnBalancerPaused
+        expr: max by (namespace, strimzi_io_cluster) (cairn_balancer_paused{job="kafka"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The balancer is paused, and replaces no lost replicas. Run cairn rebalance --resume, or set balancer.enable=false.
+
       - alert: CairnHangingTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="kafka"} > 0
         for: 5m

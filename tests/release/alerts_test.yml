@@ -389,3 +389,39 @@ tests:
           - exp_labels: {severity: warning, job: kafka, instance: bad}
             exp_annotations:
               summary: "bad has 5GiB to upload. Check the store, the copy quota and open transactions."
+
+  - name: CairnBalancerStalled, across a controller failover
+    interval: 1m
+    input_series:
+      - series: cairn_balancer_state{job="kafka", instance="a", strimzi_io_cluster="one", state="stalled"}
+        values: 1+0x7 stale
+      - series: cairn_balancer_state{job="kafka", instance="b", strimzi_io_cluster="one", state="stalled"}
+        values: _x8 1+0x12
+      - series: cairn_balancer_state{job="kafka", instance="c", strimzi_io_cluster="two", state="stalled"}
+        values: 1+0x4 0+0x15
+      - series: cairn_balancer_state{job="kafka", instance="c", strimzi_io_cluster="two", state="moving"}
+        values: 0+0x4 1+0x15
+    alert_rule_test:
+      - {alertname: CairnBalancerStalled, eval_time: 14m, exp_alerts: []}
+      - alertname: CairnBalancerStalled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: The balancer cannot make moves that are needed. Run cairn rebalance --status.
+
+  - name: CairnBalancerPaused
+    interval: 1m
+    input_series:
+      - series: cairn_balancer_paused{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 1+0x65
+      - series: cairn_balancer_paused{job="kafka", instance="b", strimzi_io_cluster="two"}
+        values: 1+0x30 0+0x34
+    alert_rule_test:
+      - {alertname: CairnBalancerPaused, eval_time: 59m, exp_alerts: []}
+      - alertname: CairnBalancerPaused
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: The balancer is paused, and replaces no lost replicas. Run cairn rebalance --resume, or set balancer.enable=false.
