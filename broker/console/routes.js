@@ -1,6 +1,7 @@
 // The sections of the console: their place in the menu, and the page that a path leads to.
 import { session } from "./lib/session.js";
 import { aclsPage } from "./pages/acls.js";
+import { balancerPage } from "./pages/balancer.js";
 import { brokerPage } from "./pages/broker.js";
 import { brokersPage } from "./pages/brokers.js";
 import { doctorPage } from "./pages/doctor.js";
@@ -41,6 +42,7 @@ const FULL = [
     { path: "schemas", label: "Schemas", icon: "schemas", page: schemasPage, itemPage: subjectPage },
     { heading: "Operations", path: "failovers", label: "Failovers", icon: "failovers", page: failoversPage },
     { path: "doctor", label: "Doctor", icon: "doctor", page: doctorPage },
+    { path: "balancer", label: "Balancer", icon: "balancer", page: balancerPage },
     { path: "reassignments", label: "Reassignments", icon: "reassignments", page: reassignmentsPage },
     { path: "mirrors", label: "Mirrors", icon: "mirrors", page: mirrorsPage },
     { path: "tiered-storage", label: "Tiered storage", icon: "tiers", page: tiersPage },

@@ -1,4 +1,5 @@
 // One broker: its traffic, listeners, log directories, requests and configs.
+import { beginMaintenance, cancelRemoval, endMaintenance, removeBroker } from "../actions/balancer.js";
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, bytes, duration, sentence, whole } from "../lib/format.js";
@@ -7,7 +8,8 @@ import { configsCard } from "../ui/configs.js";
 import { hostAndPort } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { trafficCharts } from "../ui/traffic.js";
-import { badge, card, loaded, pageHead, stats, tabs } from "../ui/widgets.js";
+import { badge, button, card, loaded, pageHead, stats, tabs } from "../ui/widgets.js";
+import { removalBadge } from "./balancer.js";
 import { brokerState, diskUse } from "./brokers.js";
 
 /** @param {string} id Or "default". */
@@ -66,6 +68,20 @@ function summary(broker) {
     ];
 }
 
+/** @param {Api.BrokerDetail} broker */
+function marks({ id, removing, inMaintenance }) {
+    const progress = removing ? watch("GET /v1/balancer", { limit: 0 }).data?.brokers.find(broker => broker.id === id) : null;
+    return [removing && removalBadge(progress?.removal ?? "draining"), inMaintenance && badge("In maintenance", "warn")];
+}
+
+/** @param {Api.BrokerDetail} broker */
+function actions({ id, removing, inMaintenance }) {
+    return [
+        inMaintenance ? button("End maintenance", () => endMaintenance(id)) : button("Begin maintenance", () => beginMaintenance(id)),
+        removing ? button("Cancel removal", () => cancelRemoval(id)) : button("Remove broker", () => removeBroker(id), "danger"),
+    ];
+}
+
 /** @param {string} id */
 export function brokerPage(id, tab = "summary") {
     /** @type {[string, string]} */
@@ -78,7 +94,8 @@ export function brokerPage(id, tab = "summary") {
     return [
         pageHead({
             title: `Broker ${id}`, parent,
-            badges: data && [brokerState(data), data.activeController && badge("Controller", "accent"), data.rack && badge(`Rack ${data.rack}`)],
+            badges: data && [brokerState(data), marks(data), data.activeController && badge("Controller", "accent"), data.rack && badge(`Rack ${data.rack}`)],
+            actions: data && actions(data),
         }),
         tabs(["brokers", id], tab, { summary: "Summary", configs: "Configs" }),
         tab === "configs" ? brokerConfigs(id) : loaded(broker, summary),

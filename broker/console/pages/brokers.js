@@ -29,7 +29,8 @@ function brokerTable(brokers) {
         key: broker => broker.id,
         columns: [
             { title: "Broker", cell: broker => [brokerLink(broker.id), " ", broker.activeController && badge("Controller", "accent")] },
-            { title: "State", cell: brokerState },
+            { title: "State", cell: broker => h("span.chips", null,
+                brokerState(broker), broker.removing && badge("Being removed", "warn"), broker.inMaintenance && badge("In maintenance", "warn")) },
             { title: "Address", kind: "wide", cell: broker => h("span.mono", null, broker.listeners.slice(0, 1).map(hostAndPort)) },
             brokers.some(broker => broker.rack) && { title: "Rack", kind: "wide", cell: broker => broker.rack },
             { title: "Leaders", kind: "number", cell: broker => whole(broker.leaders) },

@@ -1,4 +1,5 @@
 // One topic: its messages, partitions, consumers, producers and configs.
+import { setReplication } from "../actions/balancer.js";
 import { produce } from "../actions/produce.js";
 import { reassign } from "../actions/reassign.js";
 import { addPartitions, deleteRecords, deleteTopic, electLeaders } from "../actions/topics.js";
@@ -30,6 +31,7 @@ function partitionsCard(topic) {
     return h("section.card", { key: "partitions" },
         toolbar(replicaLegend(), h("div.actions", null,
             !topic.internal && button("Add partitions", () => addPartitions(topic), "small"),
+            button("Replication factor", () => setReplication(topic), "small"),
             button("Elect leaders", () => electLeaders(topic.name), "small"),
             button("Reassign", () => reassign(topic.name, partitions), "small"),
             !topic.internal && button("Delete records", () => deleteRecords(topic.name), "small danger"))),
