@@ -4,7 +4,8 @@
 #include <stdlib.h>
 
 /* A search ends after so many of a broker's replicas, unless it has found none that can move. */
-enum { CANDIDATES_MAX = 128 };
+enum { CANDIDATES_MAX = 64 };
+enum { PREFETCH_DISTANCE = 8 };
 /* Writes go on between the measurements of two directories. */
 enum { SAME_DISK_BYTES = 16 << 20 };
 
@@ -221,11 +222,20 @@ static int64_t most(int64_t a, int64_t b)
 }
 
 /* The next of a broker's replicas for a search that has seen so many; -1: the search ends. */
-static int32_t next_candidate(struct home *home, size_t seen, bool has_found)
+static int32_t next_candidate(const struct balance_work *work, int32_t from, size_t seen, bool has_found)
 {
+    struct home *home = &work->homes[from];
     if (seen >= home->held.count || (has_found && seen >= CANDIDATES_MAX))
         return -1;
     home->cursor = home->cursor < home->held.count ? home->cursor : 0;
+
+    /* The partitions of a large cluster do not fit the processor's cache. */
+    if (home->cursor + PREFETCH_DISTANCE < home->held.count) {
+        const struct balance_partition *ahead =
+            partition_at(work, home->held.items[home->cursor + PREFETCH_DISTANCE]);
+        __builtin_prefetch(ahead);
+        __builtin_prefetch(&ahead->after);
+    }
     return home->held.items[home->cursor++];
 }
 
@@ -250,7 +260,8 @@ static bool is_better(const struct choice *a, const struct choice *b)
  * takes several, all topics give their share, or `large` ones go first. One that turns the tables is taken
  * only when the difference gets much smaller.
  */
-static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32_t to, bool large)
+static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32_t to, bool large,
+                            int64_t size_min)
 {
     const struct band *band = &work->bytes;
     int64_t has = bytes_of(work, from), lacks = bytes_of(work, to);
@@ -258,8 +269,7 @@ static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32
     int64_t wanted = least(limit, most(has - band->high, band->low - lacks));
     struct choice best = {.index = -1};
     int32_t index;
-    for (size_t i = 0; limit > 0 && (index = next_candidate(&work->homes[from], i, best.index >= 0)) >= 0;
-         i++) {
+    for (size_t i = 0; limit > 0 && (index = next_candidate(work, from, i, best.index >= 0)) >= 0; i++) {
         int64_t size = partition_at(work, index)->size;
         struct choice choice = {index,
                                 size > limit     ? FIT_TURNS
@@ -268,7 +278,7 @@ static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32
                                 0, size >= wanted ? size : -size};
         if (choice.fit == FIT_PART && !large)
             choice.ahead = *spread_at(work, index, to) - *spread_at(work, index, from);
-        if (size && is_better(&choice, &best) && may_move(work, index, from, to) &&
+        if (size >= size_min && is_better(&choice, &best) && may_move(work, index, from, to) &&
             (size <= limit || has - lacks - size >= (band->high - band->low) / 2))
             best = choice;
     }
@@ -280,7 +290,7 @@ static int32_t pick_by_cost(const struct balance_work *work, int32_t from, int32
 {
     int64_t best_cost = INT64_MAX;
     int32_t best = -1, best_spread = 0, index;
-    for (size_t i = 0; (index = next_candidate(&work->homes[from], i, best >= 0)) >= 0; i++) {
+    for (size_t i = 0; (index = next_candidate(work, from, i, best >= 0)) >= 0; i++) {
         const struct balance_partition *partition = partition_at(work, index);
         int64_t cost =
             partition->size * (ids_has(&partition->before, from) - ids_has(&partition->before, to));
@@ -301,22 +311,49 @@ static int64_t leeway(const struct band *band, int64_t from, int64_t to)
     return least(most(band->high, from) - to, from - least(band->low, to));
 }
 
-static bool even_bytes(struct balance_work *work, int32_t from, int32_t to)
+/* -1: none can move. */
+static int64_t smallest_movable(const struct balance_work *work, int32_t from, int32_t to)
 {
-    const struct balance_load *giver = &broker_at(work, from)->after, *taker = &broker_at(work, to)->after;
-    bool exchange = leeway(&work->replicas, giver->replicas, taker->replicas) < 1;
-    int32_t large = pick_by_size(work, from, to, exchange), small = -1;
+    int64_t smallest = -1;
+    for (size_t i = 0; i < work->homes[from].held.count; i++) {
+        int32_t index = work->homes[from].held.items[i];
+        int64_t size = partition_at(work, index)->size;
+        if ((smallest < 0 || size < smallest) && may_move(work, index, from, to))
+            smallest = size;
+    }
+    return smallest;
+}
+
+/* It fails only if no two replicas can be exchanged, whichever candidates a search happens to see. */
+static bool exchange_replicas(struct balance_work *work, int32_t from, int32_t to)
+{
+    int32_t large = pick_by_size(work, from, to, true, 1);
     if (large < 0)
         return false;
-    if (exchange) {
-        small = pick_by_cost(work, to, from, partition_at(work, large)->size / 2);
-        if (small < 0)
+
+    int32_t small = pick_by_cost(work, to, from, partition_at(work, large)->size / 2);
+    if (small < 0) {
+        int64_t smallest = smallest_movable(work, to, from);
+        large = smallest < 0 ? -1 : pick_by_size(work, from, to, true, 2 * smallest);
+        if (large < 0)
             return false;
+        small = pick_by_cost(work, to, from, partition_at(work, large)->size / 2);
     }
+
     move(work, large, from, to);
-    if (small >= 0)
-        move(work, small, to, from);
+    move(work, small, to, from);
     return true;
+}
+
+static bool even_bytes(struct balance_work *work, int32_t from, int32_t to)
+{
+    if (leeway(&work->replicas, replicas_of(work, from), replicas_of(work, to)) < 1)
+        return exchange_replicas(work, from, to);
+
+    int32_t index = pick_by_size(work, from, to, false, 1);
+    if (index >= 0)
+        move(work, index, from, to);
+    return index >= 0;
 }
 
 static bool even_replicas(struct balance_work *work, int32_t from, int32_t to)
