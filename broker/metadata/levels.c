@@ -22,6 +22,13 @@ bool brokers_support_level(const struct image *image, int32_t level)
     return true;
 }
 
+bool node_is_registered(const struct image *image, int32_t id)
+{
+    char name[sizeof "-2147483648"];
+    snprintf(name, sizeof name, "%d", id);
+    return image_broker(image, id) || image_config_set(image, RESOURCE_CONTROLLER, str_of(name));
+}
+
 bool node_supports_level(const struct image *image, int32_t id, int32_t level)
 {
     const struct meta_broker *broker = image_broker(image, id);

@@ -26,6 +26,7 @@ bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 bool brokers_support_level(const struct image *image, int32_t level);
 
 /* Whether this broker or controller is registered with it. */
+bool node_is_registered(const struct image *image, int32_t id); /* As a broker or as a controller. */
 bool node_supports_level(const struct image *image, int32_t id, int32_t level);
 
 #endif

@@ -176,14 +176,24 @@ static bool is_too_new(const struct api_common *common, const struct request *re
            leader != common->runtime->id && !node_supports_level(common->view->image, leader, CAIRN_BALANCER);
 }
 
-void forward(struct request *request)
+/* In a cluster that is just forming, the controller's level is not known yet. */
+static void refuse_too_new(const struct api_common *common, struct request *request)
 {
-    struct api_common *common = api_common_of(request);
-    if (is_too_new(common, request)) {
+    if (node_is_registered(common->view->image, raft_known_leader(&common->quorum->raft)))
         request_refuse(
             request, KE_UNSUPPORTED_VERSION,
             STR("The active controller does not support cairn.version 6, which the balancer needs; "
                 "finish the rolling upgrade first."));
+    else
+        request_refuse(request, KE_NOT_CONTROLLER,
+                       STR("The active controller has not registered yet; try again in a moment."));
+}
+
+void forward(struct request *request)
+{
+    struct api_common *common = api_common_of(request);
+    if (is_too_new(common, request)) {
+        refuse_too_new(common, request);
         return;
     }
     if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&common->quorum->raft) < 0) {
