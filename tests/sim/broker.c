@@ -4,6 +4,7 @@
 
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
+#include "tests/sim/balancer.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/faults.h"
@@ -127,6 +128,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
         buf_printf(out, "num.io.threads=%d\n", plan->loops);
     fetch_plan_settings(machine, out);
     schemas_settings(machine, out);
+    balancer_plan_settings(machine, out);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
@@ -326,6 +328,7 @@ void broker_start(struct machine *machine)
     struct buf settings = {0}, why = {0};
     world_say(world, "%s starts", machine->host);
     deletions_watch_disk(machine);
+    balancer_disks_attach(machine);
     process_start(&broker->process, machine, &ops);
     put_settings(machine, &settings);
     enum err err =

@@ -2,6 +2,7 @@
 #include "tests/sim/brokers.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/tier.h"
@@ -154,6 +155,7 @@ static void note_record(struct world *world, const struct record *record)
     if (change.type == META_TOPIC &&
         map_put(&brokers->topic_ids, &change.topic.id, sizeof change.topic.id, brokers))
         world_fail(world, "M5", "%.*s gets the id of an earlier topic", STR_ARG(change.topic.name));
+    balancer_truth_on_metadata(world, &change);
     deletions_on_metadata(world, &change);
     tier_note(world, &change);
     image_apply(brokers->image, &change);

@@ -143,6 +143,14 @@ const struct role *client_role(const struct machine *machine)
                                                            : &member_role;
 }
 
+struct client *client_admin(const struct world *world)
+{
+    int number = world->plan.nodes + 1;
+    while (client_role(&world->machines[number]) != &admin_role)
+        number++;
+    return (struct client *)(void *)world->machines[number].process;
+}
+
 bool writers_are_done(const struct world *world, struct buf *why)
 {
     for (int i = world->plan.nodes + 1; i <= world->machine_count; i++)

@@ -56,6 +56,7 @@ struct role { /* What kind of client lives on a machine. */
 };
 extern const struct role writer_role, reader_role, admin_role, member_role, taker_role;
 const struct role *client_role(const struct machine *machine);
+struct client *client_admin(const struct world *world); /* NULL: it has not started yet. */
 int client_last_member(const struct world *world); /* The machine of the last member of a consumer group. */
 /* The positions of all readers in all partitions, added up. */
 int64_t readers_offset_sum(const struct world *world);

@@ -201,6 +201,15 @@ static void check_election(const struct step *step, bool joins)
     }
 }
 
+bool decisions_hand_over(const struct image *image, const struct meta_partition *old,
+                         const struct meta_partition *next)
+{
+    const struct meta_broker *leader = image_broker(image, old->leader);
+    if (old->leader >= 0 && !ids_has(&next->replicas, old->leader))
+        return true;
+    return leader && leader->in_maintenance && next->leader != leader->id && ids_has(&next->isr, leader->id);
+}
+
 static void check_partition(struct decisions *decisions, const struct meta_partition *next)
 {
     const struct topic *topic = image_topic_by_id(decisions->image, next->topic_id);
@@ -217,9 +226,7 @@ static void check_partition(struct decisions *decisions, const struct meta_parti
     if (strcmp(topic->name, UNCLEAN_TOPIC) == 0)
         return;
     check_asked(&step);
-    /* Who completes a move by joining may have to lead at once. */
-    bool joins =
-        old->leader >= 0 && !ids_has(&next->replicas, old->leader) && !is_complete(old, next->leader);
+    bool joins = decisions_hand_over(decisions->image, old, next) && !is_complete(old, next->leader);
     if (next->leader >= 0 && next->leader != old->leader)
         check_election(&step, joins);
     for (int32_t i = 0; i < next->isr.count; i++)

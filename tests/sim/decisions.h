@@ -18,6 +18,10 @@ void decisions_free(struct world *world);
 void decisions_note(const struct world *world, const struct record_batch *batch); /* It is committed. */
 void decisions_watch(const struct world *world, const struct node *node); /* After each of its turns. */
 void decisions_restart(const struct world *world, const struct machine *machine); /* Its process is gone. */
+/* A replica that joins the ISR may lead at once: its leader is moved away, or stays in sync in maintenance.
+ */
+bool decisions_hand_over(const struct image *image, const struct meta_partition *old,
+                         const struct meta_partition *next);
 /* As it is committed; NULL: it is gone, or that is not known at the moment. */
 const struct meta_partition *decisions_partition(const struct world *world, struct place place);
 

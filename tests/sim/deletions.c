@@ -1,6 +1,7 @@
 /* deletions.c - D1 and D2; see deletions.h. */
 #include "tests/sim/deletions.h"
 
+#include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/cleaned.h"
@@ -264,6 +265,22 @@ static bool is_copied_again(const struct machine *machine, const struct history 
     return state && ids_has(&state->adding, machine->number) && policy && strstr(policy, "compact");
 }
 
+/* A controller may commit the balancer's record and delete its replica in one iteration. B5 sees it next. */
+static bool is_moved_away(const struct machine *machine, struct place place)
+{
+    const struct world *world = machine->world;
+    const struct node *node = broker_node(machine);
+    if (balancer_truth_has_dropped(world, place, machine->number))
+        return true;
+    if (!world->truth->balancer || !node ||
+        node->quorum.raft.high_watermark <= brokers_image(world)->next_offset)
+        return false;
+
+    const struct meta_partition *state =
+        topic_partition(image_topic_by_id(node->view.image, place.topic_id), place.index);
+    return state && !ids_has(&state->replicas, machine->number);
+}
+
 static void check_removal(const struct machine *machine, const char *path)
 {
     const struct world *world = machine->world;
@@ -272,7 +289,7 @@ static void check_removal(const struct machine *machine, const char *path)
     if (!history || truth_is_deleted(world, history->place) || count_copies(machine, history) > 1)
         return;
     if (!is_left_out(world, history->topic, history->place.index, machine->number) &&
-        !is_copied_again(machine, history))
+        !is_copied_again(machine, history) && !is_moved_away(machine, history->place))
         world_fail(world, "D2", "%s deletes its replica of %s, and no client has asked for that",
                    machine->host, history->name);
 
@@ -315,7 +332,7 @@ static void note_assignment(struct world *world, const struct meta_partition *ne
 
     for (int32_t i = 0; i < old->replicas.count; i++) {
         int32_t id = old->replicas.ids[i];
-        if (ids_has(&next->replicas, id))
+        if (ids_has(&next->replicas, id) || balancer_truth_is_dropping(world, id))
             continue;
         if (!is_left_out(world, topic->name, next->index, id))
             world_fail(world, "D2", "%s-%d loses its replica on n%d, and no client has asked for that",

@@ -371,9 +371,9 @@ static enum err disk_list(struct disk *disk, const char *path, void (*each)(void
 
 static enum err disk_space(struct disk *disk, const char *path, int64_t *total, int64_t *free_bytes)
 {
-    (void)disk;
-    (void)path;
     *total = *free_bytes = (int64_t)1 << 40;
+    if (own(disk)->measure)
+        own(disk)->measure(own(disk)->machine, path, total, free_bytes);
     return OK;
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/owners.h"
 #include "broker/txn/txn.h"
+#include "tests/sim/balancer.h"
 #include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
@@ -15,6 +16,9 @@ static void start(struct timer *timer)
 {
     struct machine *machine = container_of(timer, struct machine, start);
     const struct plan *plan = &machine->world->plan;
+    if (machine->stays_down)
+        return;
+
     machine_power_on(machine);
     if (machine->number <= plan->nodes)
         broker_start(machine);
@@ -70,6 +74,11 @@ static bool may_die(struct world *world, bool power)
         world->fragile = false;
     }
     return true;
+}
+
+bool faults_may_kill(struct world *world)
+{
+    return may_die(world, false);
 }
 
 static void kill_one(struct world *world, struct machine *machine, bool power)
@@ -198,6 +207,8 @@ static void strike(struct world *world, enum fault fault)
     case FAULT_CLOCK: machine->skew_ms += world_between(world, -100000, 100000); break;
     case FAULT_SNIPER: world->targets = TARGET_LEADER | TARGET_VOTER | TARGET_COORDINATOR; break;
     case FAULT_ROT:
+        if (balancer_faults_hold_voter(world))
+            break;
         if (!world->plan.faults[FAULT_DISK] || truth_is_redundant(world)) /* Of the voters, too. */
             rot_strike(world, machine);
         break;
@@ -305,6 +316,7 @@ void faults_begin(struct world *world)
     late_begin(world);
     blocks_begin(world);
     log_dirs_begin(world);
+    balancer_faults_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;
@@ -324,7 +336,7 @@ static void mend_disk(struct machine *machine)
     const struct node *node = broker_node(machine);
     /* The node may be about to hear of it. */
     bool lost = node && machine->flaw.kind == FLAW_DEVICE && machine->flaw.struck;
-    lost |= machine->sync_failed && plan_has(&machine->world->plan, WITH_DISKS);
+    lost |= machine->sync_failed && machine->world->plan.disks > 1;
     machine->flaw.mended = true;
     for (size_t i = 0; node && i < node->log_dirs.dirs.count; i++)
         lost |= node->log_dirs.dirs.items[i]->failed;
@@ -344,7 +356,8 @@ void faults_end(struct world *world)
         machine->power_fuse = false;
         machine->bad_sync = SYNC_GOOD;
         machine->slow_us = machine->paused_until_us = 0;
-        mend_disk(machine);
+        if (!machine->keeps_flaw)
+            mend_disk(machine);
         if (!machine->process)
             timer_set(&world->events, &machine->start, world->now_us + 1);
         else

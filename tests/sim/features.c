@@ -39,6 +39,7 @@ static const struct {
     [WITH_FOLLOWER_FETCHING] = {"follower-fetching", 30, 0},
     [WITH_UNCLEAN_ELECTIONS] = {"unclean-elections", 25, 0},
     [WITH_SCHEMAS] = {"schemas", 25, 0},
+    [WITH_BALANCER] = {"balancer", 25, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -86,6 +87,8 @@ uint32_t features_draw(struct prng *prng)
     /* A later feature has its own stream, whose number leaves the seeds of tests/sim/seeds without it. */
     if (prng_below(&(struct prng){prng->state ^ 0x1ee00}, 100) < features[WITH_SCHEMAS].percent)
         drawn |= BIT(SCHEMAS);
+    if (prng_below(&(struct prng){prng->state ^ 0xba794}, 100) < features[WITH_BALANCER].percent)
+        drawn |= BIT(BALANCER);
     for (int i = 0; i < WITH_SCHEMAS; i++)
         if (prng_below(prng, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);

@@ -180,6 +180,12 @@ static enum err disk_list(struct disk *disk, const char *path, void (*each)(void
     return err ? err : self->below->ops->list(self->below, path, each, context);
 }
 
+/* A small disk reserves a twentieth. */
+static int64_t reserve_left(int64_t total)
+{
+    return total / 25 < RESERVE_LEFT ? total / 25 : RESERVE_LEFT;
+}
+
 static enum err disk_space(struct disk *disk, const char *path, int64_t *total, int64_t *free_bytes)
 {
     struct flaw *self = own(disk);
@@ -187,7 +193,7 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     bool is_meant =
         strncmp(path, self->where, strlen(self->where)) == 0 || strncmp(path, self->where, strlen(path)) == 0;
     if (self->kind == FLAW_FULL && is_meant && self->lasts && self->struck && !self->mended)
-        *free_bytes = self->at ? 0 : RESERVE_LEFT;
+        *free_bytes = self->at ? 0 : reserve_left(*total);
     return err;
 }
 

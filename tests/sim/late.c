@@ -1,6 +1,7 @@
 /* late.c - see late.h. */
 #include "tests/sim/late.h"
 
+#include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/calls.h"
@@ -303,8 +304,10 @@ void __wrap_peer_call(struct peer *peer, const struct call *call, const void *re
         markers_sent(process->machine, request);
     if (of_node && world->late)
         intercept(world->late, peer, call, request);
-    if (process->machine->number > world->plan.nodes)
+    if (process->machine->number > world->plan.nodes) {
         deletions_on_request(process->world, call->key, request);
+        balancer_truth_on_request(process->world, call->key, request);
+    }
     struct call watched = calls_watch(peer, call, request);
     __real_peer_call(peer, &watched, request);
 }

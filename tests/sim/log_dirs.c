@@ -1,6 +1,7 @@
 /* log_dirs.c - see log_dirs.h. */
 #include "tests/sim/log_dirs.h"
 
+#include "tests/sim/balancer.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/client.h"
 
@@ -35,6 +36,8 @@ static void on_space(struct timer *timer)
 
     for (int i = 1; i <= world->plan.nodes; i++) {
         struct flaw *flaw = &world->machines[i].flaw;
+        if (flaw->kind != FLAW_FULL)
+            continue;
         if (flaw->struck && world->machines[i].told)
             world_exercise(world, WITH_FULL_DISKS);
         flaw->mended = true;
@@ -69,7 +72,7 @@ static void on_fill(struct timer *timer)
     int one = world->plan.nodes - (int)world_draw(world, (uint64_t)world->plan.nodes);
     bool all = world_draw(world, 4) == 0;
     for (int i = 1; i <= world->plan.nodes; i++)
-        if (all || i == one)
+        if ((all || i == one) && world->machines[i].flaw.kind == FLAW_FULL)
             fill(world, &world->machines[i]);
 
     timer->fire = on_space;
@@ -80,22 +83,17 @@ static void on_fill(struct timer *timer)
 
 static void on_move_response(void *context, enum err err, void *body, struct arena *arena)
 {
+    const struct machine *machine = context;
     const struct alter_replica_log_dirs_response *response = body;
     (void)arena;
     if (err)
         return;
 
     int16_t error = response->results.items[0].partitions.items[0].error_code;
-    if (error && error != KE_REPLICA_NOT_AVAILABLE && !client_error_passes(error))
-        world_fail(context, "A1", "AlterReplicaLogDirs fails with %s", kafka_error_name(error));
-}
-
-static struct client *admin_client(const struct world *world)
-{
-    int number = world->plan.nodes + 1;
-    while (client_role(&world->machines[number]) != &admin_role)
-        number++;
-    return (struct client *)(void *)world->machines[number].process;
+    bool is_cordoned =
+        error == KE_INVALID_REPLICA_ASSIGNMENT && balancer_truth_may_remove(machine->world, machine->number);
+    if (error && !is_cordoned && error != KE_REPLICA_NOT_AVAILABLE && !client_error_passes(error))
+        world_fail(machine->world, "A1", "AlterReplicaLogDirs fails with %s", kafka_error_name(error));
 }
 
 /* Internal and mirrored topics count too. NULL: there is no topic yet. */
@@ -120,9 +118,10 @@ static void request_move(struct world *world, struct client *client, const struc
                                                      {&moved, 1}};
 
     world_say(world, "admin: move %s-%d on n%d to %s", topic->name, index, node, dir.path.data);
-    peer_call(client_peer(client, node),
-              &(struct call){on_move_response, world, API_ALTER_REPLICA_LOG_DIRS, 2, CALL_MS},
-              &(struct alter_replica_log_dirs_request){.dirs = {&dir, 1}});
+    peer_call(
+        client_peer(client, node),
+        &(struct call){on_move_response, &world->machines[node], API_ALTER_REPLICA_LOG_DIRS, 2, CALL_MS},
+        &(struct alter_replica_log_dirs_request){.dirs = {&dir, 1}});
     process_wake(&client->process, 1);
 }
 
@@ -132,7 +131,7 @@ static void on_move(struct timer *timer)
     if (world->mended)
         return;
 
-    struct client *client = admin_client(world);
+    struct client *client = client_admin(world);
     const struct topic *topic = any_topic(world);
     if (client && topic)
         request_move(world, client, topic);

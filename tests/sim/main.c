@@ -131,6 +131,7 @@ static int run_one(struct pool *pool, const char *name, bool trace)
 
 struct listed {
     struct trial trial;
+    char features[100]; /* The variable FEATURES, if the line has it after the seed. */
     uint64_t hash;
     int runs;
     bool failed;
@@ -156,6 +157,15 @@ static void note_run(struct listed *list, size_t count, const struct trial *tria
     }
 }
 
+static void start_listed(struct pool *pool, const struct listed *listed)
+{
+    if (listed->features[0])
+        setenv("FEATURES", listed->features, 1);
+    pool_start(pool, &listed->trial, false);
+    if (listed->features[0])
+        unsetenv("FEATURES");
+}
+
 static int run_list(struct pool *pool, const char *path)
 {
     VEC(struct listed) list = {0};
@@ -167,14 +177,17 @@ static int run_list(struct pool *pool, const char *path)
         return 2;
     }
     while (fgets(line, sizeof line, file)) {
-        if (trial_parse(line, &trial))
-            vec_push(&list, ((struct listed){.trial = trial}));
+        struct listed listed = {0};
+        if (sscanf(line, "%*s FEATURES=%99s", listed.features) != 1)
+            listed.features[0] = 0;
+        if (trial_parse(line, &listed.trial))
+            vec_push(&list, listed);
     }
     fclose(file);
     struct result result;
     for (size_t i = 0; i < 2 * list.count || pool->busy;) {
         if (i < 2 * list.count && pool->busy < pool->cores) {
-            pool_start(pool, &list.items[i++ / 2].trial, false);
+            start_listed(pool, &list.items[i++ / 2]);
             continue;
         }
         bool good = pool_wait(pool, &trial, &result);

@@ -38,6 +38,7 @@ bool mirror_copies_in(const struct world *world, const char *topic, int32_t lead
 struct mirror_extent {   /* Of the first part. */
     int64_t highest_end; /* That any replica has had. */
     int64_t copied_end;  /* Where the second part begins; INT64_MAX: nothing is committed there yet. */
+    int64_t own_start;   /* The same, after the markers with which a forced promotion aborts transactions. */
     bool was_cut;
 };
 struct mirror_extent mirror_extent(const struct world *world, const struct source_partition *source);

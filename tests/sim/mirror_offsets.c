@@ -109,7 +109,7 @@ static const char *judge_copy(const struct world *world, const struct source_par
     if (told->committed_leader_epoch >= 0 &&
         (offset != commit->offset || told->committed_leader_epoch != commit->epoch))
         return "has an offset or an epoch that it never committed";
-    if (offset > extent.highest_end || (promoted && offset > extent.copied_end))
+    if (offset > extent.highest_end || (promoted && offset > extent.own_start))
         return "is beyond the copied records, and skips those that are produced here";
     return NULL;
 }

@@ -54,7 +54,8 @@ void mirror_begin(struct world *world)
     world->truth->mirror = mem_zalloc(sizeof *world->truth->mirror);
     for (int t = 0; t < SOURCE_TOPICS; t++)
         for (int p = 0; p < SOURCE_PARTITIONS; p++)
-            world->truth->mirror->partitions[t][p].extent.copied_end = INT64_MAX;
+            world->truth->mirror->partitions[t][p].extent =
+                (struct mirror_extent){.copied_end = INT64_MAX, .own_start = INT64_MAX};
     source_begin(world);
 }
 
@@ -227,6 +228,8 @@ static void compare(const struct replica *replica, int64_t end, struct compariso
         if (!is_copy && batch->base_offset < replica->known->extent.copied_end)
             replica->known->extent.copied_end = batch->base_offset;
         state->at_own = topic->promoted_epoch && batch->leader_epoch >= topic->promoted_epoch;
+        if (state->at_own && batch->base_offset < replica->known->extent.own_start)
+            replica->known->extent.own_start = batch->base_offset;
         if (state->at_own)
             return;
         if (epochs_at(&log->epochs, batch_last_offset(batch)) != batch->leader_epoch)

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/settings.h"
+#include "protocol/record_batch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -323,6 +324,13 @@ uint64_t plan_seed_number(uint64_t seed)
     return seed & ~(SEED_MIRROR | SEED_TIERED | SEED_MIXED);
 }
 
+int64_t plan_producer_load(const struct plan *plan)
+{
+    enum { RECORD_OVERHEAD = 10, RECORDS_MAX = 1500 };
+    int64_t records = (int64_t)(plan->batch_max + 1) / 2 * (plan->record_max / 2 + RECORD_OVERHEAD);
+    return (BATCH_HEADER + (records < RECORDS_MAX ? records : RECORDS_MAX)) * 1000 / plan->pause_ms;
+}
+
 const char *plan_topic(int i)
 {
     static const char *const names[TOPICS_MAX] = {"t0", "t1", "t2", "t3"};
@@ -383,6 +391,7 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->source_brokers)
         buf_printf(out, "; mirrors from %d brokers", plan->source_brokers);
     tier_plan_print(&plan->tier, out);
+    balancer_plan_print(plan, out);
     if (plan->late_seed)
         buf_printf(out, "; late requests");
     if (plan->uneven)

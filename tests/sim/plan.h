@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/prng.h"
+#include "tests/sim/balancer_plan.h"
 #include "tests/sim/features.h"
 #include "tests/sim/tier_plan.h"
 
@@ -108,6 +109,7 @@ struct plan {
     int source_brokers; /* Of the cluster that is mirrored, the last machines; 0: there is none. */
 
     struct tier_plan tier;
+    struct balancer_plan balancer;
 
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */
@@ -137,6 +139,7 @@ uint64_t plan_seed(uint64_t number, const char *hunted);
 bool plan_may_break(uint64_t seed, const char *invariant);
 void plan_print(const struct plan *plan, struct buf *out);
 const char *plan_forced(void); /* What a command needs besides the seed, to draw the same plan. */
+int64_t plan_producer_load(const struct plan *plan); /* Roughly the bytes per second of one producer. */
 const char *plan_topic(int i);
 bool plan_has_topic(const char *topic);   /* Others are the brokers' business. */
 bool plan_brokers_own(const char *topic); /* They choose its configs, and no client writes it. */

@@ -102,7 +102,8 @@ static void add_schemas(struct plan *plan, struct prng *prng)
 void plan_add_features(struct plan *plan, struct prng prng)
 {
     static void (*const steps[])(struct plan * plan, struct prng * prng) = {
-        add_admin, add_groups, add_share_groups, add_cleanup, add_disks, add_loops, add_schemas,
+        add_admin, add_groups, add_share_groups, add_cleanup,
+        add_disks, add_loops,  add_schemas,      plan_add_balancer,
     };
 
     plan->is_mixed = true;

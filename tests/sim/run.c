@@ -1,6 +1,7 @@
 /* run.c - see run.h. */
 #include "tests/sim/run.h"
 
+#include "tests/sim/balancer.h"
 #include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
@@ -242,6 +243,7 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
     world_say(world, "--- all is mended");
     world_run(world, world->now_us + CALM_US);
     world->quiet = true;
+    balancer_ending(world, get_well);
     get_well(world);
     if (unclean_ending(world))
         get_well(world);

@@ -120,14 +120,6 @@ static void on_tick(struct timer *timer)
     timer_set(&throttles->client->timers, timer, client_now(throttles->client) + TICK_MS);
 }
 
-/* Roughly the bytes per second of one producer. */
-static int64_t planned_load(const struct plan *plan)
-{
-    enum { RECORD_OVERHEAD = 10, RECORDS_MAX = 1500 };
-    int64_t records = (int64_t)(plan->batch_max + 1) / 2 * (plan->record_max / 2 + RECORD_OVERHEAD);
-    return (BATCH_HEADER + (records < RECORDS_MAX ? records : RECORDS_MAX)) * 1000 / plan->pause_ms;
-}
-
 void throttles_start(struct client *client)
 {
     struct world *world = client->process.world;
@@ -137,7 +129,8 @@ void throttles_start(struct client *client)
 
     struct throttles *throttles =
         mem_zalloc(sizeof *throttles + (size_t)(plan->nodes + 1) * sizeof(struct throttled_node));
-    int64_t load = planned_load(plan), total = load * plan->producers, sides = world_between(world, 1, 3);
+    int64_t load = plan_producer_load(plan), total = load * plan->producers,
+            sides = world_between(world, 1, 3);
     throttles->planned[RATE_PRODUCE] = load / world_between(world, 1, 3);
     throttles->planned[RATE_CONSUME] = total / world_between(world, 1, 4);
     throttles->planned[RATE_LEADER] = sides & 1 ? total >> world_draw(world, 4) : 0;

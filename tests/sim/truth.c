@@ -3,6 +3,7 @@
 
 #include "broker/replica/tiered.h"
 #include "tests/sim/acks1.h"
+#include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/cleaned.h"
@@ -57,6 +58,7 @@ void truth_init(struct world *world)
     deletions_begin(world);
     mirror_begin(world);
     tier_begin(world);
+    balancer_truth_begin(world);
 }
 
 static void free_history(struct history *history)
@@ -102,6 +104,7 @@ void truth_free(struct world *world)
     deletions_end(world);
     mirror_end(world);
     tier_end(world);
+    balancer_truth_end(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -412,6 +415,7 @@ void truth_watch(struct world *world, struct machine *machine)
     note_topics(world, brokers_image(world)); /* A node with a blocked loop applies it late. */
     brokers_watch(world, machine);
     decisions_watch(world, node);
+    balancer_truth_watch(machine);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); i++) {
         if (world->truth->seen[machine->number].count == i)
             vec_push(&world->truth->seen[machine->number], &world->truth->metadata);

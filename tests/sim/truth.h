@@ -115,14 +115,15 @@ struct truth {
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */
 
-    struct map progress;         /* How far each partition was copied; see ledger.h. */
-    struct brokers *brokers;     /* See brokers.h. */
-    struct platter *platters;    /* By machine; see platter.h. */
-    struct deletions *deletions; /* See deletions.h. */
-    struct markers *markers;     /* See markers.h. */
-    struct mirror_truth *mirror; /* See mirror.h. */
-    struct tier_truth *tier;     /* See tier.h. */
-    struct schemas *schemas;     /* See schemas.h. */
+    struct map progress;             /* How far each partition was copied; see ledger.h. */
+    struct brokers *brokers;         /* See brokers.h. */
+    struct platter *platters;        /* By machine; see platter.h. */
+    struct deletions *deletions;     /* See deletions.h. */
+    struct markers *markers;         /* See markers.h. */
+    struct mirror_truth *mirror;     /* See mirror.h. */
+    struct tier_truth *tier;         /* See tier.h. */
+    struct schemas *schemas;         /* See schemas.h. */
+    struct balancer_truth *balancer; /* See balancer.h; NULL: the seed lacks the feature. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/commits.h"
+#include "tests/sim/decisions.h"
 #include "tests/sim/unclean.h"
 
 void unclean_begin(struct world *world)
@@ -197,8 +198,7 @@ void unclean_note_partition(const struct world *world, const struct meta_partiti
     if (!old || next->leader < 0 || is_complete(old, next->leader))
         return;
 
-    /* A replica that completes a reassignment by joining the ISR may have to lead at once. */
-    if (old->leader >= 0 && !ids_has(&next->replicas, old->leader) && is_available(world, old, old->leader))
+    if (decisions_hand_over(brokers_image(world), old, next) && is_available(world, old, old->leader))
         return;
 
     epoch->is_unclean = true;

@@ -17,6 +17,7 @@
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
  *   store.c    the object store                 tier*.c     tiered topics, and what must hold
+ *   balancer*.c  what makes the balancer move replicas, and what must hold
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
@@ -97,6 +98,8 @@ struct machine {
     void (*on_end)(struct machine *machine); /* Its process is gone. */
     struct timer start;                      /* When the next one, or the power, comes. */
     struct sim_disk disk, other_disk;        /* The latter lies on a shelf. */
+    bool stays_down;                         /* No process starts on it. */
+    bool keeps_flaw;                         /* faults_end() does not mend its disk. */
     bool given_id;                           /* Its next process finds cluster.id among its settings. */
     struct flaw flaw;                        /* Over it, in a scenario. */
     int told;                                /* How often its log speaks of that. */
