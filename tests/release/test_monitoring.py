@@ -13,6 +13,7 @@ import urllib.request
 import pytest
 import yaml
 from cluster import ADMIN_PORT, CAIRN, GUARD_S, PATIENT, ROOT, Cluster, free_port, wait_for
+from share_client import ShareConsumer, dead_letters, set_group
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
 PACKAGE = pathlib.Path(ROOT, "build/prometheus")
@@ -39,12 +40,25 @@ def alert_rules():
     return [rule for group in yaml.safe_load((DEPLOY / "alerts.yml").read_text())["groups"] for rule in group["rules"]]
 
 
+def reject_a_record(cluster):
+    cluster.cairn("kafka-features", "upgrade", "--feature", "share.version=2")
+    cluster.create("dlq.workers", errors_deadletterqueue_group_enable="true")
+    cluster.create("jobs")
+    cluster.cairn("produce", "jobs", text="x\n")
+    set_group(cluster, "workers", share_auto_offset_reset="earliest", errors_deadletterqueue_topic_name="dlq.workers")
+
+    consumer = ShareConsumer(cluster, "jobs", group="workers")
+    consumer.reject(1)
+    dead_letters(cluster, "dlq.workers", 1)
+    consumer.close()
+
+
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a mirror, a remote store and a TLS listener, so that the metrics of each exist."""
+    """Has a topic, a consumer group, a dead letter, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
-    cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", **PATIENT,
+    cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", audit_log_enable="true", **PATIENT,
                       remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}")
     source = Cluster(nodes=1)
     try:
@@ -54,6 +68,7 @@ def busy_cluster(tmp_path_factory):
         cluster.create("t", partitions=3)
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)
+        reject_a_record(cluster)
         source.start().create("mirrored")
         cluster.cairn("mirror", "create", "m", "--source", source.bootstrap, "--wait", GUARD_S)
         yield cluster
