@@ -131,6 +131,18 @@ def test_a_manual_reassignment_is_no_problem(clusters):
         assert [finding["finding"][:26] for finding in findings if "ISR" in finding["finding"]] == ["broker 2 is out of the ISR"]
 
 
+def test_doctor_says_when_a_move_blocks_writes(clusters):
+    cluster = clusters(**SETTINGS, **SLOW)
+    cluster.place("t", "1", "min.insync.replicas=2")
+    fill(cluster, "t")
+    Api(cluster.nodes[2]).put("/v1/topics/t/replication-factor", {"replicationFactor": 2})
+    wait_for(lambda: gauge(cluster.nodes[1], "kafka_server_replicamanager_underminisrpartitioncount"), "the move to start")
+
+    expected = ["1 partitions are under min ISR until their reassignment ends, for example t-0"]
+    wait_for(lambda: all([finding["finding"] for finding in findings] == expected and "topic t is changing to 2" in notes
+                         for findings, notes in doctors(cluster)), "the finding")
+
+
 def test_maintenance_and_the_replication_factor(clusters):
     cluster = clusters(**SETTINGS)
     api = CheckedApi(cluster.nodes[2])

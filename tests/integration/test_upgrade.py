@@ -80,6 +80,20 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
 
 
+def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 6:
+        pytest.skip("OTHER has the balancer")
+    cluster.create("t")
+    cluster.wait_healthy()
+    assert "balancer" not in cluster.cairn("doctor")
+
+    controller = cluster.controller()
+    cluster.replace_binary(next(node for node in cluster.nodes.values() if node is not controller), CAIRN, "t")
+    said = cluster.run("doctor").stdout
+    assert "Not checked: the balancer" in said and "the balancer could not be checked" not in said
+
+
 def test_a_checkpoint_of_the_release_is_restored(clusters):
     cluster = clusters(nodes=1)
     node = cluster.nodes[1]
