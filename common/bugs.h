@@ -196,7 +196,7 @@ enum bug {
     BUG_OLD_LEADER_ASKED, /* Y4 with only,schemas: a broker keeps asking the first leader that it knew. */
 
     /* The balancer. */
-    BUG_MOVE_ENDS_EARLY, /* P2 with only,balancer: a move's new replica joins the ISR when the move starts. */
+    BUG_MOVE_ENDS_EARLY, /* P7 with only,balancer: a move's new replica joins the ISR when the move starts. */
     BUG_REPAIR_FORGOTTEN, /* B1 with only,balancer: a new controller ignores brokers that are down already. */
     BUG_BALANCE_ENDLESS,  /* B2 with only,balancer: evening out goes on within the band. */
     BUG_REPAIR_AT_ONCE,  /* B3 with only,balancer: replicas are replaced without waiting for the threshold. */

@@ -51,7 +51,8 @@ struct balancer_admin {
     struct alter_balancer_request request;
     int repeats_left; /* Of a pending request. */
     bool is_waiting;
-    bool is_decided; /* The last request has got a response that was not pending. */
+    bool is_in_doubt; /* A request got no response, and may still arrive. */
+    bool is_decided;  /* The last request has got a response that was not pending. */
     int16_t error;
     char message[300];
     bool expects_rest; /* No move has run for long, so DescribeBalancer has to match the metadata. */
@@ -121,8 +122,9 @@ void balancer_disks_check_end(struct balancer_truth *truth, struct place place, 
 /* ---- balancer_admin.c ---- */
 
 void balancer_admin_begin(struct balancer_truth *truth);
-/* These run the world until the controller has responded. The first returns whether it has agreed. */
+/* These run the world. The first returns whether the controller has agreed. */
 bool balancer_admin_ask(struct balancer_truth *truth, struct alter_balancer_request request);
+void balancer_admin_await_late(struct balancer_truth *truth); /* Those that were sent during the faults. */
 void balancer_admin_check_status(struct balancer_truth *truth);
 
 /* ---- balancer_goals.c. These run the world. ---- */

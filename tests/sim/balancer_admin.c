@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 enum { CALL_MS = 8000, REPEAT_US = 300000, REPEATS_MAX = 30, PAUSE_US = 3000000, HOLD_MS_MAX = 20000 };
+enum { RESEND_US = 6000000 }; /* A link that was cut delivers within this time; see net.c. */
 
 static const char *const action_names[BALANCER_ACTIONS] = {"remove",
                                                            "cancel the removal of",
@@ -48,6 +49,7 @@ static void on_altered(void *context, enum err err, void *body, struct arena *ar
     (void)arena;
 
     admin->is_waiting = false;
+    admin->is_in_doubt |= err || is_retriable(response->error_code);
     if (err || is_retriable(response->error_code))
         admin->repeats_left = 0;
     if (err || is_retriable(response->error_code) || response->is_pending)
@@ -164,17 +166,12 @@ static struct alter_balancer_request draw_request(struct world *world)
     return request;
 }
 
-static void on_next(struct timer *timer)
+static void send_next(struct balancer_truth *truth)
 {
-    struct balancer_truth *truth = container_of(timer, struct balancer_truth, admin.next);
     struct balancer_admin *admin = &truth->admin;
     struct world *world = truth->world;
-    if (world->mended)
-        return;
 
-    if (admin->is_waiting || !client_admin(world)) {
-        /* It looks again below. */
-    } else if (admin->repeats_left > 0) {
+    if (admin->repeats_left > 0) {
         admin->repeats_left--;
         alter(truth);
     } else if (world->plan.balancer.commands && world_draw(world, 4)) {
@@ -184,6 +181,18 @@ static void on_next(struct timer *timer)
     } else {
         describe(truth);
     }
+}
+
+static void on_next(struct timer *timer)
+{
+    struct balancer_truth *truth = container_of(timer, struct balancer_truth, admin.next);
+    struct balancer_admin *admin = &truth->admin;
+    struct world *world = truth->world;
+    if (world->mended)
+        return;
+
+    if (!admin->is_waiting && client_admin(world))
+        send_next(truth);
 
     int64_t pause_us = admin->repeats_left ? REPEAT_US : world_between(world, 1, PAUSE_US);
     timer_set(&world->events, timer, world->now_us + pause_us);
@@ -226,6 +235,13 @@ bool balancer_admin_ask(struct balancer_truth *truth, struct alter_balancer_requ
     truth->admin.request = request;
     repeat_until_decided(truth, alter, action_names[request.action]);
     return truth->admin.error == KE_NONE;
+}
+
+void balancer_admin_await_late(struct balancer_truth *truth)
+{
+    await_response(truth);
+    if (truth->admin.is_in_doubt)
+        world_run(truth->world, truth->world->now_us + RESEND_US);
 }
 
 void balancer_admin_check_status(struct balancer_truth *truth)

@@ -259,6 +259,7 @@ void balancer_ending(struct world *world, void (*get_well)(struct world *world))
         return;
 
     balancer_disks_enlarge(task.truth);
+    balancer_admin_await_late(task.truth);
     end_holds(task.truth);
     balancer_goals_await(task.truth);
     restore(&task);
