@@ -218,7 +218,7 @@ FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
-	broker/cli/lines.c broker/cli/json_line.c broker/cli/migrate/restore_format.c \
+	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c broker/cli/migrate/restore_format.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
 	$(addprefix broker/cli/migrate/import_,batches.c findings.c log.c plan.c records.c review.c) \
 	broker/shell/tls_name.c broker/cli/text_file.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))

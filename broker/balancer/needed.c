@@ -50,6 +50,17 @@ static void note_waiting_repair(struct planner *planner, int32_t index, const st
             (struct stall){.cause = causes[broker->repair], .reason = MOVE_REPAIR, .broker_id = broker->id});
 }
 
+static bool may_have_need(const struct planner *planner, int32_t index)
+{
+    const struct planner_partition *partition = &planner->partitions[index];
+    for (int32_t slot = 0; slot < partition->places.count; slot++) {
+        const struct plan_broker *broker = &planner->plan->brokers.items[partition->places.ids[slot]];
+        if (broker->is_down || broker->is_removing)
+            return true;
+    }
+    return partition->offline || planner_topic(planner, index)->wanted_factor;
+}
+
 static struct need need_of(struct planner *planner, int32_t index)
 {
     const struct balance_partition *placed = &planner->balance.partitions[index];
@@ -184,7 +195,7 @@ static enum stall_cause obstacle_of(const struct planner *planner, int32_t index
     const struct meta_partition *state = planner->partitions[index].state;
     if (meta_is_moving(state) && state->move_reason == MOVE_MANUAL)
         return STALL_MANUAL_REASSIGNMENT;
-    if (!has_serving_leader(state))
+    if (state->leader < 0)
         return STALL_NO_LEADER;
     return planner->partitions[index].has_size ? STALL_CAUSES : STALL_WAITING_FOR_SIZES;
 }
@@ -231,6 +242,9 @@ void plan_needed(struct planner *planner)
 {
     VEC(struct need) needs = {0};
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
+        if (!may_have_need(planner, index))
+            continue;
+
         struct need need = need_of(planner, index);
         if (need.reason != MOVE_REASONS && !planner->partitions[index].is_planned)
             vec_push(&needs, need);

@@ -19,7 +19,7 @@ static struct planned_move move_of(const struct planner *planner, int32_t index,
 static void add(struct planner *planner, int32_t index, const struct planned_move *move)
 {
     verify(!planner->partitions[index].is_planned);
-    verify(has_serving_leader(planner->partitions[index].state));
+    verify(planner->partitions[index].has_leader);
 
     planner->partitions[index].is_planned = true;
     planner->has_needed_work |= move->reason < MOVE_RACK;
@@ -113,8 +113,8 @@ static void restrict_to_optional(struct planner *planner)
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
         const struct planner_partition *partition = &planner->partitions[index];
         planner->balance.partitions[index].stuck = partition->is_planned || partition->is_excluded ||
-                                                   !partition->has_size || meta_is_moving(partition->state) ||
-                                                   !has_serving_leader(partition->state);
+                                                   !partition->has_size || partition->copied ||
+                                                   !partition->has_leader;
     }
 }
 

@@ -23,14 +23,19 @@ struct planner_broker {
     int64_t optional_size_max;  /* On its emptiest disk. */
 };
 
+/* It repeats what the passes over all partitions need of `state`, which is too large for the cache. */
 struct planner_partition {
     const struct meta_partition *state;
-    int64_t *copied;           /* Of a moving one: the size of each replica in `state`. */
-    int8_t disk[REPLICAS_MAX]; /* For each replica in `state`; -1: it is not reported. */
-    uint16_t in_sync;          /* A bit for each of them that was in the ISR when it was reported. */
-    bool has_size;             /* A report has a replica of it that was in the ISR. */
-    bool is_excluded;          /* From relief and the later goals. */
-    bool is_planned;           /* It has a move in this plan. */
+    int64_t *copied;           /* The size of each replica in `state`; NULL: it is not moving. */
+    struct id_list places;     /* Of the brokers of those replicas. */
+    int8_t disk[REPLICAS_MAX]; /* For each of them; -1: it is not reported. */
+    /* These have a bit for each of them. */
+    uint16_t removing, offline;
+    uint16_t in_sync; /* It was in the ISR when it was reported. */
+    bool has_leader;  /* One that is recovering counts, since it serves followers. */
+    bool has_size;    /* A report has a replica of it that was in the ISR. */
+    bool is_excluded; /* From relief and the later goals. */
+    bool is_planned;  /* It has a move in this plan. */
 };
 
 /* Brokers and partitions have the same places here, in `balance`, and in the plan. */
@@ -54,7 +59,7 @@ struct planner {
 void planner_survey(struct planner *planner);
 void planner_free(struct planner *planner);
 int32_t planner_place(const struct planner *planner, int32_t broker_id);
-int32_t planner_slot(const struct meta_partition *state, int32_t broker_id); /* -1: it has no replica. */
+int32_t planner_slot(const struct planner_partition *partition, int32_t place); /* -1: it has no replica. */
 
 /* plan.c */
 /* Adds the move to the partition's `after`. */
@@ -78,12 +83,6 @@ static inline struct plan_broker *planner_broker(const struct planner *planner, 
 static inline const struct plan_topic *planner_topic(const struct planner *planner, int32_t index)
 {
     return &planner->plan->topics.items[planner->balance.partitions[index].topic];
-}
-
-/* A leader that is `recovering` counts: it serves followers, and loses that mark only when its ISR grows. */
-static inline bool has_serving_leader(const struct meta_partition *state)
-{
-    return state->leader >= 0;
 }
 
 #endif

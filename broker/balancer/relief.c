@@ -40,13 +40,12 @@ static void note_stuck(struct crowded_disk *disk, int32_t index, enum stall_caus
 /* A replica that an earlier goal moves away counts as gone. */
 static void find_candidates(const struct planner *planner, struct crowded_disk *disk)
 {
-    int32_t id = planner->plan->brokers.items[disk->place].id;
     int64_t sum = 0;
 
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
         const struct planner_partition *partition = &planner->partitions[index];
         const struct balance_partition *placed = &planner->balance.partitions[index];
-        int32_t slot = planner_slot(partition->state, id);
+        int32_t slot = planner_slot(partition, disk->place);
         if (slot < 0 || partition->disk[slot] != disk->number || !ids_has(&placed->before, disk->place))
             continue;
 

@@ -12,12 +12,17 @@ int32_t planner_place(const struct planner *planner, int32_t broker_id)
     return (int32_t)place - 1;
 }
 
-int32_t planner_slot(const struct meta_partition *state, int32_t broker_id)
+int32_t planner_slot(const struct planner_partition *partition, int32_t place)
 {
-    for (int32_t slot = 0; slot < state->replicas.count; slot++)
-        if (state->replicas.ids[slot] == broker_id)
+    for (int32_t slot = 0; slot < partition->places.count; slot++)
+        if (partition->places.ids[slot] == place)
             return slot;
     return -1;
+}
+
+static bool has_slot(uint16_t bits, int32_t slot)
+{
+    return bits & 1U << slot;
 }
 
 /* ---- brokers and partitions ---- */
@@ -73,7 +78,8 @@ static void add_partition(struct planner *planner, int32_t topic, const struct m
 
     /* With fewer replicas than min.insync.replicas, a partition rejects acks=all while it moves. */
     excluded |= state->replicas.count < planner->plan->topics.items[topic].min_isr;
-    *partition = (struct planner_partition){.state = state, .is_excluded = excluded};
+    *partition =
+        (struct planner_partition){.state = state, .has_leader = state->leader >= 0, .is_excluded = excluded};
     memset(partition->disk, -1, sizeof partition->disk);
     if (meta_is_moving(state))
         partition->copied = arena_zalloc(&planner->memory, REPLICAS_MAX * sizeof *partition->copied);
@@ -83,11 +89,15 @@ static void add_partition(struct planner *planner, int32_t topic, const struct m
         int32_t id = state->replicas.ids[slot], place = place_or_add(planner, id);
         struct plan_broker *broker = &planner->plan->brokers.items[place];
 
-        broker->replica_count++;
-        broker->has_offline_replicas |= ids_has(&state->offline, id);
-        planner->is_replicated &= ids_has(&state->isr, id) || ids_has(&state->adding, id);
-        if (!ids_has(&state->removing, id))
+        partition->places.ids[partition->places.count++] = place;
+        partition->removing |= (uint16_t)(ids_has(&state->removing, id) << slot);
+        partition->offline |= (uint16_t)(ids_has(&state->offline, id) << slot);
+        if (!has_slot(partition->removing, slot))
             ids_add(&placed->before, place);
+
+        broker->replica_count++;
+        broker->has_offline_replicas |= has_slot(partition->offline, slot);
+        planner->is_replicated &= ids_has(&state->isr, id) || ids_has(&state->adding, id);
     }
 }
 
@@ -126,22 +136,24 @@ static int32_t find_partition(const struct planner *planner, const struct map *f
                               const reported_replica *replica)
 {
     int32_t first = (int32_t)(intptr_t)map_get(firsts, &replica->topic_id, sizeof replica->topic_id) - 1;
-    if (first < 0 || !topic_partition(planner_topic(planner, first)->topic, replica->partition_index))
+    int64_t index = (int64_t)first + replica->partition_index;
+    if (first < 0 || index < first || index >= planner->balance.partition_count)
         return -1;
-    return first + replica->partition_index;
+    return planner->balance.partitions[index].topic == planner->balance.partitions[first].topic
+               ? (int32_t)index
+               : -1;
 }
 
 static void note_replica(struct planner_broker *broker, struct planner_partition *partition, int32_t slot,
                          const reported_replica *replica)
 {
-    const struct meta_partition *state = partition->state;
     partition->disk[slot] = (int8_t)broker->disks[replica->disk].same_as;
     if (partition->copied)
         partition->copied[slot] = replica->size;
 
     if (replica->is_in_sync)
         partition->in_sync |= (uint16_t)(1U << slot);
-    else if (!ids_has(&state->offline, state->replicas.ids[slot]))
+    else if (!has_slot(partition->offline, slot))
         broker->pending_bytes -= replica->size;
 }
 
@@ -154,9 +166,9 @@ static void read_report(struct planner *planner, const struct map *firsts, int32
         const reported_replica *replica = &broker->report->replicas.items[i];
         int32_t index = find_partition(planner, firsts, replica);
         struct planner_partition *partition = index < 0 ? NULL : &planner->partitions[index];
-        int32_t slot = partition ? planner_slot(partition->state, broker->id) : -1;
+        int32_t slot = partition ? planner_slot(partition, place) : -1;
 
-        if (slot < 0 || ids_has(&partition->state->removing, broker->id))
+        if (slot < 0 || has_slot(partition->removing, slot))
             own->disks[own->disks[replica->disk].same_as].leaving_bytes += replica->size;
         if (!partition)
             continue;
@@ -173,14 +185,10 @@ static void read_report(struct planner *planner, const struct map *firsts, int32
 static void count_pending(struct planner *planner, int32_t index)
 {
     const struct planner_partition *partition = &planner->partitions[index];
-    const struct meta_partition *state = partition->state;
-
-    for (int32_t slot = 0; slot < state->replicas.count; slot++) {
-        int32_t id = state->replicas.ids[slot];
-        if (!(partition->in_sync & 1U << slot) && !ids_has(&state->offline, id))
-            planner->brokers.items[planner_place(planner, id)].pending_bytes +=
+    for (int32_t slot = 0; slot < partition->places.count; slot++)
+        if (!has_slot(partition->in_sync | partition->offline, slot))
+            planner->brokers.items[partition->places.ids[slot]].pending_bytes +=
                 planner->balance.partitions[index].size;
-    }
 }
 
 static void note_running(struct planner *planner, int32_t index)

@@ -64,7 +64,7 @@ static bool is_bad_target(struct planner *planner, int32_t index, int32_t id)
     const struct meta_partition *state = planner->partitions[index].state;
     const struct plan_broker *broker = planner_broker(planner, id);
     return broker->is_unreachable || broker->is_removing || ids_has(&state->offline, id) ||
-           overfills(planner, index, planner_slot(state, id));
+           overfills(planner, index, planner_slot(&planner->partitions[index], planner_place(planner, id)));
 }
 
 static bool is_unwanted(const struct planner *planner, int32_t index)
@@ -145,10 +145,10 @@ void plan_withdrawals(struct planner *planner)
 
     for (int32_t index = 0; index < planner->balance.partition_count; index++) {
         const struct meta_partition *state = planner->partitions[index].state;
-        if (!meta_is_moving(state))
+        if (!planner->partitions[index].copied)
             continue;
 
-        if (state->move_reason != MOVE_MANUAL && has_serving_leader(state))
+        if (state->move_reason != MOVE_MANUAL && state->leader >= 0)
             review_own(planner, index);
         if (state->leader < 0)
             planner_stall(

@@ -53,7 +53,7 @@ static void print_removal_end(const struct broker_command *command, const struct
     int32_t id = command->id;
     if (removal->state == REMOVAL_NONE)
         fprintf(stderr,
-                "cairn: the removal of broker %d was cancelled by somebody else; do not stop the broker, "
+                "cairn: the removal of broker %d was cancelled by another command; do not stop the broker, "
                 "which has %lld replicas and gets new ones again\n",
                 id, (long long)removal->replicas_left);
     if (removal->state == REMOVAL_VOTER)

@@ -327,14 +327,14 @@ static enum follow_result conclude(const struct follower *follower)
     }
 
     if (follower->is_called_off && !follower->has_failed)
-        fprintf(stderr, "cairn: somebody else has cancelled or replaced a reassignment of this plan\n");
+        fprintf(stderr, "cairn: another command has cancelled or replaced a reassignment of this plan\n");
     if (follower->counts[MOVE_WAITING])
         fprintf(stderr,
                 "cairn: %lld planned moves were not started; run this command again to plan them anew\n",
                 (long long)follower->counts[MOVE_WAITING]);
     if (follower->skipped_count)
         fprintf(stderr,
-                "cairn: %lld planned moves were skipped, because their target is down or somebody else has "
+                "cairn: %lld planned moves were skipped, because their target is down or another command has "
                 "moved their partition; run this command again\n",
                 (long long)follower->skipped_count);
 

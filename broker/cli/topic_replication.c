@@ -67,7 +67,7 @@ static const char *conclude(struct client *client, const struct alter_balancer_r
     if (is_running(change, request))
         return "stalled";
     if (change->state != FACTOR_SETTLED) {
-        fprintf(stderr, "cairn: somebody else has set the replication factor of %.*s to %d meanwhile\n",
+        fprintf(stderr, "cairn: another command has set the replication factor of %.*s to %d meanwhile\n",
                 STR_ARG(request->topic), change->replication_factor);
         return "cancelled";
     }
@@ -82,7 +82,7 @@ static const char *conclude(struct client *client, const struct alter_balancer_r
 
     fprintf(
         stderr,
-        "cairn: the change was cancelled by somebody else: %d partitions of %.*s do not have %d replicas; "
+        "cairn: the change was cancelled by another command: %d partitions of %.*s do not have %d replicas; "
         "run this command again to complete it\n",
         change->partitions_left, STR_ARG(request->topic), request->replication_factor);
     return "cancelled";

@@ -71,6 +71,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, and S3's error responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */
 
+    {"throttle_list", fuzz_throttle_list}, /* What `cairn rebalance` keeps in a topic's throttled replicas. */
+
     /* Protobuf schemas and records. */
     {"protobuf_text", fuzz_protobuf_text},
     {"protobuf_descriptor", fuzz_protobuf_descriptor},

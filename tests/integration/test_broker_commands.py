@@ -163,7 +163,7 @@ def test_a_removal_is_interrupted_repeated_and_cancelled(clusters, begin):  # no
     again = begin(cluster, "broker", "remove", 1)
     assert cluster.ask("broker", "remove", 1, "--cancel")[0]["state"] == "not_removing"
     code, said = outcome(again)
-    assert code == 1 and "cancelled by somebody else" in said and re.search(r"2 replicas left, [1-9][0-9.]* .iB to copy", said)
+    assert code == 1 and "cancelled by another command" in said and re.search(r"2 replicas left, [1-9][0-9.]* .iB to copy", said)
     wait_for(lambda: homes(cluster, "t") == [[1, 2], [2, 1]], "the former replicas")
     cluster.cairn("broker", "remove", 1, "--cancel")
     cluster.create("wide", replicas=3)
@@ -310,7 +310,7 @@ def test_a_replication_change_that_is_undone_or_cancelled_fails(clusters, begin)
         assert status(cluster)["replications"] == [{"topic": "t", "replication_factor": 2, "partitions_left": 1}]
         cluster.cairn(*undo)
         code, said = outcome(command)
-        assert code == 1 and "somebody else" in said and json.load(command.stdout)[0]["state"] == "cancelled"
+        assert code == 1 and "another command" in said and json.load(command.stdout)[0]["state"] == "cancelled"
         assert homes(cluster, "t") == [[1]]
     check_complete(cluster, "t", writer)
 
