@@ -73,6 +73,8 @@ struct disk_ops {
     /* An empty file that takes `size` bytes all the same. ERR_UNSUPPORTED, or NULL: there are no such. */
     enum err (*hold)(struct disk *disk, const char *path, int64_t size);
     bool (*lacks)(struct disk *disk, const char *path); /* Is it certainly not there? May be NULL. */
+    /* The same number for paths on one file system; 0: it is not known. May be NULL. */
+    int64_t (*device)(struct disk *disk, const char *path);
 };
 
 struct disk {

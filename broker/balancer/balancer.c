@@ -213,12 +213,14 @@ static bool was_drained(const struct balancer *balancer, int32_t id)
     return false;
 }
 
-/* A running broker would register again without its mark, so it must have been silent for a session. */
+/* A running broker would register again without its mark, so it must have been silent for a session. A
+ * voter's removal is not complete. */
 static void finish_removal(struct balancer *balancer, int32_t id, int64_t now_ms)
 {
     struct controller *controller = balancer->controller;
     const struct live_broker *live = map_get_int(&controller->live, id);
-    if (image_broker_alive(controller->image, id) || now_ms - live->heard_ms < controller->session_ms ||
+    if (image_broker_alive(controller->image, id) || ids_has(&controller->voters, id) ||
+        now_ms - live->heard_ms < controller->session_ms ||
         now_ms - balancer_watched(balancer, id)->down_ms < controller->session_ms ||
         !was_drained(balancer, id) || broker_has_replicas(controller->image, id))
         return;

@@ -187,6 +187,12 @@ static bool answer_unregistered(const struct command *command)
                             "Broker %d is not registered, but partitions still have replicas on it. "
                             "Replace them with `cairn rebalance --repair-only --execute`.",
                             id));
+    else if (ids_has(&command->call->voters->all, id))
+        refuse(command, KE_BROKER_ID_NOT_REGISTERED,
+               arena_printf(arena,
+                            "Node %d is a voter, and is not registered as a broker. Remove it with `cairn "
+                            "quorum remove %d`.",
+                            id, id));
     else if (image_config_set(image, RESOURCE_UNREGISTERED, arena_printf(arena, "%d", id)))
         command->response->warning = arena_printf(arena, "Broker %d has been removed already.", id);
     else

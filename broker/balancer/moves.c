@@ -10,7 +10,7 @@
 #include "common/bugs.h"
 
 enum { STARTS_MAX = 200 }; /* In one tick. */
-enum { NO_GROUND_MS_MIN = 10000, NO_GROUND_INTERVALS = 4 };
+enum { NO_GROUND_MS_MIN = 10000, NO_GROUND_INTERVALS = 4, BATCH_BYTES_MAX = 100 << 20, MS_PER_S = 1000 };
 
 const struct meta_partition *move_partition(const struct image *image, struct move_key key)
 {
@@ -30,6 +30,9 @@ static struct own_move *track(struct balancer *balancer, const struct running_mo
 
     move->figures = *figures;
     if (figures->bytes_left < move->least_left) {
+        int64_t before = move->least_left == INT64_MAX ? figures->size : move->least_left;
+        move->gained_bytes =
+            figures->bytes_left >= 0 && before > figures->bytes_left ? before - figures->bytes_left : 0;
         move->least_left = figures->bytes_left < 0 ? move->least_left : figures->bytes_left;
         move->gained_ms = now_ms;
     }
@@ -42,9 +45,17 @@ void moves_take_plan(struct balancer *balancer, int64_t now_ms)
         track(balancer, balancer->plan->own_moves.items[i], now_ms);
 }
 
+/* After a batch, a replica pauses until its share of the throttle has paid for that. */
+static int64_t throttle_pause_ms(const struct balancer *balancer, const struct own_move *move)
+{
+    int64_t bytes = move->gained_bytes < BATCH_BYTES_MAX ? move->gained_bytes : BATCH_BYTES_MAX;
+    int64_t rate = balancer->settings.throttle_bytes;
+    return rate > 0 ? bytes * balancer->settings.moves_max * MS_PER_S / rate : 0;
+}
+
 bool move_gains_no_ground(const struct balancer *balancer, const struct own_move *move, int64_t now_ms)
 {
-    int64_t idle_ms = now_ms - move->gained_ms;
+    int64_t idle_ms = now_ms - move->gained_ms - throttle_pause_ms(balancer, move);
     return idle_ms >= NO_GROUND_MS_MIN && idle_ms >= balancer_grace_ms(balancer) &&
            idle_ms >= NO_GROUND_INTERVALS * balancer_interval_ms(balancer, now_ms);
 }
@@ -227,7 +238,7 @@ static void cancel(struct controller *controller, const struct topic *topic, int
 
     for (int32_t i = 0; i < state->adding.count; i++) {
         int32_t id = state->adding.ids[i];
-        if (state->leader >= 0 ? !ids_has(&state->isr, id) : !meta_counts_on(state, id))
+        if (!meta_counts_on(state, id))
             ids_add(&withdrawn, id);
     }
 

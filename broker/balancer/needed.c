@@ -102,8 +102,11 @@ static int drop_rank(const struct planner *planner, int32_t index, int32_t slot)
 {
     const struct meta_partition *state = planner->partitions[index].state;
     const struct plan_broker *broker = broker_in(planner, index, slot);
-    const bool flaws[] = {!ids_has(&state->isr, broker->id), broker->is_removing,
-                          balance_crowd(planner->work, index, slot) > 0, broker->id != state->leader,
+    const bool flaws[] = {!ids_has(&state->isr, broker->id),
+                          broker->is_removing,
+                          broker->is_stopping,
+                          balance_crowd(planner->work, index, slot) > 0,
+                          broker->id != state->leader,
                           slot != 0};
     int rank = 0;
 

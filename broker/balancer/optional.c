@@ -13,7 +13,8 @@ static bool is_healthy(const struct planner *planner)
         if (broker->replica_count > 0 && (broker->is_down || broker->is_stopping))
             return false;
     }
-    return plan->is_settled && plan->has_all_sizes && planner->is_replicated && !planner->has_needed_work;
+    return plan->is_settled && plan->has_all_sizes && planner->is_replicated && !planner->is_repairing &&
+           !planner->has_needed_work;
 }
 
 static bool is_changed(const struct planner *planner, int32_t index)

@@ -30,7 +30,9 @@ static const struct cause {
          "check the logs of their brokers.",
          false},
     [STALL_TARGET_DOWN] = {"target_down", "a broker that they move to is down",
-                           "Start it, or cancel the reassignments with `cairn rebalance --cancel`.", false},
+                           "Start it, remove it with `cairn broker remove`, or cancel a manual reassignment "
+                           "with `cairn rebalance --cancel`.",
+                           false},
     [STALL_UPGRADE_NEEDED] =
         {"upgrade_needed", "a registered node does not support cairn.version 6",
          "Finish the rolling upgrade. Move replicas off a lost broker of the old version with "

@@ -25,8 +25,9 @@ struct watched_broker { /* One that is registered, or has replicas. */
 
 struct own_move {
     struct running_move figures;
-    int64_t least_left; /* The fewest bytes that it has lacked... */
-    int64_t gained_ms;  /* ...and when that was. */
+    int64_t least_left;   /* The fewest bytes that it has lacked... */
+    int64_t gained_ms;    /* ...and when that was. */
+    int64_t gained_bytes; /* By how much it came closer then. */
 };
 
 /* A command that waits for facts which are newer than itself. There is one at a time. */

@@ -21,16 +21,36 @@ static bool is_running(const struct controller *controller, int32_t id, int64_t 
 {
     const struct live_broker *live = map_get_int(&controller->live, id);
     return live && !is_leaving(controller->image, id) &&
-           (id == controller->settings.node_id || live->seen_ms >= since_ms);
+           (id == controller->settings.node_id || live->proved_ms >= since_ms);
 }
 
+static bool falls_short(const struct controller *controller, const struct id_list *isr, int32_t id,
+                        int64_t since_ms, int32_t needed)
+{
+    int32_t left = 0;
+    for (int32_t i = 0; i < isr->count; i++)
+        left += isr->ids[i] != id && is_running(controller, isr->ids[i], since_ms);
+    return ids_has(isr, id) && left < needed;
+}
+
+static int32_t least(int32_t a, int32_t b)
+{
+    return a < b ? a : b;
+}
+
+/* A running reassignment may end before the broker is stopped, so the ISR after it counts too. */
 static bool endangers(const struct controller *controller, const struct meta_partition *partition, int32_t id,
                       int64_t since_ms, int32_t min_isr)
 {
-    int32_t left = 0;
-    for (int32_t i = 0; i < partition->isr.count; i++)
-        left += partition->isr.ids[i] != id && is_running(controller, partition->isr.ids[i], since_ms);
-    return left < min_isr;
+    struct id_list later = partition->isr;
+    for (int32_t i = 0; i < partition->adding.count; i++)
+        ids_add(&later, partition->adding.ids[i]);
+    for (int32_t i = 0; i < partition->removing.count; i++)
+        ids_remove(&later, partition->removing.ids[i]);
+
+    return falls_short(controller, &partition->isr, id, since_ms,
+                       least(min_isr, partition->replicas.count)) ||
+           falls_short(controller, &later, id, since_ms, least(min_isr, meta_target(partition).count));
 }
 
 static const char *remedy_for(const struct meta_partition *partition, int32_t min_isr)
@@ -52,15 +72,14 @@ static struct str partition_objection(const struct controller *controller, int32
         int32_t min_isr = 0;
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct meta_partition *partition = &topic->partitions[i];
-            if (!ids_has(&partition->isr, id))
+            if (!ids_has(&partition->replicas, id))
                 continue;
 
             if (!min_isr)
                 min_isr = (int32_t)topic_setting_int(&controller->settings, str_of(topic->name),
                                                      "min.insync.replicas");
-            int32_t needed = min_isr < partition->replicas.count ? min_isr : partition->replicas.count;
-            if (endangers(controller, partition, id, since_ms, needed) && count++ == 0)
-                example = arena_printf(arena, "%s-%d. %s", topic->name, i, remedy_for(partition, needed));
+            if (endangers(controller, partition, id, since_ms, min_isr) && count++ == 0)
+                example = arena_printf(arena, "%s-%d. %s", topic->name, i, remedy_for(partition, min_isr));
         }
     }
 

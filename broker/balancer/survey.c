@@ -27,6 +27,13 @@ static bool has_slot(uint16_t bits, int32_t slot)
 
 /* ---- brokers and partitions ---- */
 
+/* Directories on one file system may still have quotas of their own. */
+static bool is_same_disk(const reported_disk *a, const reported_disk *b)
+{
+    return a->device == b->device &&
+           balance_is_same_disk(a->total_bytes, a->usable_bytes, b->total_bytes, b->usable_bytes);
+}
+
 static void add_broker(struct planner *planner)
 {
     const struct plan_broker *broker = &planner->plan->brokers.items[planner->brokers.count];
@@ -36,8 +43,7 @@ static void add_broker(struct planner *planner)
     for (size_t i = 0; i < count; i++) {
         const reported_disk *all = broker->report->disks.items;
         size_t first = 0;
-        while (!balance_is_same_disk(all[first].total_bytes, all[first].usable_bytes, all[i].total_bytes,
-                                     all[i].usable_bytes))
+        while (!is_same_disk(&all[first], &all[i]))
             first++;
         disks[i].same_as = first < i ? disks[first].same_as : (int32_t)i;
         disks[disks[i].same_as].leaving_bytes += all[i].freeing_bytes;

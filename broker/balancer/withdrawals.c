@@ -1,8 +1,8 @@
 /*
  * withdrawals.c - the first goal: adding replicas that should not be completed; see plan.h.
  *
- * Only a replica outside the ISR is withdrawn, and only while the partition has a leader, so no committed
- * record depends on it. If the replica is still needed, the next plan chooses another broker.
+ * A replica is withdrawn only while the partition has a leader, and only if no election could count on it.
+ * If one is still needed, the next plan chooses another broker.
  */
 #include "broker/balancer/planner.h"
 
@@ -92,6 +92,14 @@ static struct id_list returned_replicas(const struct planner *planner, const str
     return returned;
 }
 
+/* An eligible replica may be the only other one with the committed records. An operator can give it up. */
+static bool may_withdraw(const struct planner *planner, const struct meta_partition *state, int32_t id)
+{
+    const struct plan_broker *broker = planner_broker(planner, id);
+    return !meta_counts_on(state, id) ||
+           (!ids_has(&state->isr, id) && broker->is_down && broker->is_removing);
+}
+
 static void review_own(struct planner *planner, int32_t index)
 {
     const struct meta_partition *state = planner->partitions[index].state;
@@ -100,7 +108,7 @@ static void review_own(struct planner *planner, int32_t index)
 
     for (int32_t i = 0; i < state->adding.count; i++) {
         int32_t id = state->adding.ids[i];
-        if (!ids_has(&state->isr, id))
+        if (may_withdraw(planner, state, id))
             ids_add(unwanted || is_bad_target(planner, index, id) ? &withdrawn : &filling, id);
     }
     for (int32_t i = 0; i < filling.count && withdrawn.count < returned.count; i++)

@@ -73,7 +73,7 @@ int64_t balance_disk_room(int64_t total_bytes, int64_t usable_bytes);
 /* What leaves and finds no other broker, or no room there, stays: the broker has replicas `after`, too. */
 void balance_plan(struct balance *balance);
 
-/* No report names file systems. Two disks that look alike count as one, which can only plan less. */
+/* DescribeLogDirs names no file systems. Two disks that look alike count as one, which can only plan less. */
 bool balance_is_same_disk(int64_t total_a, int64_t usable_a, int64_t total_b, int64_t usable_b);
 
 /* ---- the steps of a plan, for the balancer, which has goals of its own ---- */

@@ -38,13 +38,14 @@ struct live_broker {
     int64_t stuck_ms; /* Since when it is behind with the metadata, and gets no further; or 0. */
     bool mute;        /* Its version does not tell of logs. */
     /* In silence.c: */
-    int64_t seen_ms;  /* Its last sign of life of any kind. */
-    bool asked;       /* Whether it is there, and it has not answered... */
-    int64_t asked_ms; /* ...since then. */
-    bool hung;        /* Therefore it was fenced. */
-    int alarms;       /* How often it was back soon... */
-    int64_t alarm_ms; /* ...and when it last was. */
-    int64_t early_ms; /* See controller_expects(). */
+    int64_t seen_ms;   /* Its last sign of life of any kind. */
+    int64_t proved_ms; /* The same, but no pardon counts as one. */
+    bool asked;        /* Whether it is there, and it has not answered... */
+    int64_t asked_ms;  /* ...since then. */
+    bool hung;         /* Therefore it was fenced. */
+    int alarms;        /* How often it was back soon... */
+    int64_t alarm_ms;  /* ...and when it last was. */
+    int64_t early_ms;  /* See controller_expects(). */
 };
 
 struct controller {

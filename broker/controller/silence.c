@@ -54,7 +54,7 @@ void controller_hears(struct controller *controller, int32_t id, int64_t now_ms)
         live->alarms = 0;
     }
     live->hung = live->asked = false;
-    live->seen_ms = now_ms;
+    live->seen_ms = live->proved_ms = now_ms;
 }
 
 void controller_expects(struct controller *controller, int32_t id, int64_t early_ms)

@@ -31,6 +31,8 @@ static void measure_disks(struct usage_pages *usage, struct replicas *replicas)
         disk->freeing_bytes = moving_freeing_bytes(replicas, dir);
         disk->is_open = !dir->failed && !dir->cordoned;
         disk->is_full = dir->full;
+        if (!dir->failed && dir->disk->ops->device)
+            disk->device = dir->disk->ops->device(dir->disk, dir->path);
     }
 }
 

@@ -3,14 +3,12 @@
  *
  * All of it needs cairn.version 6, except the former order of a reassignment.
  *
- *     A broker's record   removing: it is cordoned and drained, and unregistered once it has stopped.
- *                         in_maintenance: it leads only where no other replica can. This ends when it
- *                         registers again, or with the next field.
- *                         repairs_held_until_ms: its replicas are not replaced before then.
- *     A partition's       move_reason: the reassignment is the balancer's, which throttles it.
- *     RESOURCE_BALANCER   no name; key "paused": the balancer acts as if it were off.
- *                         no name; key "evening": it goes on until the brokers are even.
- *                         a topic's name; key "replication.factor": the factor that it is being given.
+ *     A broker's record   removing: it is cordoned and drained, and unregistered once it has stopped and is
+ * no voter. in_maintenance: it leads only where no other replica can. This ends when it registers again, or
+ * with the next field. repairs_held_until_ms: its replicas are not replaced before then. A partition's
+ * move_reason: the reassignment is the balancer's, which throttles it. RESOURCE_BALANCER   no name; key
+ * "paused": the balancer acts as if it were off. no name; key "evening": it goes on until the brokers are
+ * even. a topic's name; key "replication.factor": the factor that it is being given.
  *
  * PURE.
  */

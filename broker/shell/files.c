@@ -429,6 +429,13 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     return OK;
 }
 
+static int64_t disk_device(struct disk *disk, const char *path)
+{
+    struct stat status;
+    (void)disk;
+    return stat(path, &status) ? 0 : (int64_t)status.st_dev;
+}
+
 static enum err disk_sync_all(struct disk *disk, const char *path)
 {
     (void)disk;
@@ -459,8 +466,9 @@ static bool disk_lacks(struct disk *disk, const char *path)
     return access(path, F_OK) && kind_of(errno) == ERR_MISSING;
 }
 
-static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove,   disk_make_dir, disk_sync_dir,
-                                         disk_list, disk_space,  disk_sync_all, disk_hold,     disk_lacks};
+static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
+                                         disk_sync_dir, disk_list,   disk_space,  disk_sync_all,
+                                         disk_hold,     disk_lacks,  disk_device};
 struct disk shell_disk = {.ops = &disk_ops, .may_wait = true};
 
 /* ---- small files that are read at once ---- */

@@ -382,8 +382,9 @@ static bool disk_lacks(struct disk *disk, const char *path)
     return !sim_disk_find(own(disk), path);
 }
 
-static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove, disk_make_dir, disk_sync_dir,
-                                         disk_list, disk_space,  NULL,        NULL,          disk_lacks};
+static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
+                                         disk_sync_dir, disk_list,   disk_space,  NULL,
+                                         NULL,          disk_lacks,  NULL};
 
 /* ---- the end of the cache ---- */
 

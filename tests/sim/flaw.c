@@ -199,7 +199,8 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
 
 void flaw_init(struct flaw *flaw, struct disk *below)
 {
-    static const struct disk_ops ops = {disk_open, disk_rename, disk_remove, disk_make_dir, disk_sync_dir,
-                                        disk_list, disk_space,  NULL,        NULL,          NULL};
+    static const struct disk_ops ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
+                                        disk_sync_dir, disk_list,   disk_space,  NULL,
+                                        NULL,          NULL,        NULL};
     *flaw = (struct flaw){.disk = {.ops = &ops}, .below = below, .where = ""};
 }

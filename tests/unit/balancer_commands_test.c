@@ -71,6 +71,24 @@ Test(balancer_commands, a_removed_broker_is_drained_and_unregistered_once_it_has
     cr_assert(is_refused(ask(BALANCER_REMOVE_BROKER, 44), "Broker 44 is not registered"));
 }
 
+Test(balancer_commands, a_removal_is_not_complete_while_the_node_is_a_voter)
+{
+    begin_off(4, 4);
+    world.voters.all = (struct id_list){3, {2, 3, 4}};
+    world_stop(4);
+    cr_assert_eq(ask(BALANCER_REMOVE_BROKER, 4).error_code, KE_NONE);
+    world_run(WORLD_MINUTE_MS);
+    cr_assert_eq(world_replicas_on(4), 0);
+    cr_assert(broker(4)->removing);
+
+    world.voters.all.count--;
+    world_run(1000);
+    cr_assert_null(broker(4));
+
+    world.voters.all.count++;
+    cr_assert(is_refused(ask(BALANCER_REMOVE_BROKER, 4), "cairn quorum remove 4"));
+}
+
 Test(balancer_commands, a_removal_is_refused_without_a_spare_broker_or_room)
 {
     begin_off(3, 10);
@@ -173,10 +191,32 @@ Test(balancer_commands, maintenance_does_not_count_on_a_node_that_has_just_falle
     begin_off(3, 3);
     world_run(1050);
     world.is_silent[3] = true;
+    controller_pardon(cluster.controller, cluster.now_ms);
     cr_assert(is_refused(ask(BALANCER_BEGIN_MAINTENANCE, 1), "below min.insync.replicas"));
 
     world.voters.all = (struct id_list){3, {1, 2, 3}};
     cr_assert(is_refused(ask(BALANCER_BEGIN_MAINTENANCE, 1), "would cost the metadata quorum"));
+}
+
+Test(balancer_commands, maintenance_counts_a_reassignment_that_may_end_first)
+{
+    world_begin(4, NULL);
+    world_create(1, 3, (int32_t[]){1, 2, 3}, GIB);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    world.bytes_per_step = 0;
+    cr_assert_eq(cluster_reassign(0, (int32_t[]){4, 2, 3}, 3), KE_NONE);
+
+    cr_assert_eq(ask(BALANCER_BEGIN_MAINTENANCE, 3).error_code, KE_NONE);
+    cr_assert(is_refused(ask(BALANCER_BEGIN_MAINTENANCE, 4), "below min.insync.replicas"));
+}
+
+Test(balancer_commands, a_lower_factor_drops_the_replica_that_is_about_to_stop)
+{
+    begin_off(3, 3);
+    cr_assert_eq(ask(BALANCER_BEGIN_MAINTENANCE, 2).error_code, KE_NONE);
+    cr_assert_eq(set_factor(2).error_code, KE_NONE);
+    world_run(2000);
+    cr_assert_eq(world_replicas_on(2), 0);
 }
 
 Test(balancer_commands, maintenance_holds_repairs_for_its_whole_time)

@@ -185,6 +185,45 @@ Test(balancer, extends_a_repair_that_cannot_end_without_another_lost_replica)
     cr_assert_eq(world.copied_bytes, 2 * GIB);
 }
 
+Test(balancer, keeps_an_adding_replica_that_is_eligible_until_another_is_in_sync)
+{
+    world_begin(6, NULL);
+    world_config(THRESHOLD, "5000");
+    world_config("balancer.exclude.topic.names", "t");
+    world_create(1, 3, first_three, GIB);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    world.bytes_per_step = 0;
+    world_stop(2);
+    world_stop(3);
+    world_run(8000);
+    cr_assert_eq(cluster_partition(0)->adding.count, 2);
+
+    int32_t first = cluster_partition(0)->adding.ids[0];
+    world.copied[0][first] = GIB;
+    world_run(1000);
+    world_stop(first);
+    world_run(20000);
+    cr_assert(ids_has(&cluster_partition(0)->eligible, first));
+
+    world_alter((struct alter_balancer_request){.action = BALANCER_CANCEL_ALL});
+    cr_assert(ids_has(&cluster_partition(0)->eligible, first));
+}
+
+Test(balancer, does_not_even_out_while_a_repair_would_take_the_moves_back)
+{
+    world_begin(2, NULL);
+    world_config(THRESHOLD, "1000");
+    cr_assert_eq(cluster_level("eligible.leader.replicas.version", 0, 2), KE_NONE);
+    world_create(12, 1, NULL, GIB);
+    cluster_disk(cluster_partition(0)->leader, 0, DIRECTORY_LOST);
+    world_run(15000);
+
+    world.bytes_per_step = 0;
+    world_start(3, NULL);
+    world_run(MINUTES(1));
+    cr_assert_eq(world.started_count, 0);
+}
+
 Test(balancer, reports_a_move_that_gains_no_ground)
 {
     begin_slow_repair(4);
@@ -197,6 +236,18 @@ Test(balancer, reports_a_move_that_gains_no_ground)
     world.bytes_per_step = 1000;
     world_run(3000);
     cr_assert(str_is(world_status().state, "moving"));
+}
+
+Test(balancer, a_pause_of_the_throttle_is_no_stall)
+{
+    begin_slow_repair(4);
+    world_config("balancer.throttle.bytes.per.second", "102400");
+    world.copied[0][4] = WORLD_MIB;
+
+    world_run(50000);
+    cr_assert_not(world_has_stall("no_progress"));
+    world_run(20000);
+    cr_assert(world_has_stall("no_progress"));
 }
 
 Test(balancer, a_manual_reassignment_takes_a_move_over)
@@ -403,8 +454,8 @@ Test(balancer, survives_reports_that_make_no_sense)
         reported_disk disks[2];
         reported_replica replicas[3];
         for (size_t i = 0; i < countof(disks); i++)
-            disks[i] =
-                (reported_disk){draw_number(&prng), draw_number(&prng), draw_number(&prng), true, round % 2};
+            disks[i] = (reported_disk){draw_number(&prng), draw_number(&prng), draw_number(&prng), true,
+                                       round % 2,          draw_number(&prng)};
         for (size_t i = 0; i < countof(replicas); i++)
             replicas[i] = (reported_replica){cluster_partition(0)->topic_id, (int32_t)draw_number(&prng),
                                              draw_number(&prng), (int8_t)draw_number(&prng), round % 3 == 0};

@@ -116,7 +116,8 @@ int32_t world_moving_count(void)
 static void report(int32_t id)
 {
     struct broker_heartbeat_request request = {.broker_id = id, .usage_total = -1};
-    reported_disk disk = {world.disk_bytes[id], world.disk_bytes[id] - world_used_bytes(id), 0, true, false};
+    reported_disk disk = {
+        world.disk_bytes[id], world.disk_bytes[id] - world_used_bytes(id), 0, true, false, 0};
     reported_replica replicas[WORLD_PARTITIONS_MAX];
     int32_t count = 0, first;
 
@@ -191,6 +192,7 @@ static void tick(void)
 {
     struct topic *before =
         partition_count() ? topic_ref(image_topic(cluster.controller->image, STR("t"))) : NULL;
+    cluster.controller->voters = world.voters.all;
     balancer_tick(world.balancer, cluster.now_ms);
     for (int32_t i = 0; before && i < before->partition_count; i++)
         check_change(&before->partitions[i], cluster_partition(i));
