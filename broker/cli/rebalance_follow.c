@@ -330,7 +330,7 @@ static enum follow_result conclude(const struct follower *follower)
         fprintf(stderr, "cairn: another command has cancelled or replaced a reassignment of this plan\n");
     if (follower->counts[MOVE_WAITING])
         fprintf(stderr,
-                "cairn: %lld planned moves were not started; run this command again to plan them anew\n",
+                "cairn: %lld planned moves were not started; run this command again to plan them again\n",
                 (long long)follower->counts[MOVE_WAITING]);
     if (follower->skipped_count)
         fprintf(stderr,
