@@ -9,6 +9,8 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/faults.h"
 
+enum { WRITING_US = 10000000 }; /* Throttled replicas can take minutes to catch up with a load. */
+
 struct task {
     struct balancer_truth *truth;
     struct world *world;
@@ -183,7 +185,7 @@ static void maintain_broker(const struct task *task)
 }
 
 /* Returns false if the broker was fenced for so long that a repair is allowed. */
-static bool restart(const struct task *task, int id)
+static bool restart(const struct task *task, int id, int64_t quiet_us)
 {
     struct world *world = task->world;
     struct machine *machine = &world->machines[id];
@@ -200,6 +202,7 @@ static bool restart(const struct task *task, int id)
 
     do {
         run_for(world, BALANCER_STEP_US / 10);
+        world->quiet |= world->now_us > quiet_us;
         if (world->now_us > until_us)
             world_fail(world, "P15", "the cluster does not recover from a restart of %s", machine->host);
         if (is_broker &&
@@ -209,17 +212,18 @@ static bool restart(const struct task *task, int id)
     return true;
 }
 
-/* Clients go on, unless their records or their changes of topics could be a reason to move. */
+/* Clients go on at first, unless their records or their changes of topics could be a reason to move. */
 static void roll(const struct task *task)
 {
     struct world *world = task->world;
+    int64_t quiet_us = world->now_us + WRITING_US;
     bool is_in_time = true;
 
     task->truth->is_rolling = true;
     task->truth->bytes_at_roll = balancer_disks_used(world);
     world->quiet = world->plan.balancer.evens_any_load || world->plan.admin;
     for (int id = 1; id <= world->plan.nodes && is_in_time; id++)
-        is_in_time = restart(task, id);
+        is_in_time = restart(task, id, quiet_us);
     world->quiet = true;
 
     if (is_in_time)

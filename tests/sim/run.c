@@ -33,11 +33,24 @@ static bool clients_are_done(struct world *world, struct buf *why)
     return shares_are_well(world, why) && ledger_is_closed(world, why);
 }
 
+/* A node that has lost its metadata log fetches it again, in some plans with a slow sync for each batch. */
+static int64_t metadata_fetched(const struct world *world, int64_t end)
+{
+    int64_t sum = 0;
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        int64_t own = node ? node->quorum.log->end_offset : 0;
+        sum += own < end ? own : end;
+    }
+    return sum;
+}
+
 /* Liveness: whatever happened before, a healed cluster does all that is asked of it. */
 static void get_well(struct world *world)
 {
     struct buf clients = {0}, nodes = {0};
     int64_t begun = world->now_us, until = begun + PATIENCE_US, most = 0, searched_most = 0, read_most = 0;
+    int64_t metadata_end = world->truth->metadata.end;
     for (;;) {
         clients.size = nodes.size = 0;
         bool done = clients_are_done(world, &clients);
@@ -45,7 +58,8 @@ static void get_well(struct world *world)
             break;
         /* Some plans are slow. Nothing is stuck while the logs grow, readers catch up, or scrubbing is on its
          * first way round. */
-        int64_t stored = truth_stored(world), searched = rot_logs_searched(world, begun);
+        int64_t stored = truth_stored(world) + metadata_fetched(world, metadata_end);
+        int64_t searched = rot_logs_searched(world, begun);
         int64_t read = readers_offset_sum(world) + takings_accepted(world);
         if (stored > most || searched > searched_most || read > read_most)
             until = world->now_us + PATIENCE_US;
