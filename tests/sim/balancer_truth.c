@@ -269,8 +269,12 @@ static void note_partition(struct balancer_truth *truth, const struct meta_parti
     snprintf(step.name, sizeof step.name, "%s-%d", topic->name, next->index);
     bool is_retargeted = set_of(meta_target(old)) != set_of(meta_target(next));
     bool was_manual = meta_is_moving(old) && old->move_reason == MOVE_MANUAL;
-    if (is_retargeted && is_requested(&step))
+    bool becomes_manual = !was_manual && meta_is_moving(next) && next->move_reason == MOVE_MANUAL;
+    if ((is_retargeted || becomes_manual) && is_requested(&step))
         return;
+    if (becomes_manual)
+        world_fail(truth->world, "B5", "%s moves without a mark, and no client has asked for that",
+                   step.name);
     if (was_manual && (is_retargeted || next->move_reason != MOVE_MANUAL))
         world_fail(truth->world, "B5", "the balancer changes the manual reassignment of %s", step.name);
     if (was_manual)
