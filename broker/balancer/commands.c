@@ -57,6 +57,48 @@ static void prepare_mark(const struct command *command)
     balancer_invalidate(command->balancer);
 }
 
+/*
+ * A partition with fewer replicas than min.insync.replicas takes writes while all of them are in sync. An
+ * adding replica ends that until it has caught up, as in Kafka. This looks at the partitions that have a
+ * replica on `broker_id`, or else fewer than `factor`.
+ */
+static bool keeps_writable(const struct command *command, const struct topic *topic, int32_t broker_id,
+                           int32_t factor)
+{
+    int64_t min_isr = 0;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct meta_partition *state = &topic->partitions[i];
+        bool grows = ids_has(&state->replicas, broker_id) || state->replicas.count < factor;
+        if (!grows || state->isr.count < state->replicas.count || state->leader < 0)
+            continue;
+
+        if (!min_isr)
+            min_isr =
+                topic_setting_int(&command->controller->settings, str_of(topic->name), "min.insync.replicas");
+        if (state->replicas.count >= min_isr)
+            continue;
+
+        refuse(command, KE_NOT_ENOUGH_REPLICAS,
+               arena_printf(command->call->arena,
+                            "Partition %s-%d has fewer replicas than min.insync.replicas=%lld, so it would "
+                            "reject writes with acks=all "
+                            "until it is copied. First run `cairn config set min.insync.replicas=%d --topic "
+                            "%s`, and undo that afterwards.",
+                            topic->name, i, (long long)min_isr, state->replicas.count, topic->name));
+        return false;
+    }
+    return true;
+}
+
+static bool drain_keeps_writable(const struct command *command, int32_t broker_id)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&command->controller->image->topics, &at, &topic);)
+        if (!keeps_writable(command, topic, broker_id, 0))
+            return false;
+    return true;
+}
+
 /* ---- inquiries ---- */
 
 bool inquiry_needs_trial(const struct balancer *balancer)
@@ -205,7 +247,10 @@ static void remove_broker(const struct command *command)
     int32_t id = command->request->broker_id;
     const struct meta_broker *broker = answer_unregistered(command) ? NULL : find_broker(command);
     struct inquiry inquiry = {.action = BALANCER_REMOVE_BROKER, .broker_id = id};
-    if (!broker || !has_level(command) || (!broker->removing && !passes_trial(command, inquiry, MOVE_REMOVE)))
+    if (!broker || !has_level(command))
+        return;
+    if (!broker->removing &&
+        !(passes_trial(command, inquiry, MOVE_REMOVE) && drain_keeps_writable(command, id)))
         return;
 
     set_removing(command, broker, true);
@@ -285,6 +330,7 @@ static bool is_factor_allowed(const struct command *command, const struct topic 
     int32_t factor = command->request->replication_factor;
     int64_t min_isr =
         topic_setting_int(&command->controller->settings, str_of(topic->name), "min.insync.replicas");
+    size_t brokers = command->controller->image->brokers.count;
     bool lowers = false;
 
     for (int32_t i = 0; i < topic->partition_count; i++)
@@ -294,6 +340,11 @@ static bool is_factor_allowed(const struct command *command, const struct topic 
         refuse(
             command, KE_INVALID_REPLICATION_FACTOR,
             arena_printf(command->call->arena, "The replication factor must be from 1 to %d.", REPLICAS_MAX));
+    else if ((size_t)factor > brokers)
+        refuse(command, KE_INVALID_REPLICATION_FACTOR,
+               arena_printf(command->call->arena,
+                            "A replication factor of %d needs as many brokers, and %zu are registered.",
+                            factor, brokers));
     else if (lowers && factor < min_isr)
         refuse(command, KE_INVALID_REPLICATION_FACTOR,
                arena_printf(
@@ -329,7 +380,8 @@ static void set_replication(const struct command *command)
 
     struct inquiry inquiry = {
         .action = BALANCER_SET_REPLICATION, .broker_id = -1, .factor = factor, .topic_id = topic->id};
-    if (!has_level(command) || !passes_trial(command, inquiry, MOVE_REPLICATION))
+    if (!has_level(command) || !passes_trial(command, inquiry, MOVE_REPLICATION) ||
+        !keeps_writable(command, topic, -1, factor))
         return;
 
     log_event(controller->logger, LOG_INFO, "balancer", "changing the replication factor of a topic",

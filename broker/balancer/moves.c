@@ -132,6 +132,7 @@ static void log_move(const struct balancer *balancer, const struct planned_move 
                      const struct topic *topic)
 {
     struct id_list from = meta_target(&topic->partitions[move->key.index]);
+    int64_t bytes = move->size * move->added_count;
     struct arena arena = {0};
 
     log_event(balancer->controller->logger, LOG_INFO, "balancer",
@@ -139,7 +140,7 @@ static void log_move(const struct balancer *balancer, const struct planned_move 
                                   : "reassigning a partition",
               "topic=%s partition=%d reason=%s from=%s to=%s bytes=%lld", topic->name, move->key.index,
               move_reason_name(move->reason), ids_text(&from, &arena), ids_text(&move->target, &arena),
-              (long long)(move->size * move->added_count));
+              (long long)bytes);
     arena_free(&arena);
 }
 

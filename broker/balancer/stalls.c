@@ -27,7 +27,7 @@ static const struct cause {
     [STALL_NO_PROGRESS] =
         {"no_progress", "the new replicas are not catching up",
          "Raise balancer.throttle.bytes.per.second above the rate at which these partitions are written, and "
-         "check the logs of their brokers.",
+         "run `cairn doctor`.",
          false},
     [STALL_TARGET_DOWN] = {"target_down", "a broker that they move to is down",
                            "Start it, remove it with `cairn broker remove`, or cancel a manual reassignment "

@@ -66,6 +66,19 @@ static bool covers_all_brokers(const struct rebalance *it)
     return it->balance.scope == BALANCE_ALL && !it->balancer_count;
 }
 
+static void note_hidden_topics(const struct rebalance *it)
+{
+    int64_t unseen = 0;
+    for (size_t i = 0; i < it->carriers.count; i++)
+        unseen += it->carriers.items[i].unseen;
+
+    if (unseen)
+        fprintf(stderr,
+                "The plan leaves out topics that you are not authorized to describe, which have at least "
+                "%lld replicas.\n",
+                (long long)unseen);
+}
+
 /* Yields whether there is anything to do. */
 static bool print_plan(struct rebalance *it)
 {
@@ -90,6 +103,7 @@ static bool print_plan(struct rebalance *it)
     else
         printf(!covers_all_brokers(it) ? "\nNo replicas to move.\n"
                                        : "\nThe brokers are balanced: no replicas to move.\n");
+    note_hidden_topics(it);
     return any;
 }
 

@@ -66,7 +66,12 @@ int rebalance_cancel_all(struct rebalance *it)
     const moving_partitions *moving = rebalance_moving(it->client, &arena);
     if (!moving->topics.count && !done.cells.count && !done.json)
         printf("No partition reassignment is in progress.\n");
+
+    size_t before = done.cells.count;
     status |= rebalance_cancel(it, moving, &done);
+    if (done.cells.count > before)
+        fprintf(done.json ? stderr : stdout, "Cancelled %zu manual reassignments.\n",
+                (done.cells.count - before) / 2);
 
     table_print_if_json(&done);
     arena_free(&arena);

@@ -50,7 +50,7 @@ test("changes a replication factor, and shows why one is refused", async (page, 
     await show(page, "topics/grown/partitions");
     await click(page, "Replication factor");
     await fill(page, { "Replication factor": "4" });
-    await assert.rejects(submit(page, "Change"), /INVALID_REPLICA_ASSIGNMENT/);
+    await assert.rejects(submit(page, "Change"), /INVALID_REPLICATION_FACTOR/);
     await fill(page, { "Replication factor": "3" });
     await submit(page, "Change");
     await see(page, "1 partition · replication factor 3");

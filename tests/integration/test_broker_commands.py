@@ -333,6 +333,7 @@ def test_cancel_stops_all_moves_and_pauses_the_balancer_until_resume(clusters, b
     done = cluster.run("rebalance", "--cancel", "-o", "json")
     assert done.returncode == 0 and json.loads(done.stdout) == [{"topic": "t", "partition": 0}, {"topic": "by-hand", "partition": 0}]
     assert "Cancelled the removal of broker 1" in done.stderr and "cairn rebalance --resume" in done.stderr
+    assert "Cancelled 1 manual reassignments" in done.stderr
     assert (homes(cluster, "t"), homes(cluster, "by-hand")) == ([[1]], [[2]])
     assert status(cluster)["state"] == "paused" and "cairn rebalance --resume" in cluster.cairn("rebalance", "--status")
 

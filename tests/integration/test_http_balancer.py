@@ -133,9 +133,14 @@ def test_a_manual_reassignment_is_no_problem(clusters):
 
 def test_doctor_says_when_a_move_blocks_writes(clusters):
     cluster = clusters(**SETTINGS, **SLOW)
+    api = Api(cluster.nodes[2])
     cluster.place("t", "1", "min.insync.replicas=2")
     fill(cluster, "t")
-    Api(cluster.nodes[2]).put("/v1/topics/t/replication-factor", {"replicationFactor": 2})
+    assert api.error("PUT", "/v1/topics/t/replication-factor", {"replicationFactor": 2}) == (409, "NOT_ENOUGH_REPLICAS")
+
+    cluster.cairn("config", "set", "min.insync.replicas=1", "--topic", "t")
+    api.put("/v1/topics/t/replication-factor", {"replicationFactor": 2})
+    cluster.cairn("config", "set", "min.insync.replicas=2", "--topic", "t")
     wait_for(lambda: gauge(cluster.nodes[1], "kafka_server_replicamanager_underminisrpartitioncount"), "the move to start")
 
     expected = ["1 partitions are under min ISR until their reassignment ends, for example t-0"]
@@ -152,7 +157,7 @@ def test_maintenance_and_the_replication_factor(clusters):
     assert api.error("PUT", "/v1/brokers/9/maintenance") == (404, "BROKER_ID_NOT_REGISTERED")
     assert api.error("PUT", "/v1/brokers/9/removal") == (404, "BROKER_ID_NOT_REGISTERED")
     assert api.error("PUT", "/v1/topics/none/replication-factor", {"replicationFactor": 2}) == (404, "UNKNOWN_TOPIC_OR_PARTITION")
-    assert api.error("PUT", "/v1/topics/t/replication-factor", {"replicationFactor": 4}) == (409, "INVALID_REPLICA_ASSIGNMENT")
+    assert api.error("PUT", "/v1/topics/t/replication-factor", {"replicationFactor": 4}) == (400, "INVALID_REPLICATION_FACTOR")
 
     api.put("/v1/topics/t/replication-factor", {"replicationFactor": 3})
     status_when(api, lambda status: not status["replications"], "the change to end")

@@ -166,6 +166,7 @@ def test_a_broker_is_not_called_empty_while_it_has_a_topic_that_the_user_cannot_
     cluster.place("secret", "3")
     cluster.cairn("produce", "secret", text="a\n")
     cluster.cairn("acl", "add", "alice", "read", "--topic", "secret")
+    assert "leaves out topics that you are not authorized" in cluster.run("rebalance", "--repair-only").stderr
     assert "1 of them belong to topics that you are not authorized to describe" in cluster.cairn("rebalance", "--execute", "--exclude-broker", 3, status=1)
 
 

@@ -273,7 +273,10 @@ Test(balancer_commands, a_lower_factor_drops_the_replica_that_is_down)
 Test(balancer_commands, a_factor_that_cannot_be_met_is_refused)
 {
     begin_off(3, 3);
-    cr_assert(is_refused(set_factor(4), "every other broker has a replica already"));
+    cr_assert(is_refused(set_factor(4), "3 are registered"));
+    world_start(4, NULL);
+    cr_assert_eq(cluster_config(RESOURCE_BROKER, "4", "cordoned.log.dirs", CONFIG_SET, "*"), KE_NONE);
+    cr_assert(is_refused(set_factor(4), "every other broker has a replica already, is cordoned"));
     cr_assert(is_refused(set_factor(1), "min.insync.replicas=2"));
     cr_assert(is_refused(set_factor(0), "from 1 to 12"));
     cr_assert(is_refused(set_factor(13), "from 1 to 12"));
@@ -282,6 +285,19 @@ Test(balancer_commands, a_factor_that_cannot_be_met_is_refused)
 
     cr_assert_eq(set_factor(3).error_code, KE_NONE);
     cr_assert_eq(image_feature(cluster.controller->image, CAIRN_FEATURE), 0);
+}
+
+Test(balancer_commands, a_command_is_refused_whose_moves_would_reject_writes)
+{
+    world_begin(3, NULL);
+    world_create(3, 1, NULL, GIB);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    cr_assert(is_refused(set_factor(3), "cairn config set min.insync.replicas=1 --topic t"));
+    cr_assert(is_refused(ask(BALANCER_REMOVE_BROKER, 1), "would reject writes"));
+
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "1"), KE_NONE);
+    cr_assert_eq(set_factor(2).error_code, KE_NONE);
+    cr_assert_eq(ask(BALANCER_REMOVE_BROKER, 1).error_code, KE_NONE);
 }
 
 Test(balancer_commands, the_old_factor_undoes_a_change)
