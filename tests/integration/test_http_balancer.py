@@ -133,7 +133,7 @@ def test_a_manual_reassignment_is_no_problem(clusters):
 
 def test_doctor_says_when_a_move_blocks_writes(clusters):
     cluster = clusters(**SETTINGS, **SLOW)
-    api = Api(cluster.nodes[2])
+    api = CheckedApi(cluster.nodes[2])
     cluster.place("t", "1", "min.insync.replicas=2")
     fill(cluster, "t")
     assert api.error("PUT", "/v1/topics/t/replication-factor", {"replicationFactor": 2}) == (409, "NOT_ENOUGH_REPLICAS")
