@@ -5,9 +5,9 @@
 #include "broker/replica/replicas.h"
 
 /* Unused time is saved up for so long, which lets the fetches grow on a link with a long round trip. */
-enum { SAVED_MS = 200, FETCH_BYTES_MIN = 32 * 1024 };
+enum { SAVED_MS = 200, FETCH_BYTES_MIN = 32 * 1024, LARGE_FETCH_BYTES = 4 * FETCH_BYTES_MIN };
 /* A pause is cut into pieces, since the rate may rise meanwhile. */
-enum { PAUSE_MS_MAX = 1000, MS_PER_S = 1000 };
+enum { PAUSE_MS_MAX = 1000, MS_PER_S = 1000, US_PER_MS = 1000 };
 enum { DELETION_MS = 10000 }; /* What the deletion of a replica's files may take. */
 
 /* ---- the throttle ---- */
@@ -68,6 +68,20 @@ int32_t move_pace_fetch_bytes(const struct move_pace *pace, const struct partiti
     return bytes < most ? (int32_t)bytes : most;
 }
 
+/*
+ * Replicas that began together would fetch together for good. The wait for a turn is saved up, so it costs
+ * none of the rate. Two loops may take the same turn, which only lets two fetches coincide.
+ */
+static double take_turn_ms(struct moves_in *moves, double paid_ms, int64_t bytes)
+{
+    double last_ms = (double)__atomic_load_n(&moves->turn_us, __ATOMIC_RELAXED) / US_PER_MS;
+    double wait_ms = last_ms + (double)bytes * MS_PER_S / (double)moves->bytes_per_second - paid_ms;
+    wait_ms = wait_ms > 0 && wait_ms < SAVED_MS ? wait_ms : 0;
+
+    __atomic_store_n(&moves->turn_us, (int64_t)((paid_ms + wait_ms) * US_PER_MS), __ATOMIC_RELAXED);
+    return wait_ms;
+}
+
 void move_pace_count(struct move_pace *pace, const struct partition *partition, int64_t bytes, int64_t now_ms)
 {
     if (!is_throttled(partition))
@@ -75,19 +89,27 @@ void move_pace_count(struct move_pace *pace, const struct partition *partition, 
 
     pace->bytes_per_ms = bytes_per_ms(partition);
     pace->paid_ms = (double)now_ms - saved_ms(pace, now_ms) + (double)bytes / pace->bytes_per_ms;
+    pace->turn_ms =
+        bytes < LARGE_FETCH_BYTES ? 0 : take_turn_ms(&partition->replicas->moves_in, pace->paid_ms, bytes);
 }
 
 int64_t move_pace_wait_ms(struct move_pace *pace, const struct partition *partition, int64_t now_ms)
 {
     double debt_ms = pace->paid_ms - (double)now_ms;
-    if (!is_throttled(partition) || debt_ms <= 0)
+    if (!is_throttled(partition))
         return 0;
 
     /* The debt is in bytes, and the replica's share of the rate may have changed. */
-    debt_ms *= pace->bytes_per_ms / bytes_per_ms(partition);
-    pace->bytes_per_ms = bytes_per_ms(partition);
-    pace->paid_ms = (double)now_ms + debt_ms;
-    return debt_ms < PAUSE_MS_MAX ? (int64_t)debt_ms + 1 : PAUSE_MS_MAX;
+    if (debt_ms > 0) {
+        debt_ms *= pace->bytes_per_ms / bytes_per_ms(partition);
+        pace->bytes_per_ms = bytes_per_ms(partition);
+        pace->paid_ms = (double)now_ms + debt_ms;
+    }
+
+    double wait_ms = debt_ms + pace->turn_ms;
+    if (wait_ms <= 0)
+        return 0;
+    return wait_ms < PAUSE_MS_MAX ? (int64_t)wait_ms + 1 : PAUSE_MS_MAX;
 }
 
 /* The index has the positions of batches. The first batch stays whole even if the index is wrong. */

@@ -3,8 +3,9 @@
  *
  * THROTTLE. The mark on a reassignment is the throttle, so no config is written and none is left behind. The
  * replicas that are moving in share balancer.throttle.bytes.per.second equally. Each fetches little at a
- * time and then pauses, so that replication for producers does not queue behind a large response. A replica
- * that has reached the high watermark does not pause, because its leader may be waiting for it.
+ * time and then pauses, on a connection that no replica in the ISR uses, so that producers do not queue
+ * behind a large response. Where batches are large, the replicas take turns. One that has reached the high
+ * watermark does not pause, because its leader may be waiting for it.
  *
  * OWNER: struct replicas. THREAD: the control loop changes all of this with the data loops paused.
  */
@@ -24,11 +25,13 @@ struct replicas;
 struct moves_in {
     int64_t bytes_per_second; /* -1: there is no throttle. */
     int32_t count;            /* Partitions that have `moves_in`. Atomic. */
+    int64_t turn_us;          /* The end of the last turn that was given to a large fetch. Atomic. */
 };
 
 struct move_pace {       /* Of one replica, in its fetcher. */
     double paid_ms;      /* The time at which its share of the rate has paid for all that it has received. */
     double bytes_per_ms; /* That share, when `paid_ms` was set. */
+    double turn_ms;      /* How much later than `paid_ms` its turn comes. */
 };
 
 struct freed_replica { /* It was removed, and its files may still be on the disk. */

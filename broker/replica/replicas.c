@@ -130,7 +130,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
         partition->state.leader == state->leader && partition->state.leader_epoch == state->leader_epoch;
     bool known = same_leader && partition->state.partition_epoch == state->partition_epoch;
     const struct meta_partition before = partition->state;
-    bool renewed = false;
+    bool renewed = false, moved_in = partition->moves_in;
     partition->state = *state;
     moving_take_state(partition);
     mirrored_take_phase(partition);
@@ -158,7 +158,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
                                  partition_damage_is_news(partition) ||
                                  (!partition->log && state->leader == replicas->node_id);
     replicas->logs_untold |= !known && meta_needs_logs(state);
-    if (!same_leader || renewed)
+    if (!same_leader || renewed || moved_in != partition->moves_in)
         partition_tell_role(partition);
 }
 

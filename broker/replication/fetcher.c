@@ -21,7 +21,8 @@
 
 enum { MISSED_MS = 250 }; /* So long the controller may take to say what became of a leader. */
 enum { FETCHERS_MAX = 64, ANY_LEADER = INT32_MIN };
-enum { FLUSH_MS = 100 }; /* So long all partitions of a leader wait for the flush of one. */
+enum { MOVES_FETCHER = FETCHERS_MAX }; /* The number of the one for the balancer's moves. */
+enum { FLUSH_MS = 100 };               /* So long all partitions of a leader wait for the flush of one. */
 
 static void fetch(struct fetcher *fetcher);
 
@@ -97,6 +98,9 @@ static void on_lost(struct peer *peer)
 /* The loops share the connections that num.replica.fetchers asks for, and each has at least one. */
 static int32_t number_for(const struct replication *replication, const struct partition *partition)
 {
+    if (partition->moves_in)
+        return MOVES_FETCHER;
+
     int64_t wanted = broker_setting_int(&replication->view->settings, "num.replica.fetchers");
     uint32_t loops = partition->loop ? (uint32_t)loops_used(replication->loop->loops) : 1;
     loops = loops ? loops : 1;
@@ -108,7 +112,7 @@ static int32_t number_for(const struct replication *replication, const struct pa
 
 static struct fetcher *fetcher_of(struct replication *replication, int32_t leader_id, int32_t number)
 {
-    int64_t key = (int64_t)leader_id * FETCHERS_MAX + number;
+    int64_t key = (int64_t)leader_id * (MOVES_FETCHER + 1) + number;
     struct fetcher *fetcher = map_get_int(&replication->fetchers, key);
     if (!fetcher) {
         fetcher = mem_zalloc(sizeof *fetcher);
