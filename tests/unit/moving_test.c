@@ -48,6 +48,26 @@ Test(moving, replicas_share_the_rate_on_short_and_long_links)
     cr_assert_leq(copy_for_ten_seconds(0).largest_fetch, 32 * 1024);
 }
 
+Test(moving, replicas_with_large_batches_take_turns_at_the_full_rate)
+{
+    enum { COUNT = 5, TURN_MS = 20 };
+    struct move_pace paces[COUNT] = {0};
+    int64_t last_ms = 0, fetches = 0;
+    replicas.moves_in = (struct moves_in){.bytes_per_second = 50L * MIB, .count = COUNT};
+
+    for (int64_t now_ms = 1; now_ms <= 10L * SECOND_MS; now_ms++)
+        for (int i = 0; i < COUNT; i++) {
+            if (move_pace_wait_ms(&paces[i], &partition, now_ms))
+                continue;
+
+            cr_assert(now_ms == 1 || now_ms - last_ms >= TURN_MS - 1, "at %d ms", (int)now_ms);
+            move_pace_count(&paces[i], &partition, MIB, now_ms);
+            last_ms = now_ms;
+            fetches++;
+        }
+    cr_assert(fetches >= 495 && fetches <= 505, "%d", (int)fetches);
+}
+
 Test(moving, a_higher_rate_shortens_a_pause_that_has_begun)
 {
     struct move_pace pace = {0};
