@@ -43,6 +43,7 @@ static void add_links(struct search *search, int32_t index)
 static int32_t shared_partition(const struct search *search, int32_t leader, int32_t follower)
 {
     for (int32_t *first = first_of(search, leader, follower); *first;) {
+        verify(search->links.items != NULL);
         const struct link *link = &search->links.items[*first - 1];
         if (partition_at(search->work, link->index)->after.ids[0] == leader)
             return link->index;

@@ -71,9 +71,9 @@ def with_small_disks(clusters, layer, sizes, **settings):  # noqa: F811
     """`sizes` has the MiB of each disk of each node."""
     cluster = clusters(nodes=len(sizes), start=False, environment=layer, disks=len(sizes[0]),
                        **{**ON, "balancer_disk_max_load": 0.85, **settings})
-    for node, own in zip(cluster.nodes.values(), sizes):
+    for node, own in zip(cluster.nodes.values(), sizes, strict=True):
         os.makedirs(node.directory)
-        for disk, size in zip(node.disks, own):
+        for disk, size in zip(node.disks, own, strict=True):
             break_disk(disk, f"bounded {size}")
     return cluster.start()
 
