@@ -251,7 +251,7 @@ def test_operations_runs_without_the_links_to_cairn(terminal):
 
 def wait_until_filled(operator):
     operator.configure("balancer.heal.broker.failure.threshold.ms=3000")
-    wait_for(lambda: 4 in operator.brokers_with_replicas(), "the balancer to fill broker 4")
+    wait_for(lambda: operator.brokers_with_replicas() == {1, 2, 3, 4}, "the balancer to fill broker 4")
 
 
 def check_removed(operator):
