@@ -107,7 +107,7 @@ $(I)/protobuf/done: $(S)/protobuf_requirements.txt
 interop-fetched: $(I)/protobuf/done
 
 .PHONY: interop interop-fetched interop-built
-interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
+interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka43/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/avro-classes/done $(I)/franz/done
 interop-fetched: $(I)/registry/python/done $(if $(LONG),$(I)/registry/node/done $(I)/registry/go/done)
 interop-built: $(if $(LONG),$(I)/registry/bin/registry)

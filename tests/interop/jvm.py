@@ -12,7 +12,7 @@ BUILT = os.path.join(ROOT, "build", "interop")
 QUIET = ["-Xlog:disable", "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStderr", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 FLAGS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx1g", *QUIET]
 HOSTED = ("kafka-tools-", "kafka_2.13-")  # Loaded afresh for each command.
-NEXT, NEW, OLD = "4.4.0", "4.3.0", ("2.1.1", "2.8.2", "3.9.2")  # As in pom.xml.
+NEW, OLD = "4.4.0", ("2.1.1", "2.8.2", "3.9.2", "4.3.0")  # As in pom.xml.
 
 
 def class_path(hosted=True, version=NEW):

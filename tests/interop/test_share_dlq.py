@@ -1,29 +1,17 @@
 """Apache Kafka 4.4 writes the dead-letter records that integration/test_share_dlq.py expects of Cairn."""
-import os
-import subprocess
-
 import pytest
 
 from clients import kcat
-from jvm import BUILT
 from only_long import ONLY_LONG
-from referee import KafkaCluster, KafkaNode
+from referee import KafkaCluster
 from share_client import check_dead_letter_records
 
 pytestmark = ONLY_LONG
 
 
-class Kafka44Node(KafkaNode):
-    def command(self, properties):
-        java = ["java", *self.flags, "-cp", os.path.join(BUILT, "kafka44", "*")]
-        subprocess.run([*java, "kafka.tools.StorageTool", "format", "--cluster-id", self.cluster.id, "--config", properties],
-                       check=True, stdout=subprocess.DEVNULL)
-        return [*java, "kafka.Kafka", properties]
-
-
 @pytest.fixture
 def cluster_class():
-    return type("Kafka44Cluster", (KafkaCluster,), {"node_class": Kafka44Node})
+    return KafkaCluster
 
 
 def test_kafka_writes_the_same_records(clusters):

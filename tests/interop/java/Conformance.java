@@ -27,7 +27,6 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 
 /**
  * Takes the path of the program that speaks for Cairn (echo.c) and the number of messages for each version and direction.
- * With "apis" after them it leaves out the coordinators' records, whose classes do not come with the clients.
  */
 public class Conformance {
     private static final int ECHO = 0, FILL = 1, LIST = 2;
@@ -206,8 +205,6 @@ public class Conformance {
         to.flush();
         for (String line : new String(answer(), StandardCharsets.UTF_8).split("\n")) {
             String[] words = line.split(" ");
-            if (words[0].equals("kafka_unregister_controller_record"))
-                continue; // New in Kafka 4.4, of which only the clients are here.
             if (words[0].startsWith("mirror_mark_"))
                 continue; // Cairn's own record in __consumer_offsets, which Kafka skips.
             Class<?> message = classOf(words[0]);
@@ -220,10 +217,9 @@ public class Conformance {
         }
     }
 
-    private void run(boolean onlyApis) throws Exception {
+    private void run() throws Exception {
         checkApis();
-        if (!onlyApis)
-            checkData();
+        checkData();
         writer.shutdown();
         System.out.printf("%d messages in %d versions, %d differ%n", messages, versions, failures);
         Clients.check(failures == 0, "not every message is the same");
@@ -232,7 +228,7 @@ public class Conformance {
     public static void main(String[] args) throws Exception {
         Process cairn = new ProcessBuilder(args[0]).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         try {
-            new Conformance(cairn, Integer.parseInt(args[1])).run(args.length > 2 && args[2].equals("apis"));
+            new Conformance(cairn, Integer.parseInt(args[1])).run();
         } finally {
             cairn.destroy();
         }

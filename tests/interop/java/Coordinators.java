@@ -9,7 +9,7 @@ import org.apache.kafka.common.config.AbstractConfig;
 import org.apache.kafka.common.record.internal.FileRecords;
 import org.apache.kafka.common.record.internal.Record;
 import org.apache.kafka.common.record.internal.RecordBatch;
-import org.apache.kafka.common.utils.LogContext;
+import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorExecutor;
@@ -71,7 +71,7 @@ public class Coordinators {
         GroupCoordinatorConfig groups = GroupCoordinatorConfig.fromProps(Map.of());
         ShareGroupConfig shares = new ShareGroupConfig(new AbstractConfig(Utils.mergeConfigs(List.of(ShareGroupConfig.CONFIG_DEF, GroupCoordinatorConfig.CONFIG_DEF)), Map.of()));
         read(arguments[0], "__consumer_offsets",
-             replaying(new GroupCoordinatorShard.Builder(groups, new GroupConfigManager(Map.of(), groups, shares)).withAuthorizerPlugin(Optional.empty()),
+             replaying(new GroupCoordinatorShard.Builder(groups, new GroupConfigManager(groups, shares)).withAuthorizerPlugin(Optional.empty()),
                        new GroupCoordinatorMetrics(), new GroupCoordinatorRecordSerde()));
 
         ShareCoordinatorConfig state = new ShareCoordinatorConfig(new AbstractConfig(ShareCoordinatorConfig.CONFIG_DEF, Map.of()));
