@@ -314,7 +314,7 @@ int16_t controller_register_voter(struct controller *controller,
 /* Does the metadata say of this controller just what this version can do? */
 bool features_are_registered(const struct image *image, int32_t id);
 
-/* What this version can do, and what a new cluster begins with: the levels of Apache Kafka 4.3. */
+/* What this version can do, and what a new cluster begins with: the levels of Apache Kafka 4.4. */
 struct feature_range {
     const char *name;
     int16_t min, max, initial;
@@ -322,6 +322,7 @@ struct feature_range {
 enum { FEATURES_MAX = 16 };
 /* Levels of metadata.version from which on something is there. */
 enum { METADATA_TOKENS = 14, METADATA_ELIGIBLE = 23, METADATA_CORDONS = 30 };
+enum { METADATA_KAFKA_4_4 = 31, METADATA_SUBNET_ACLS = 32, METADATA_UNREGISTER_CONTROLLER = 33 };
 extern const struct feature_range features[];
 extern const size_t feature_count;
 const struct feature_range *feature_range(struct str name); /* NULL: unknown. */

@@ -8,7 +8,7 @@
  * does that first, and nobody gets an active task that another one has not let go of. In one process no task
  * is there twice, not even as a copy, since its threads share a directory.
  *
- * SPEC: KIP-1071 as Kafka 4.3 has it. The records are kinds 17 to 23 of __consumer_offsets.
+ * SPEC: KIP-1071 as Kafka 4.4 has it. The records are kinds 17 to 23 of __consumer_offsets.
  */
 #ifndef BROKER_GROUP_STREAMS_H
 #define BROKER_GROUP_STREAMS_H
@@ -27,7 +27,8 @@ enum streams_member_state { STREAMS_STABLE = 1, STREAMS_REVOKING, STREAMS_WAITIN
 struct streams_member {
     struct group *group;
     char *id;
-    struct kept info; /* streams_group_member_metadata_value: what it told of itself. */
+    struct kept info;    /* streams_group_member_metadata_value: what it told of itself. */
+    struct kept offsets; /* streams_group_heartbeat_request, with the task offsets that it last reported. */
     int32_t epoch, previous_epoch;
     enum streams_member_state state;
     struct task_set assigned, revoking, target;
@@ -36,10 +37,20 @@ struct streams_member {
     size_t counted; /* See room.h. */
 };
 
+/* See streams_description.h. */
+struct streams_description {
+    struct kept pushed; /* streams_group_topology_description_update_request */
+    bool refused;       /* It is too large, so it is not requested again. */
+    int64_t request_ms; /* No member is asked for it before this time. */
+    size_t counted;     /* See room.h. */
+};
+
 struct streams {
     struct group *group;
     struct map members;   /* Id -> struct streams_member */
+    struct map instances; /* Instance id -> struct streams_member, for static members. */
     struct kept topology; /* streams_group_topology_value */
+    struct streams_description description;
     struct task_plan plan;
     uint64_t topics_version; /* Of the metadata that the plan was made with; UINT64_MAX: there is none. */
     int32_t epoch, target_epoch;

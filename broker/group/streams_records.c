@@ -21,7 +21,9 @@ void streams_put_epoch(struct group *group)
     struct streams_group_metadata_value value = {
         .epoch = streams->epoch,
         .validated_topology_epoch =
-            streams->plan.status == STREAMS_FINE ? streams_topology(streams)->epoch : -1};
+            streams->plan.status == STREAMS_FINE ? streams_topology(streams)->epoch : -1,
+        .stored_description_topology_epoch = -1,
+        .failed_description_topology_epoch = -1};
     value.last_assignment_configs.items = &config;
     value.last_assignment_configs.count = streams->copies >= 0;
     group->epoch_ms = env_wall(coordinators_of(group->groups)->env);

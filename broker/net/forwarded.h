@@ -27,6 +27,7 @@ static inline bool needs_controller(int16_t key)
     case API_DESCRIBE_QUORUM:
     case API_UPDATE_FEATURES:
     case API_UNREGISTER_BROKER:
+    case API_UNREGISTER_CONTROLLER:
     case API_ALTER_MIRROR:
     case API_ALTER_BALANCER:
     case API_DESCRIBE_BALANCER:

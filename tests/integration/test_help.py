@@ -56,7 +56,7 @@ def test_help_for_no_command_fails():
 
 def test_help_as_a_value_or_an_operand_is_no_option(clusters):
     assert "must be a number" in run("topic", "create", "t", "--partitions", "--help").stderr
-    assert run("kafka-topics", "--topic", "-h", "--version").stdout == "4.3.0\n"
+    assert run("kafka-topics", "--topic", "-h", "--version").stdout == "4.4.0\n"
     cluster = clusters(nodes=1)
     cluster.cairn("topic", "create", "unwanted", "-h")
     done = run("topic", "create", "first", "--bootstrap-server", cluster.bootstrap, "--", "-h", "--partitions")
@@ -68,11 +68,11 @@ def test_one_version_is_shown_everywhere(clusters):
     with open(ROOT + "/common/version.h") as header:
         version = re.search(r'CAIRN_VERSION "(\d+\.\d+\.\d+)"', header.read()).group(1)
     shown = json.loads(run("version", "-o", "json").stdout)
-    assert shown == {"version": version, "kafka_version": "4.3.0", "commit": shown["commit"], "data_format": 1}
-    line = f"cairn {version} (compatible with Apache Kafka 4.3.0) commit {shown['commit']}, data format 1\n"
+    assert shown == {"version": version, "kafka_version": "4.4.0", "commit": shown["commit"], "data_format": 1}
+    line = f"cairn {version} (compatible with Apache Kafka 4.4.0) commit {shown['commit']}, data format 1\n"
     assert run("--version").stdout == run("version").stdout == line
     node = clusters(nodes=1).nodes[1]
     assert re.search(f'msg="starting" .*version={version}', node.log())
-    labels = f'version="{version}",commit="{shown["commit"]}",data_format="1",kafka_version="4.3.0"'
+    labels = f'version="{version}",commit="{shown["commit"]}",data_format="1",kafka_version="4.4.0"'
     assert f"cairn_build_info{{{labels}}} 1\n" in node.get("/metrics")
     assert json.loads(node.get("/v1/cluster"))["self"]["version"] == version

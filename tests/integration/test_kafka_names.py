@@ -27,7 +27,7 @@ def test_links_are_names(on, tmp_path):
     assert os.readlink(folder / "kafka-topics.sh") == "cairn"
     for name in "kafka-topics", "kafka-topics.sh":
         done = subprocess.run([folder / name, "--version"], capture_output=True, text=True)
-        assert (done.returncode, done.stdout) == (0, "4.3.0\n")
+        assert (done.returncode, done.stdout) == (0, "4.4.0\n")
     assert on.run("kafka-no-such-tool").returncode == 2
 
 

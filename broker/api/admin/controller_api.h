@@ -41,6 +41,7 @@ void handle_update_tier(struct controller_api *api, struct request *request);
 void handle_broker_registration(struct controller_api *api, struct request *request);
 void handle_broker_heartbeat(struct controller_api *api, struct request *request);
 void handle_unregister_broker(struct controller_api *api, struct request *request);
+void handle_unregister_controller(struct controller_api *api, struct request *request);
 void handle_allocate_producer_ids(struct controller_api *api, struct request *request);
 void handle_controller_registration(struct controller_api *api, struct request *request);
 void handle_assign_replicas_to_dirs(struct controller_api *api, struct request *request);

@@ -34,5 +34,6 @@ void handle_consumer_group_heartbeat(struct group_api *api, struct request *requ
 void handle_consumer_group_describe(struct group_api *api, struct request *request);
 void handle_streams_group_heartbeat(struct group_api *api, struct request *request);
 void handle_streams_group_describe(struct group_api *api, struct request *request);
+void handle_streams_group_topology_description_update(struct group_api *api, struct request *request);
 
 #endif
