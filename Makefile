@@ -217,7 +217,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
-	$(addprefix broker/shell/,file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
+	$(addprefix broker/shell/,azure_page.c azure_settings.c file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
 	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c broker/cli/migrate/restore_format.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
 	$(addprefix broker/cli/migrate/import_,batches.c findings.c log.c plan.c records.c review.c) \
@@ -253,10 +253,14 @@ unit: ## Run one unit test (T=SUITE/NAME) or the tests of one unit suite (T=SUIT
 test-long: ## Run all checks of .ci/run in full
 	@LONG=1 .ci/run
 
-test-s3: ## Test tiered storage against SeaweedFS behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)
+# One unit test as a program of its own, which tests/s3 runs on each store.
+$(B)/store_contract: $(B)/tests/unit/store_contract_test.o $(filter $(B)/broker/shell/%,$(UNIT_O)) $(B)/libcairn.a
+	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS) -lcriterion
+
+test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba, npm and 10 GB of disk; MEGABYTES=2048)
 	@deploy/deps.sh
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all
-	@CAIRN=build/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
+	@$(MAKE) --no-print-directory -s -j$$(nproc) all $(B)/store_contract
+	@CAIRN=build/cairn STORE_CONTRACT=$(B)/store_contract /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
 
 test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)
 	@deploy/deps.sh

@@ -12,7 +12,20 @@
 #define BUCKET STORE_AIVEN "storage.s3.bucket.name"
 #define ROOT STORE_AIVEN "storage.root"
 #define KEY_PREFIX STORE_AIVEN "key.prefix"
-#define FORMS "s3://BUCKET/PREFIX or file:///DIR"
+#define ACCOUNT STORE_AIVEN_AZURE "account.name"
+#define CONTAINER STORE_AIVEN_AZURE "container.name"
+#define AZURE_FORM "azure://ACCOUNT/CONTAINER/PREFIX"
+#define FORMS "s3://BUCKET/PREFIX, " AZURE_FORM " or file:///DIR"
+
+/* Aiven's reference lists the keys for Azure without "storage.", so both spellings are taken. */
+#define SHORT_AZURE STORE_AIVEN "azure."
+/* clang-format off */
+#define AZURE_ALIASES(own, name) \
+    {own, STORE_AIVEN_AZURE name}, {own, SHORT_AZURE name}, {STORE_AIVEN_AZURE name, SHORT_AZURE name}
+/* clang-format on */
+
+enum kind { KIND_DIR, KIND_S3, KIND_AZURE, KINDS };
+enum { AZURE_NAME_MIN = 3, CONTAINER_BYTES_MAX = 63 };
 
 static const struct alias {
     const char *own, *aiven;
@@ -27,6 +40,12 @@ static const struct alias {
     {STORE_S3 "storage.class", STORE_AIVEN "storage.s3.storage.class"},
     {STORE_S3 "access.key.id", STORE_AIVEN "storage.aws.access.key.id"},
     {STORE_S3 "secret.access.key", STORE_AIVEN "storage.aws.secret.access.key"},
+    AZURE_ALIASES(STORE_URL, "account.name"),
+    AZURE_ALIASES(STORE_URL, "container.name"),
+    AZURE_ALIASES(STORE_AZURE "endpoint", "endpoint.url"),
+    AZURE_ALIASES(STORE_AZURE "account.key", "account.key"),
+    AZURE_ALIASES(STORE_AZURE "sas.token", "sas.token"),
+    AZURE_ALIASES(STORE_AZURE "connection.string", "connection.string"),
 };
 
 static bool begins(const char *text, const char *prefix)
@@ -96,6 +115,65 @@ static enum err take_bucket(const char *key, struct str name, struct store_locat
     return OK;
 }
 
+static bool is_azure_name(struct str name, int32_t size_max, bool takes_hyphens)
+{
+    for (int32_t i = 0; i < name.size; i++) {
+        char c = name.data[i];
+        bool is_inner_hyphen = c == '-' && i > 0 && i < name.size - 1 && name.data[i - 1] != '-';
+        if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && !(takes_hyphens && is_inner_hyphen))
+            return false;
+    }
+    return name.size >= AZURE_NAME_MIN && name.size <= size_max;
+}
+
+bool store_config_is_account(struct str name)
+{
+    return is_azure_name(name, STORE_ACCOUNT_MAX - 1, false);
+}
+
+static enum err take_account(const char *key, struct str name, struct store_location *location,
+                             struct buf *why)
+{
+    if (!store_config_is_account(name))
+        return invalid(key,
+                       "a storage account's name has 3 to 24 lower-case letters and digits. A host belongs "
+                       "in " STORE_AZURE "endpoint, and a key in " STORE_AZURE "account.key",
+                       why);
+
+    text_join(location->account, sizeof location->account, name, "");
+    return OK;
+}
+
+static enum err take_container(const char *key, struct str name, struct store_location *location,
+                               struct buf *why)
+{
+    if (!is_azure_name(name, CONTAINER_BYTES_MAX, true))
+        return invalid(key,
+                       "needs a container, whose name has 3 to 63 lower-case letters and digits, with single "
+                       "hyphens between them",
+                       why);
+
+    text_join(location->bucket, sizeof location->bucket, name, "");
+    location->is_azure = true;
+    return OK;
+}
+
+static enum err take_azure_url(const char *rest, struct store_location *location, struct buf *why)
+{
+    if (strpbrk(rest, "?#"))
+        return invalid(STORE_URL, "takes no parameters; a SAS token belongs in " STORE_AZURE "sas.token",
+                       why);
+
+    struct str account = {rest, (int32_t)strcspn(rest, "/")};
+    rest += account.size + (rest[account.size] == '/');
+    struct str container = {rest, (int32_t)strcspn(rest, "/")};
+
+    enum err err = take_account(STORE_URL, account, location, why);
+    if (!err)
+        err = take_container(STORE_URL, container, location, why);
+    return err ? err : take_prefix(STORE_URL, rest + container.size, location->prefix, why);
+}
+
 static enum err take_dir(const char *key, const char *path, struct store_location *location, struct buf *why)
 {
     if (*path != '/')
@@ -137,6 +215,10 @@ static enum err take_url(const char *url, struct store_location *location, struc
 {
     if (strncasecmp(url, "file:", strlen("file:")) == 0)
         return take_file_url(url + strlen("file:"), location, why);
+    if (strncasecmp(url, "azure://", strlen("azure://")) == 0)
+        return take_azure_url(url + strlen("azure://"), location, why);
+    if (strncasecmp(url, "s3", strlen("s3")) != 0 && strstr(url, ".core.windows.net"))
+        return invalid(STORE_URL, "write a container on Azure as " AZURE_FORM, why);
     if (strncasecmp(url, "http", strlen("http")) == 0 || strncasecmp(url, "gs:", strlen("gs:")) == 0)
         return invalid(STORE_URL, "write s3://BUCKET/PREFIX, and the server's URL in " STORE_S3 "endpoint",
                        why);
@@ -151,27 +233,59 @@ static enum err take_url(const char *url, struct store_location *location, struc
     return err ? err : take_prefix(STORE_URL, bucket + size, location->prefix, why);
 }
 
+/* The plug-in's backends, each with the key that it cannot do without. */
+static const struct backend {
+    const char *class_name, *key;
+} backends[KINDS] = {
+    [KIND_DIR] = {PACKAGE "storage.filesystem.FileSystemStorage", ROOT},
+    [KIND_S3] = {PACKAGE "storage.s3.S3Storage", BUCKET},
+    [KIND_AZURE] = {PACKAGE "storage.azure.AzureBlobStorage", CONTAINER},
+};
+
+/* By its class, or else by its key. KINDS: there is none. */
+static enum kind find_backend(const struct config *config)
+{
+    static const enum kind order[KINDS] = {KIND_S3, KIND_DIR, KIND_AZURE};
+    const char *class_name = config_text(config, BACKEND);
+
+    for (size_t i = 0; i < KINDS; i++) {
+        const struct backend *backend = &backends[order[i]];
+        if (class_name ? strcmp(class_name, backend->class_name) == 0
+                       : store_config_text(config, backend->key) != NULL)
+            return order[i];
+    }
+    return KINDS;
+}
+
 static enum err take_aiven(const struct config *config, struct store_location *location, struct buf *why)
 {
-    const char *backend = config_text(config, BACKEND), *prefix = config_text(config, KEY_PREFIX);
-    const char *bucket = config_text(config, BUCKET), *root = config_text(config, ROOT);
-    if (!backend && !bucket && !root) {
+    enum kind kind = find_backend(config);
+    if (kind == KINDS && config_text(config, BACKEND))
+        return invalid(BACKEND,
+                       "only S3Storage, AzureBlobStorage and FileSystemStorage of " PACKAGE
+                       "storage are built in. For another store with an S3 API, set " STORE_URL
+                       " and " STORE_S3 "endpoint",
+                       why);
+    if (kind == KINDS) {
         buf_printf(why, STORE_URL ": is not set; set it to " FORMS);
         return ERR_MISSING;
     }
-    bool is_s3 = backend ? strcmp(backend, PACKAGE "storage.s3.S3Storage") == 0 : bucket != NULL;
-    if (backend && !is_s3 && strcmp(backend, PACKAGE "storage.filesystem.FileSystemStorage") != 0)
-        return invalid(BACKEND,
-                       "only " PACKAGE "storage.s3.S3Storage and " PACKAGE
-                       "storage.filesystem.FileSystemStorage are built in. For another store with an S3 API, "
-                       "set " STORE_URL " and " STORE_S3 "endpoint",
-                       why);
-    if (!(is_s3 ? bucket : root))
-        return invalid(is_s3 ? BUCKET : ROOT, "is not set, and " BACKEND " needs it", why);
+
+    const char *key = store_config_key(config, backends[kind].key), *value = config_text(config, key);
+    const char *prefix = config_text(config, KEY_PREFIX), *account = store_config_text(config, ACCOUNT);
+    if (!value)
+        return invalid(key, "is not set, and " BACKEND " needs it", why);
     enum err err = take_prefix(KEY_PREFIX, prefix ? prefix : "", location->prefix, why);
     if (err)
         return err;
-    return is_s3 ? take_bucket(BUCKET, str_of(bucket), location, why) : take_dir(ROOT, root, location, why);
+
+    if (kind == KIND_DIR)
+        return take_dir(key, value, location, why);
+    if (kind == KIND_S3)
+        return take_bucket(key, str_of(value), location, why);
+    if (account)
+        err = take_account(store_config_key(config, ACCOUNT), str_of(account), location, why);
+    return err ? err : take_container(key, str_of(value), location, why);
 }
 
 /* What Cairn would otherwise store less protected, or elsewhere, than the configs say. */
@@ -227,12 +341,14 @@ static const struct unused_key {
 
 bool store_config_is_inert(const char *name)
 {
-    static const char *const tuning[] = {"chunk.size",
+    static const char *const tuning[] = {"azure.upload.block.size",
+                                         "chunk.size",
                                          "compression.heuristic.enabled",
                                          "custom.metadata.",
                                          "fetch.",
                                          "metrics.",
                                          "storage.aws.checksum.check.enabled",
+                                         "storage.azure.upload.block.size",
                                          "storage.overwrite.enabled",
                                          "storage.s3.legacy.md5.plugin.enabled",
                                          "storage.s3.multipart."};
@@ -248,13 +364,25 @@ static bool is_for_s3(const char *name)
            begins(name, STORE_AIVEN "storage.aws.");
 }
 
+static bool is_for_azure(const char *name)
+{
+    return begins(name, STORE_AZURE) || begins(name, STORE_AIVEN_AZURE) || begins(name, SHORT_AZURE);
+}
+
 static bool is_for_other_store(const struct config *config, const char *name)
 {
     struct store_location location;
     struct buf why = {0};
     bool located = store_config_locate(config, &location, &why) == OK;
     buf_free(&why);
-    return located && (*location.dir ? is_for_s3(name) : strcmp(name, ROOT) == 0);
+    if (!located)
+        return false;
+
+    if (is_for_azure(name))
+        return !location.is_azure;
+    if (is_for_s3(name))
+        return *location.dir || location.is_azure;
+    return !*location.dir && strcmp(name, ROOT) == 0;
 }
 
 bool store_config_ignores(const struct config *config, const char *name, struct buf *reason)
@@ -263,7 +391,8 @@ bool store_config_ignores(const struct config *config, const char *name, struct 
     for (size_t i = 0; i < countof(unused_keys) && begins(name, STORE_AIVEN); i++)
         if (strcmp(name + strlen(STORE_AIVEN), unused_keys[i].name) == 0)
             buf_printf(reason, "%s", unused_keys[i].reason);
-    if (!begins(name, STORE_AIVEN) && !begins(name, STORE_S3) && strcmp(name, STORE_URL) != 0)
+    if (!begins(name, STORE_AIVEN) && !begins(name, STORE_S3) && !is_for_azure(name) &&
+        strcmp(name, STORE_URL) != 0)
         return false;
     if (!broker_option(str_of(name)) || !config_given(config, name))
         return reason->size > before;
@@ -278,5 +407,8 @@ bool store_config_ignores(const struct config *config, const char *name, struct 
         }
     if (is_for_other_store(config, name))
         buf_printf(reason, "it is for another kind of store than the one that is configured");
+    else if (text_ends_with(name, "azure.sas.token") && store_config_text(config, STORE_AZURE "account.key"))
+        buf_printf(reason, "%s is set, and takes its place",
+                   store_config_key(config, STORE_AZURE "account.key"));
     return reason->size > before;
 }

@@ -1,7 +1,8 @@
 /*
  * store_config.h - which object store a node's configs name, by Cairn's keys or by those of Aiven's plug-in.
  *
- * Where both set the same thing, Cairn's key wins. PURE. See docs/tiered-storage-s3.md.
+ * Where both set the same thing, Cairn's key wins. PURE. See docs/tiered-storage-s3.md and
+ * docs/tiered-storage-azure.md.
  */
 #ifndef COMMON_STORE_CONFIG_H
 #define COMMON_STORE_CONFIG_H
@@ -10,15 +11,21 @@
 
 #define STORE_URL "remote.log.storage.url"
 #define STORE_S3 "remote.log.storage.s3."
+#define STORE_AZURE "remote.log.storage.azure."
 #define STORE_AIVEN "rsm.config."
+#define STORE_AIVEN_AZURE STORE_AIVEN "storage.azure."
 
-enum { STORE_DIR_MAX = 2048, STORE_BUCKET_MAX = 256, STORE_PREFIX_MAX = 400 };
+enum { STORE_DIR_MAX = 2048, STORE_BUCKET_MAX = 256, STORE_PREFIX_MAX = 400, STORE_ACCOUNT_MAX = 25 };
 
 struct store_location {
-    char dir[STORE_DIR_MAX]; /* An absolute path. Empty: the store is a bucket. */
-    char bucket[STORE_BUCKET_MAX];
+    char dir[STORE_DIR_MAX];       /* An absolute path. Empty: the store is a bucket. */
+    char bucket[STORE_BUCKET_MAX]; /* On Azure, the container. */
     char prefix[STORE_PREFIX_MAX]; /* Empty, or it ends with '/'. */
+    bool is_azure;
+    char account[STORE_ACCOUNT_MAX]; /* On Azure. Aiven's keys may leave it empty. */
 };
+
+bool store_config_is_account(struct str name); /* Can an Azure storage account have this name? */
 
 /* ERR_MISSING: the configs name no store. ERR_INVALID: they are wrong, or ask for what Cairn cannot do. */
 NODISCARD enum err store_config_locate(const struct config *config, struct store_location *location,

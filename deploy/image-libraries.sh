@@ -3,7 +3,7 @@
 set -euo pipefail
 binary=$1 root=$2
 directory=/usr/lib/$(gcc -print-multiarch)
-# With dlopen: libcurl for OAUTHBEARER and, with expat, for an S3 bucket; MIT Kerberos for GSSAPI; and legacy.so
+# With dlopen: libcurl for OAUTHBEARER and, with expat, for S3 and Azure; MIT Kerberos for GSSAPI; and legacy.so
 # for PKCS#12 stores that Java 8 wrote.
 loaded=("$directory/libcurl.so.4" "$directory/libexpat.so.1" "$directory/libgssapi_krb5.so.2"
     "$directory/ossl-modules/legacy.so")

@@ -8,6 +8,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration"))
 
 from cluster import Cluster  # noqa: E402
+from real_stores import SERVERS, RealStore, running  # noqa: E402
 from s3_mock import S3Mock, isolated  # noqa: E402
 
 # Without this, a machine with two cores would test a single loop. Node.launch() applies it.
@@ -105,3 +106,16 @@ def start_isolated(s3, clusters, tmp_path):
         return clusters(nodes=1, start=False, environment=isolated(tmp_path, **variables), **settings).nodes[1].start()
 
     return start
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def store_server(request):
+    with running(request.param) as server:
+        yield server
+
+
+@pytest.fixture
+def real_store(store_server, tmp_path):
+    """An unused prefix on SeaweedFS, then on Azurite; see real_stores.py. Name it before `clusters`, so that it ends later."""
+    with RealStore(store_server, tmp_path) as store:
+        yield store

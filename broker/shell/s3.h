@@ -1,8 +1,9 @@
 /*
- * s3.h - what the files of the S3 store share.
+ * s3.h - what the files of the S3 store share. The store on Azure builds on them; see azure.h.
  *
  *     store_s3.c        put, get, list and remove as S3 requests
  *     s3_call.c         one request: signing, retries, and what an error means
+ *     s3_shared.c       what every store over HTTP needs: back-off, Content-MD5, ranges, the order of lists
  *     s3_settings.c     endpoint, region and addressing, from configs and the environment
  *     s3_credentials.c  the chain of credential sources, and renewal
  *     s3_profile.c      ~/.aws/credentials and ~/.aws/config
@@ -99,6 +100,7 @@ struct s3_exchange {
     const struct store_body *body; /* Its last bytes are sent only if its CRC is right. May be NULL. */
     const struct iovec *parts;     /* For the body of a 2xx response. NULL: it goes to `text`. */
     int part_count;
+    const char *ca_config; /* Where the user names a CA, for errors. NULL: the config for S3. */
 
     /* Results, all zero before: */
     int status;
@@ -107,7 +109,9 @@ struct s3_exchange {
     bool too_long;          /* The rest of the response's body was not read. */
     char content_range[80]; /* Response headers. */
     char region[64];
+    char azure_code[64]; /* x-ms-error-code. */
     int64_t date_ms;
+    int64_t retry_after_ms; /* 0: there is no Retry-After in seconds. */
     bool has_etag;
     bool is_final; /* Of an error: another try cannot help. */
 };
@@ -206,7 +210,10 @@ NODISCARD enum err s3_settings_read(const struct config *config, const struct st
 /* ---- s3_credentials.c ---- */
 
 struct s3_credentials {
-    const struct s3_settings *settings;
+    /* Asks for new keys, without the lock. It sets `expire_ms` to INT64_MAX if they do not expire. */
+    enum err (*fetch)(const struct s3_credentials *credentials, struct s3_keys *keys, enum s3_source *source,
+                      int64_t *expire_ms, struct buf *why);
+    const struct s3_settings *settings; /* NULL with another `fetch` than that of AWS's sources. */
     struct s3_http *http;
     pthread_mutex_t lock; /* Of all below. It is not held while a source is asked. */
     pthread_cond_t renewed;
@@ -254,5 +261,50 @@ struct s3_call {
 
 NODISCARD enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf *why);
 bool s3_code_may_pass(const char *code); /* Is an error with this code worth another try? */
+
+/* ---- s3_shared.c ---- */
+
+struct s3_retry {
+    int64_t end_ms; /* By s3_now_ms(). No try begins later. */
+    int failures;
+};
+
+/* After a failed try: pauses with jitter, and for at least `least_ms`. false: no try is left. */
+bool s3_retry_wait(struct s3_retry *retry, int64_t least_ms);
+
+struct evp_md_st;
+NODISCARD enum err s3_md5_load(struct evp_md_st **md5, struct buf *why); /* For EVP_MD_free(). */
+/* Appends the value of Content-MD5. ERR_CORRUPT: the body does not match its CRC. */
+NODISCARD enum err s3_put_md5(struct buf *out, const struct evp_md_st *md5, const struct store_body *body,
+                              struct buf *why);
+
+struct s3_download {
+    struct s3_call call; /* Accepts only the whole range. */
+    long long pos, size;
+    char range[64];
+};
+
+/* The caller sets the action of the call, and runs it. false: the range is empty, which HTTP cannot say. */
+bool s3_download_init(struct s3_download *download, const char *key, int64_t pos, const struct iovec *parts,
+                      int count);
+
+struct s3_listing {
+    const char *url;  /* Of the store, for messages. */
+    size_t root_size; /* Of the store's own prefix. */
+    bool (*each)(void *context, const struct store_object *object);
+    void *context;
+
+    struct buf prefix, after; /* With the store's own prefix. */
+    struct buf last;          /* The last key that was reported. */
+    int empty_pages;          /* Pages in a row without progress. */
+    bool ended;               /* `each` wants no more. */
+};
+
+/* Reports an object, whose key has the store's own prefix, if it is one of those that were asked for. */
+NODISCARD enum err s3_listing_report(struct s3_listing *listing, const struct store_object *object,
+                                     struct buf *why);
+/* Before each page but the first. An error: the store sends page after page without progress. */
+NODISCARD enum err s3_listing_continue(struct s3_listing *listing, struct buf *why);
+void s3_listing_free(struct s3_listing *listing);
 
 #endif

@@ -1,17 +1,15 @@
 /*
  * s3_call.c - one S3 request: signed, sent, retried, and explained if it fails; see s3.h.
  *
- * Every request that Cairn makes can be repeated. There are at most TRIES tries, and none begins later than
- * the timeout after the first.
+ * Every request that Cairn makes can be repeated.
  */
 #include "broker/shell/s3.h"
 
 #include <openssl/crypto.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <time.h>
 
-enum { TRIES = 6, BACKOFF_MS = 50, SKEW_MS = 14 * 60000, ECHO_BYTES = 16 };
+enum { SKEW_MS = 14 * 60000, ECHO_BYTES = 16 };
 
 struct attempt {
     struct s3_client *client;
@@ -233,26 +231,14 @@ static enum err try_once(struct attempt *attempt)
     return err;
 }
 
-/* Between half of the limit and the limit, which doubles each time. */
-static int64_t backoff_ms(int tries)
-{
-    uint16_t random = 0;
-    int64_t half = (BACKOFF_MS << (tries - 1)) / 2;
-    return half + (getrandom(&random, sizeof random, 0) > 0 ? random % half : 0);
-}
-
 enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf *why)
 {
     const struct s3_settings *settings = &client->settings;
     struct attempt attempt = {.client = client, .call = call};
-    int64_t end_ms = s3_now_ms() + settings->timeout_ms;
-    enum err err;
-    for (int tries = 1; (err = try_once(&attempt)) && !attempt.exchange.is_final && tries < TRIES; tries++) {
-        int64_t ms = backoff_ms(tries);
-        if (s3_now_ms() + ms >= end_ms)
-            break;
-        nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
-    }
+    struct s3_retry retry = {.end_ms = s3_now_ms() + settings->timeout_ms};
+    enum err err = try_once(&attempt);
+    while (err && !attempt.exchange.is_final && s3_retry_wait(&retry, 0))
+        err = try_once(&attempt);
     if (err)
         buf_printf(why, "%s; in %s of s3://%s/%s%s at %s", s3_text(&attempt.why), call->action,
                    settings->bucket, settings->prefix, call->key ? call->key : "", settings->origin);

@@ -315,7 +315,7 @@ static void renew(struct s3_credentials *credentials)
     int64_t expire_ms = 0;
     credentials->renewing = true;
     pthread_mutex_unlock(&credentials->lock);
-    enum err err = fetch_keys(credentials, keys, &source, &expire_ms, &problem);
+    enum err err = credentials->fetch(credentials, keys, &source, &expire_ms, &problem);
     int64_t now = s3_wall_ms(), wait_ms = expire_ms == INT64_MAX ? REREAD_MS : (expire_ms - now) / 2;
     pthread_mutex_lock(&credentials->lock);
     if (!err) {
@@ -376,8 +376,8 @@ bool s3_credentials_replace(struct s3_credentials *credentials, const struct s3_
 void s3_credentials_init(struct s3_credentials *credentials, const struct s3_settings *settings,
                          struct s3_http *http)
 {
-    *credentials =
-        (struct s3_credentials){.settings = settings, .http = http, .tried_ms = s3_now_ms() - AGAIN_MS};
+    *credentials = (struct s3_credentials){
+        .fetch = fetch_keys, .settings = settings, .http = http, .tried_ms = s3_now_ms() - AGAIN_MS};
     pthread_mutex_init(&credentials->lock, NULL);
     pthread_cond_init(&credentials->renewed, NULL);
 }

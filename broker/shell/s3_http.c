@@ -17,6 +17,7 @@
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 enum {
@@ -113,10 +114,11 @@ static enum err load_library(const char *const files[2], const char *names, void
         return ERR_UNSUPPORTED;
     }
     if (!library) {
-        buf_printf(why,
-                   "an S3 bucket needs libcurl and expat, and one cannot be loaded: %s. Install them: "
-                   "apt-get install libcurl4 libexpat1, or dnf install libcurl expat",
-                   problem);
+        buf_printf(
+            why,
+            "a store on S3 or Azure needs libcurl and expat, and one cannot be loaded: %s. Install them: "
+            "apt-get install libcurl4 libexpat1, or dnf install libcurl expat",
+            problem);
         return ERR_UNSUPPORTED;
     }
     memcpy(functions, found, count * sizeof found[0]);
@@ -314,10 +316,13 @@ static size_t on_header(char *data, size_t unit, size_t count, void *context)
 {
     struct s3_exchange *exchange = ((struct transfer *)context)->exchange;
     struct str line = {data, (int32_t)(unit * count)};
-    char date[64], tag[1];
+    char date[64], seconds[8], tag[1];
     exchange->has_etag |= take_header(line, "etag:", tag, sizeof tag);
     take_header(line, "content-range:", exchange->content_range, sizeof exchange->content_range);
     take_header(line, "x-amz-bucket-region:", exchange->region, sizeof exchange->region);
+    take_header(line, "x-ms-error-code:", exchange->azure_code, sizeof exchange->azure_code);
+    if (take_header(line, "retry-after:", seconds, sizeof seconds) && *seconds != '-')
+        exchange->retry_after_ms = strtoll(seconds, NULL, 10) * 1000;
     if (take_header(line, "date:", date, sizeof date))
         exchange->date_ms = (int64_t)lib.curl_getdate(date, NULL) * 1000;
     return unit * count;
@@ -408,13 +413,14 @@ static void set_request(struct transfer *transfer)
 static enum err explain(const struct s3_http *http, CURLcode code, const char *detail,
                         struct s3_exchange *exchange, struct buf *why)
 {
+    const char *ca_config = exchange->ca_config ? exchange->ca_config : STORE_S3 "ssl.ca.location";
     char text[CURL_ERROR_SIZE];
     s3_copy_printable(text, sizeof text, str_of(*detail ? detail : lib.curl_easy_strerror(code)));
     buf_printf(why, "%s", text);
     exchange->is_final = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
     if (exchange->is_final)
         buf_printf(why, "; name the CA of a private certificate in %s",
-                   http->tls ? http->tls->ca_config : STORE_S3 "ssl.ca.location");
+                   http->tls ? http->tls->ca_config : ca_config);
     return code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_CLOSED;
 }
 

@@ -1,4 +1,4 @@
-/* store.c - opening the object store, and what both kinds share; see store.h. */
+/* store.c - opening the object store, and what all kinds share; see store.h. */
 #define _GNU_SOURCE
 #include "broker/shell/store.h"
 
@@ -61,6 +61,8 @@ static enum err open_store(const struct config *config, bool for_node, struct st
     enum err err = store_config_locate(config, &location, why);
     if (!err && *location.dir)
         opened = store_dir_open(location.dir, for_node);
+    else if (!err && location.is_azure)
+        err = store_azure_open(config, &location, &opened, why);
     else if (!err)
         err = store_s3_open(config, &location, &opened, why);
     if (err)

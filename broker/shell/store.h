@@ -1,9 +1,10 @@
 /*
  * store.h - opens the object store of tiered storage that a node's configs name; see common/store.h.
  *
- *     store.c        what both stores share; common/store_config.h reads the configs
+ *     store.c        what all stores share; common/store_config.h reads the configs
  *     store_dir.c    file:///DIR
  *     store_s3.c     s3://BUCKET/PREFIX, see s3.h
+ *     store_azure.c  azure://ACCOUNT/CONTAINER/PREFIX, see azure.h
  *
  * A store is opened by one thread, before other threads start.
  */
@@ -40,5 +41,7 @@ NODISCARD enum err store_body_scan(const struct store_body *body,
 struct shell_store *store_dir_open(const char *path, bool create); /* `path` is absolute. */
 NODISCARD enum err store_s3_open(const struct config *config, const struct store_location *location,
                                  struct shell_store **store, struct buf *why);
+NODISCARD enum err store_azure_open(const struct config *config, const struct store_location *location,
+                                    struct shell_store **store, struct buf *why);
 
 #endif

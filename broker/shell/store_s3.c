@@ -2,16 +2,10 @@
 #include "broker/shell/s3.h"
 #include "broker/shell/store.h"
 
-#include "common/crypto.h"
 #include "common/vec.h"
 
 #include <openssl/evp.h>
-#include <stdio.h>
 #include <stdlib.h>
-
-#define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
-
-enum { EMPTY_PAGES_MAX = 1000 };
 
 struct s3_store {
     struct shell_store base; /* First. */
@@ -27,24 +21,10 @@ static struct s3_store *s3_of(struct store *store)
 
 /* ---- put ---- */
 
-static enum err add_to_md5(void *context, const void *data, size_t size)
-{
-    verify(EVP_DigestUpdate(context, data, size) == 1);
-    return OK;
-}
-
-/* One pass checks the CRC and computes the MD5, so the store accepts only bytes that have this CRC. */
 static enum err run_with_md5(struct s3_store *s3, struct s3_call *call, struct buf *why)
 {
-    uint8_t digest[EVP_MAX_MD_SIZE];
-    unsigned size;
     struct buf text = {0};
-    EVP_MD_CTX *context = EVP_MD_CTX_new();
-    mem_require(context && EVP_DigestInit_ex(context, s3->md5, NULL) == 1);
-    enum err err = store_body_scan(call->body, add_to_md5, context, why);
-    verify(EVP_DigestFinal_ex(context, digest, &size) == 1);
-    EVP_MD_CTX_free(context);
-    buf_put_base64(&text, digest, size);
+    enum err err = s3_put_md5(&text, s3->md5, call->body, why);
     call->md5 = s3_text(&text);
     if (!err)
         err = s3_call_run(&s3->client, call, why);
@@ -78,49 +58,14 @@ static enum err s3_put(struct store *store, const char *key, const struct store_
 
 /* ---- get ---- */
 
-struct download {
-    struct s3_call call; /* First. */
-    long long pos, size;
-};
-
-static enum err accept_download(struct s3_call *call, struct s3_exchange *exchange, struct buf *why)
-{
-    const struct download *download = container_of(call, struct download, call);
-    long long end = download->pos + exchange->received;
-    char range[sizeof exchange->content_range];
-    int size = snprintf(range, sizeof range, "bytes %lld-%lld/", download->pos, end - 1);
-    bool is_range = exchange->status == 206 && strncmp(exchange->content_range, range, (size_t)size) == 0;
-    bool is_whole = exchange->status == 200 && download->pos == 0;
-    if ((is_range || is_whole) && !exchange->too_long && exchange->received == download->size)
-        return OK;
-    if (!exchange->too_long &&
-        (is_whole || (is_range && strtoll(exchange->content_range + size, NULL, 10) == end))) {
-        buf_printf(why, "the object is too short: it has no byte %lld", end);
-        exchange->is_final = true;
-        return ERR_RANGE;
-    }
-    buf_printf(why, "the store or a proxy did not respond with the range %s (HTTP %d, Content-Range '%s')",
-               call->range, exchange->status, exchange->content_range);
-    return ERR_IO;
-}
-
 static enum err s3_get(struct store *store, const char *key, int64_t pos, const struct iovec *parts,
                        int count, struct buf *why)
 {
-    char range[64];
-    struct download download = {.call = {.action = "GetObject",
-                                         .method = "GET",
-                                         .key = key,
-                                         .range = range,
-                                         .parts = parts,
-                                         .part_count = count,
-                                         .accept = accept_download},
-                                .pos = pos};
-    for (int i = 0; i < count; i++)
-        download.size += (long long)parts[i].iov_len;
-    if (download.size == 0) /* HTTP has no empty range. */
+    struct s3_download download;
+    if (!s3_download_init(&download, key, pos, parts, count))
         return OK;
-    snprintf(range, sizeof range, "bytes=%lld-%lld", download.pos, download.pos + download.size - 1);
+
+    download.call.action = "GetObject";
     return s3_call_run(&s3_of(store)->client, &download.call, why);
 }
 
@@ -180,46 +125,28 @@ static enum err accept_page(struct s3_call *call, struct s3_exchange *exchange, 
     return OK;
 }
 
-struct listing {
-    const struct s3_settings *settings;
-    struct buf prefix, after; /* Whole keys. */
-    struct buf last;          /* That was reported. */
-    bool (*each)(void *context, const struct store_object *object);
-    void *context;
-    int empty_pages; /* In a row. */
-    bool ended;
-};
-
-/* Objects that Cairn cannot have written, such as a console's folder markers, are left out. */
-static enum err report_page(struct listing *listing, const struct page *page, struct buf *why)
+static enum err report_page(struct s3_listing *listing, const struct page *page, struct buf *why)
 {
-    const char *prefix = s3_text(&listing->prefix), *after = s3_text(&listing->after);
-    listing->empty_pages++;
-    for (size_t i = 0; i < page->objects.count && !listing->ended; i++) {
-        const char *whole = page->objects.items[i].key;
-        if (strncmp(whole, prefix, listing->prefix.size) != 0 || strcmp(whole, after) <= 0)
-            continue;
-        const char *key = whole + strlen(listing->settings->prefix);
-        if (!*key || key[strspn(key, KEY_CHARACTERS)] || strlen(key) >= STORE_KEY_MAX ||
-            text_ends_with(key, "/"))
-            continue;
-        if (strcmp(key, s3_text(&listing->last)) <= 0) {
-            buf_printf(why, "the bucket %s does not list its keys in ascending order, which Cairn needs",
-                       listing->settings->bucket);
-            return ERR_IO;
-        }
-        listing->last.size = 0;
-        buf_printf(&listing->last, "%s", key);
-        listing->empty_pages = 0;
-        listing->ended =
-            !listing->each(listing->context, &(struct store_object){key, page->objects.items[i].size});
-    }
+    enum err err = OK;
+    for (size_t i = 0; i < page->objects.count && !err && !listing->ended; i++)
+        err = s3_listing_report(listing, &page->objects.items[i], why);
+
     listing->ended |= !page->is_truncated;
-    if (listing->ended || listing->empty_pages < EMPTY_PAGES_MAX)
-        return OK;
-    buf_printf(why, "the list of the bucket %s does not end: %d pages had no new key",
-               listing->settings->bucket, EMPTY_PAGES_MAX);
-    return ERR_IO;
+    return err || listing->ended ? err : s3_listing_continue(listing, why);
+}
+
+/*
+ * SeaweedFS skips a directory whose name is start-after, though its keys sort later. So the list begins just
+ * before `after`: '~' sorts after every character of a key, so no key but `after` itself is read in vain.
+ */
+static void put_start_after(struct buf *out, const char *after)
+{
+    buf_printf(out, "%s", after);
+    if (text_ends_with(after, "/"))
+        return;
+
+    out->data[out->size - 1]--;
+    buf_put_u8(out, '~');
 }
 
 static enum err s3_list(struct store *store, const char *prefix, const char *after,
@@ -227,17 +154,23 @@ static enum err s3_list(struct store *store, const char *prefix, const char *aft
                         struct buf *why)
 {
     struct s3_client *client = &s3_of(store)->client;
-    struct listing listing = {.settings = &client->settings, .each = each, .context = context};
+    struct s3_listing listing = {
+        .url = store->url, .root_size = strlen(client->settings.prefix), .each = each, .context = context};
     struct page page = {.call = {.action = "ListObjectsV2", .method = "GET", .accept = accept_page}};
     enum err err = OK;
     buf_printf(&listing.prefix, "%s%s", client->settings.prefix, prefix);
     buf_printf(&listing.after, "%s%s", client->settings.prefix, after);
+
+    struct buf start = {0};
+    if (*after)
+        put_start_after(&start, s3_text(&listing.after));
+
     while (!err && !listing.ended) {
         char *token = mem_copy_str(str_of(page.token));
         const struct s3_pair query[] = {{"continuation-token", token},
                                         {"list-type", "2"},
                                         {"prefix", s3_text(&listing.prefix)},
-                                        {"start-after", *after && !token ? s3_text(&listing.after) : NULL}};
+                                        {"start-after", *after && !token ? s3_text(&start) : NULL}};
         page.call.query = query;
         page.call.query_count = countof(query);
         err = s3_call_run(client, &page.call, why);
@@ -245,9 +178,8 @@ static enum err s3_list(struct store *store, const char *prefix, const char *aft
         err = err ? err : report_page(&listing, &page, why);
     }
     page_clear(&page);
-    buf_free(&listing.prefix);
-    buf_free(&listing.after);
-    buf_free(&listing.last);
+    s3_listing_free(&listing);
+    buf_free(&start);
     return err;
 }
 
@@ -371,10 +303,8 @@ enum err store_s3_open(const struct config *config, const struct store_location 
     struct s3_store *s3 = mem_zalloc(sizeof *s3);
     struct s3_settings *settings = &s3->client.settings;
     enum err err = s3_settings_read(config, location, settings, why);
-    if (!err && !(s3->md5 = EVP_MD_fetch(NULL, "MD5", "-fips"))) {
-        buf_printf(why, "S3 needs MD5 for Content-MD5; activate OpenSSL's default provider");
-        err = ERR_UNSUPPORTED;
-    }
+    if (!err)
+        err = s3_md5_load(&s3->md5, why);
     if (!err)
         err = s3_xml_load(why);
     if (!err)

@@ -14,7 +14,7 @@ Summary: Kafka-compatible message broker
 License: Apache-2.0
 Requires(pre): /usr/sbin/useradd, /usr/sbin/groupadd
 Provides: group(cairn), user(cairn)
-# Loaded only for an S3 bucket, OAUTHBEARER or GSSAPI.
+# Loaded only for S3, Azure, OAUTHBEARER or GSSAPI.
 Recommends: libcurl.so.4()(64bit), libexpat.so.1()(64bit), libgssapi_krb5.so.2()(64bit), ca-certificates
 
 %description

@@ -1,5 +1,5 @@
-/* store.c - what names an object store, and what S3 responds with; see fuzz.h. */
-#include "broker/shell/s3.h"
+/* store.c - what names an object store, and what S3 and Azure respond with; see fuzz.h. */
+#include "broker/shell/azure.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_location(const char *url)
@@ -14,6 +14,7 @@ static void try_location(const char *url)
         verify((*location.dir == '/') != (*location.bucket != '\0'));
         verify(!*location.prefix || text_ends_with(location.prefix, "/"));
         verify(*location.prefix != '/' && !strstr(location.prefix, "//") && !strstr(location.prefix, "/../"));
+        verify(location.is_azure == store_config_is_account(str_of(location.account)));
     }
     buf_free(&why);
     config_free(&config);
@@ -51,13 +52,58 @@ static void try_error(const uint8_t *data, size_t size)
     buf_free(&xml);
 }
 
+static void try_azure_config(const char *key, const char *text, const struct store_location *location)
+{
+    struct config config = {0};
+    struct azure_settings settings;
+    struct s3_url url;
+    struct buf why = {0};
+    verify(config_set(&config, str_of(key), str_of(text), &why) == OK);
+
+    enum err err = azure_settings_read(&config, location, &settings, &why);
+    verify((err != OK) == (why.size > 0));
+    if (!err) {
+        verify(s3_url_parse(settings.origin, &url) && !*url.path);
+        verify(*settings.container_path == '/' && !strpbrk(settings.container_path, "?# \r\n"));
+        verify(implies(settings.auth == AZURE_SHARED_KEY, store_config_is_account(str_of(settings.account))));
+        verify(settings.auth != AZURE_SAS || !strpbrk(settings.sas, "?# \r\n"));
+    }
+
+    azure_settings_free(&settings);
+    buf_free(&why);
+    config_free(&config);
+}
+
+static void try_azure_page(const uint8_t *data, size_t size)
+{
+    struct buf xml = {0};
+    struct azure_page page = {0};
+    buf_put(&xml, data, size);
+
+    bool is_page = azure_page_read(&xml, &page);
+    for (size_t i = 0; is_page && i < page.entries.count; i++) {
+        verify(page.entries.items[i].size >= AZURE_DIRECTORY);
+        verify(i == 0 || strcmp(page.entries.items[i - 1].key, page.entries.items[i].key) <= 0);
+    }
+    verify(!page.marker || *page.marker);
+
+    azure_page_free(&page);
+    buf_free(&xml);
+}
+
 void fuzz_store(const uint8_t *data, size_t size)
 {
+    static const struct store_location unnamed = {.bucket = "tier"},
+                                       named = {.bucket = "tier", .account = "acme"};
     struct arena arena = {0};
     struct str text = arena_str(&arena, (struct str){(const char *)data, (int32_t)size});
     try_location(text.data);
     try_url(text.data, &arena);
     try_profile(text, &arena);
     try_error(data, size);
+    try_azure_config(STORE_AZURE "connection.string", text.data, &unnamed);
+    try_azure_config(STORE_AZURE "sas.token", text.data, &named);
+    try_azure_config(STORE_AZURE "endpoint", text.data, &named);
+    try_azure_page(data, size);
     arena_free(&arena);
 }

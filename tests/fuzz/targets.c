@@ -68,7 +68,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"restore_tail", fuzz_restore_tail},
     {"dlq", fuzz_dlq},     /* Batches that are copied to a dead-letter topic. */
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */
-    {"store", fuzz_store}, /* URLs of stores, AWS's profiles, and S3's error responses. */
+    {"store", fuzz_store}, /* URLs of stores, AWS's profiles, connection strings, and XML responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */
 
     {"throttle_list", fuzz_throttle_list}, /* What `cairn rebalance` keeps in a topic's throttled replicas. */

@@ -1,4 +1,4 @@
-"""An HTTP proxy on loopback that makes requests to an S3 server fail.
+"""An HTTP proxy on loopback that makes requests to an S3 or Azure server fail.
 
     with FaultProxy(s3.address, rate=0.1) as proxy:    # One request in ten gets one of FAULTS.
         proxy.rate = 0
@@ -19,7 +19,7 @@ import threading
 from cluster import GUARD_S
 
 FAULTS = (
-    "503",    # SlowDown; the server does not see the request.
+    "503",    # SlowDown or ServerBusy; the server does not see the request.
     "reset",  # The connection is reset halfway through the request's body.
     "lost",   # The server handles the request; the connection is reset in place of the response.
     "stall",  # Half of the response's body, or no response, then silence until the client gives up.
@@ -27,6 +27,7 @@ FAULTS = (
     "wrong",  # One bit is flipped in an object's bytes, on the way up or down.
 )
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
+SERVER_BUSY = b"<Error><Code>ServerBusy</Code><Message>The server is busy.</Message></Error>"
 
 
 def flip(data):
@@ -102,7 +103,7 @@ class ProxyHandler(Handler):
         if fault == "reset" or len(body) < self.body_size():
             self.reset()
         elif fault == "503":
-            self.respond(503, SLOW_DOWN)
+            self.respond(503, SERVER_BUSY if "x-ms-version" in self.headers else SLOW_DOWN)
         else:
             self.upstream.request(self.command, self.path, flip(body) if fault == "wrong" else body, dict(self.headers))
             self.relay(self.upstream.getresponse(), fault)
@@ -120,7 +121,8 @@ class ProxyHandler(Handler):
                 self.rfile.read()
             self.close_connection = True
         else:
-            self.respond(response.status, flip(body) if fault == "wrong" and "range" in self.headers else body, headers)
+            is_object = "range" in self.headers or "x-ms-range" in self.headers
+            self.respond(response.status, flip(body) if fault == "wrong" and is_object else body, headers)
 
 
 class FaultProxy(Server):

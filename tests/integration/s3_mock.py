@@ -22,10 +22,10 @@ QUICK = {"remote.log.manager.task.interval.ms": 50, "remote.log.manager.task.ret
 
 
 def isolated(home, **variables):
-    """An environment with none of this machine's AWS settings, in which the default endpoints are on loopback."""
-    own = [name for name in os.environ if name.startswith("AWS_") or name.lower().endswith("_proxy")]
+    """An environment with none of this machine's AWS or Azure settings, in which the default endpoints are on loopback."""
+    own = [name for name in os.environ if name.startswith(("AWS_", "AZURE_")) or name.lower().endswith("_proxy")]
     return {**dict.fromkeys([*own, "SSL_CERT_FILE"], ""), "HOME": str(home), "AWS_ENDPOINT_URL": "http://127.0.0.1:1",
-            "AWS_EC2_METADATA_SERVICE_ENDPOINT": "http://127.0.0.1:1", **variables}
+            "AWS_EC2_METADATA_SERVICE_ENDPOINT": "http://127.0.0.1:1", "AZURE_AUTHORITY_HOST": "http://127.0.0.1:1", **variables}
 
 
 def store_check(node):

@@ -35,6 +35,8 @@ def install():
 
 
 class Seaweed:
+    TIMEOUT = "remote.log.storage.s3.timeout.ms"
+
     def __init__(self):
         self.weed = install()
         assert self.weed, "SeaweedFS is installed with micromamba, which is missing; or set WEED to its binary"
@@ -87,10 +89,10 @@ class Seaweed:
     def client(self):
         return S3Client(self.address, BUCKET, KEY_ID, SECRET)
 
-    def settings(self, address=None):
+    def settings(self, address=None, prefix=PREFIX):
         """The broker configs for this server, or for a proxy in front of it."""
         return {"remote.log.storage.system.enable": "true",
-                "remote.log.storage.url": f"s3://{BUCKET}/{PREFIX}",
+                "remote.log.storage.url": f"s3://{BUCKET}/{prefix}",
                 "remote.log.storage.s3.endpoint": f"http://{address or self.address}",
                 "remote.log.storage.s3.region": "us-east-1",
                 "remote.log.storage.s3.access.key.id": KEY_ID,

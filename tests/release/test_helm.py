@@ -78,6 +78,7 @@ def test_lint(plane):
     ({"config": {"log.dirs": "/data"}}, "config.log.dirs cannot be set"),
     ({"config": {"a\nnode.id": 1}}, "pattern"),
     ({"config": {"delegation.token.secret.key": PASSWORD}}, "would put a secret into a ConfigMap"),
+    ({"config": {"remote.log.storage.azure.account.key": PASSWORD}}, "would put a secret into a ConfigMap"),
     ({"metrics": {"rules": "deploy/alerts.yml"}}, "--set-file"),
 ])
 def test_wrong_values_are_explained(plane, values, error):

@@ -141,7 +141,7 @@ Test(s3, wrong_configs_are_named)
 {
     static const char *const cases[][2] = {
         {"node.id=1", STORE_URL ": is not set"},
-        {URL "/var/tier", "must be s3://BUCKET/PREFIX or file:///DIR"},
+        {URL "/var/tier", "must be s3://BUCKET/PREFIX, azure://ACCOUNT/CONTAINER/PREFIX or file:///DIR"},
         {URL "file://tier", "three slashes"},
         {URL "https://store.example/b", "the server's URL in " STORE_S3 "endpoint"},
         {URL "s3://", "a bucket's name"},
@@ -159,7 +159,7 @@ Test(s3, wrong_configs_are_named)
         {URL "s3://b" AIVEN "storage.aws.credentials.provider.class=com.example.Vault", "not built in"},
         {URL "s3://b\nremote.log.storage.manager.impl.prefix=x.", "impl.prefix: remove the key"},
         {"remote.log.storage.manager.class.name=com.example.Manager", "Java classes cannot be loaded"},
-        {BACKEND "azure.AzureBlobStorage", "storage.backend.class: only"},
+        {BACKEND "gcs.GcsStorage", "storage.backend.class: only"},
         {BACKEND "s3.S3Storage", "storage.s3.bucket.name: is not set"},
     };
     for (size_t i = 0; i < countof(cases); i++)

@@ -34,7 +34,7 @@
   {{- if has $key $managed -}}
     {{- fail (printf "config.%s cannot be set: the chart derives it from its other values. Remove it" $key) -}}
   {{- end -}}
-  {{- if and (regexMatch "(password|secret|secret\\.key|master\\.key|keystore\\.key|jaas\\.config)$" $key) (not (contains "${" (toString $value))) -}}
+  {{- if and (regexMatch "(password|secret|secret\\.key|master\\.key|keystore\\.key|jaas\\.config|azure\\.(account\\.key|sas\\.token|connection\\.string))$" $key) (not (contains "${" (toString $value))) -}}
     {{- fail (printf "config.%s would put a secret into a ConfigMap. Pass it in extraEnv from a Secret, and write ${env:NAME} here" $key) -}}
   {{- end -}}
 {{- end -}}
