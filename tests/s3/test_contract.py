@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from azure_mock import AzureMock
+from azure_mock import AzureMock, error
 from cluster import ROOT
 from s3_mock import isolated
 
@@ -47,3 +47,18 @@ def test_azure_skips_a_directory_without_reading_it(tmp_path):
     with AzureMock() as azure:
         check_contract(azure.settings(), tmp_path, "a_list_skips*")
         assert azure.listed and not [name for name in azure.listed if "/skipped/" in name.rstrip("/")]
+
+
+def test_azure_reports_one_denied_key_among_a_thousand(tmp_path):
+    with AzureMock() as azure:
+        azure.page_size = 1000
+        azure.once["delete"] = [None] * 500 + [error(403, "AuthorizationPermissionMismatch")]
+        with pytest.raises(AssertionError, match="access is denied.*in Delete Blob of azure://testaccount/tier/cairn/pages/"):
+            check_contract(azure.settings(), tmp_path, "a_list_spans*")
+
+
+def test_a_missing_container_is_no_missing_object(tmp_path):
+    with AzureMock() as azure:
+        azure.once["get"] = [None] * 5 + [error(404, "ContainerNotFound")]
+        with pytest.raises(AssertionError, match="the container tier does not exist"):
+            check_contract(azure.settings(), tmp_path, "a_short_object*")
