@@ -201,6 +201,14 @@ enum bug {
     BUG_BALANCE_ENDLESS,  /* B2 with only,balancer: evening out goes on within the band. */
     BUG_REPAIR_AT_ONCE,  /* B3 with only,balancer: replicas are replaced without waiting for the threshold. */
     BUG_DISK_OVERFILLED, /* B4 with only,balancer: moves start whether or not their target has room. */
+
+    /* The backup. */
+    BUG_COMPACTION_UNHELD, /* With only,backup: compaction does not wait for the upload, and nothing notices.
+                            */
+    BUG_BASE_TOO_NEW,      /* With only,backup: a restore takes a base that is newer than its cut. */
+    BUG_PURGE_UNHELD,      /* With only,backup: DeleteRecords does not wait for the upload. */
+    BUG_OFFSETS_UNCUT,     /* With only,backup: offsets that transactions committed after the cut return. */
+    BUG_BASE_SWEPT,        /* With only,backup: the older base is deleted without waiting for the cut. */
 };
 
 #ifndef BUG

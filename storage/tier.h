@@ -129,11 +129,13 @@ struct tier_upload {
     int64_t forget_before_ms;             /* Producers that have been silent since. */
     int32_t promoted_epoch;               /* See plog_promotion.c. */
     int32_t chunk_bytes, page_segments;
+    bool must_be_dense;         /* Nothing is uploaded if an offset has no record. */
     struct remote_segment name; /* generation, id, leader_epoch and uploaded_ms are the caller's. */
     /* The result; `producers` are then those at the new end. */
     struct tier_state next;
     struct tier_index *index;
     bool local_fault; /* The error is of the local log, not of the store. */
+    bool has_gaps;    /* The error is ERR_INVALID, because of must_be_dense. */
 };
 
 /* Uploads one segment. If `base` is not the head's end, it begins a new list. */

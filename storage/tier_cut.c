@@ -1,7 +1,9 @@
 /* tier_cut.c - see tier_cut.h. */
 #include "storage/tier_cut.h"
 
-enum { CHUNKS_AT_ONCE = 8 };
+#include "storage/tier_batches.h"
+
+enum { UNFLUSHED_FILES_MAX = 64 };
 
 /* ---- which segments are restored ---- */
 
@@ -62,23 +64,6 @@ static bool is_late_commit(const struct record_batch *batch, int64_t cut_ms, str
            txn_marker_read(batch, marker) && marker->commit;
 }
 
-static enum err get_chunks(struct tier_access *access, const struct tier_index *index, size_t first,
-                           struct buf *bytes)
-{
-    struct iovec parts[CHUNKS_AT_ONCE];
-    size_t count =
-        index->chunks.count - first < CHUNKS_AT_ONCE ? index->chunks.count - first : CHUNKS_AT_ONCE;
-    const struct remote_chunk *chunks = index->chunks.items + first;
-    size_t size = (size_t)(chunks[count - 1].pos - chunks[0].pos) + (size_t)chunks[count - 1].size;
-    bytes->size = 0;
-    buf_reserve(bytes, size);
-    for (size_t i = 0; i < count; i++)
-        parts[i] = (struct iovec){bytes->data + (chunks[i].pos - chunks[0].pos), (size_t)chunks[i].size};
-    enum err err = tier_get_chunks(access, index, first, parts, (int)count);
-    bytes->size = err ? 0 : size;
-    return err;
-}
-
 static enum err find_late_commit(struct tier_access *access, const struct remote_segment *segment,
                                  int64_t cut_ms, bool *found)
 {
@@ -92,8 +77,8 @@ static enum err find_late_commit(struct tier_access *access, const struct remote
             i++;
             continue;
         }
-        err = get_chunks(access, index, i, &bytes);
-        i += CHUNKS_AT_ONCE;
+        err = tier_get_some_chunks(access, index, i, &bytes);
+        i += TIER_CHUNKS_AT_ONCE;
         for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
             err = batch_view(bytes.data + at, bytes.size - at, &batch) ? ERR_CORRUPT : OK;
             *found |= !err && is_late_commit(&batch, cut_ms, &marker);
@@ -261,6 +246,8 @@ static enum err append(struct tier_tail *tail, struct plog *log, const struct bu
 {
     enum err err = plog_append(log, batches->data, batches->size, 0);
     producers_replicated(&log->producers, log->end_offset);
+    if (!err && log->dirty.count >= UNFLUSHED_FILES_MAX)
+        err = plog_flush_now(log, false);
     tail->local_fault = err != OK;
     return err;
 }
@@ -295,8 +282,10 @@ static bool must_abort(struct copying *self, const struct record_batch *batch, s
     return is_late_commit(batch, is_undecided ? INT64_MIN : self->tail->cut_ms, marker);
 }
 
-static enum err copy_batches(struct copying *self, const struct buf *bytes)
+static enum err copy_batches(void *context, const struct buf *bytes)
 {
+    struct copying *self = context;
+    int64_t from = self->tail->is_backup ? self->access->state.start : 0;
     struct tier_tail *tail = self->tail;
     struct plog *log = self->log;
     struct record_batch batch;
@@ -306,6 +295,8 @@ static enum err copy_batches(struct copying *self, const struct buf *bytes)
     for (size_t at = 0; !err && at < bytes->size; at += (size_t)batch.size) {
         if (batch_view(bytes->data + at, bytes->size - at, &batch)) {
             err = ERR_CORRUPT;
+        } else if (batch_next_offset(&batch) <= from) {
+            continue;
         } else if (must_abort(self, &batch, &marker)) {
             size_t start = out.size;
             marker.commit = false;
@@ -318,10 +309,11 @@ static enum err copy_batches(struct copying *self, const struct buf *bytes)
     }
     /* Without a segment before it, the log begins with the first batch, wherever that does. */
     if (!err && out.size && !tail->kept.head.sequence && log->end_offset == 0 && get_be64(out.data) > 0) {
-        err = plog_restart(log, (int64_t)get_be64(out.data));
+        int64_t first = (int64_t)get_be64(out.data);
+        err = plog_restart(log, tail->is_backup && from < first ? from : first);
         tail->local_fault = err != OK;
     }
-    err = err ? err : append(tail, log, &out);
+    err = err || !out.size ? err : append(tail, log, &out);
     buf_free(&out);
     return err;
 }
@@ -393,30 +385,28 @@ static enum err copy_run(struct copying *self)
 {
     struct tier_access *access = self->access;
     const struct tier_state *state = &access->state;
-    const struct tier_index *index;
-    struct remote_segment segment = {.end = state->first_base};
-    struct buf bytes = {0};
     bool follows_gap = self->log->end_offset > 0 && self->log->end_offset < state->first_base;
     enum err err = follows_gap ? pass_gap(self, state->first_base) : OK;
     if (!err && state->head.sequence && !state->head.index_size)
         return copy_without_index(self, &state->head);
 
-    while (!err && segment.end < state->head.end) {
-        err = tier_find_offset(&access->walk, segment.end, &segment);
-        if (!err)
-            err = access->walk.get(&access->walk, &segment, &index);
-        for (size_t i = 0; !err && i < index->chunks.count; i += CHUNKS_AT_ONCE) {
-            err = get_chunks(access, index, i, &bytes);
-            err = err ? err : copy_batches(self, &bytes);
-        }
-    }
-    buf_free(&bytes);
+    return err ? err : tier_each_chunk(access, copy_batches, self);
+}
+
+/* The log of a backup begins at its start offset, even without a batch there or within one. */
+static enum err move_start(struct tier_tail *tail, struct plog *log, int64_t start)
+{
+    enum err err = log->end_offset < start ? plog_restart(log, start) : OK;
+    if (!err && log->start_offset < start)
+        plog_cut_start(log, start);
+    tail->local_fault = err != OK;
     return err;
 }
 
 enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, struct plog *log)
 {
     struct copying self = {.access = access, .tail = tail, .log = log};
+    int64_t start = access->state.start;
     verify(log->end_offset == 0);
     enum err err = tail->kept.head.sequence ? resume_log(access, tail, log) : OK;
     err = err ? err : copy_run(&self);
@@ -426,6 +416,8 @@ enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, stru
     }
 
     map_free(&self.undecided);
+    if (!err && tail->is_backup)
+        err = move_start(tail, log, start);
     err = err ? err : abort_open(tail, log, INT64_MAX, tail->leader_epoch);
     verify(err || log->producers.open.count == 0);
     return err;

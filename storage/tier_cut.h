@@ -52,6 +52,7 @@ struct tier_tail {
     int64_t cut_ms;
     int32_t leader_epoch; /* For the markers that are appended; above all in the segments. */
     tier_runs later;      /* Borrowed. */
+    bool is_backup;       /* Nothing is kept in the store, and each run counts only from its `start` on. */
     /* The result: */
     int64_t aborted;  /* Transactions. */
     bool local_fault; /* The error is of the log, not of the store. */

@@ -66,6 +66,7 @@ static void add_batch(struct survey *survey, const struct record_batch *batch)
     struct tier_index *index = upload->index;
     struct remote_segment *segment = survey->segment;
     struct ended_txn ended;
+    upload->has_gaps |= upload->must_be_dense && batch->count < batch_next_offset(batch) - segment->end;
     if (!index->chunks.count || (int64_t)vec_last(&index->chunks).size + batch->size > upload->chunk_bytes)
         vec_push(&index->chunks, ((struct remote_chunk){.max_timestamp = -1, .pos = (int32_t)segment->size}));
     struct remote_chunk *chunk = &vec_last(&index->chunks);
@@ -218,6 +219,8 @@ enum err tier_upload(struct tier_access *access, struct tier_upload *upload)
         err = add_list(access, upload);
     if (!err)
         err = survey_batches(&survey);
+    if (upload->has_gaps)
+        err = ERR_INVALID;
     if (!err)
         finish_index(&survey);
     producers_clear(&survey.producers);

@@ -5,6 +5,7 @@
  * leads nothing and is in no ISR (M3). It is fenced when it does not report for a session, much sooner when
  * it does not react at all (silence.c), and at once when its process is known to have ended.
  */
+#include "broker/controller/backups.h"
 #include "broker/controller/controller.h"
 
 #include "broker/controller/signers.h"
@@ -464,6 +465,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     controller_note_signer(controller, id, UUID_ZERO);
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
+    controller_review_backups(controller);
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
     if (gone)

@@ -5,6 +5,7 @@
  * (config_request.h), then check_broker() or check_other().
  */
 #include "broker/config/dynamic_review.h"
+#include "broker/controller/backups.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
 #include "broker/controller/registry_topic.h"
@@ -391,6 +392,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
     if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_tiering(controller, &altered.configs, why);
     if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_backup(controller, &altered.configs, why);
+    if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_validation(controller, &altered.configs, why);
     const struct topic *topic =
         !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
@@ -403,8 +406,12 @@ static void apply(struct controller *controller, const struct alteration *asked)
 {
     struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
     bool was_tiered = asked->type == RESOURCE_TOPIC && controller_is_tiered(controller, asked->name);
+    bool was_backed_up = asked->type == RESOURCE_TOPIC && image_is_backed_up(controller->image, asked->name);
+    bool had_backup_config = asked->type == RESOURCE_TOPIC &&
+                             image_config(controller->image, RESOURCE_TOPIC, asked->name, BACKUP_ENABLE);
     if (asked->type == RESOURCE_TOPIC) {
         controller_prepare_tiering(controller, &altered.configs);
+        controller_prepare_backup(controller, &altered.configs);
         controller_prepare_registry(controller, &altered.configs);
         controller_prepare_validation(controller, &altered.configs);
     }
@@ -421,6 +428,10 @@ static void apply(struct controller *controller, const struct alteration *asked)
     }
     if (was_tiered && !controller_is_tiered(controller, asked->name))
         controller_end_tiering(controller, asked->name);
+    if (was_backed_up && !image_is_backed_up(controller->image, asked->name))
+        controller_end_backup(controller, asked->name);
+    if (had_backup_config)
+        controller_review_backups(controller);
 }
 
 /* `replace`: the request states the whole set, and what it does not name falls back to its default. */

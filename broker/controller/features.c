@@ -7,6 +7,7 @@
  */
 #include "broker/controller/roster.h"
 #include "broker/controller/signers.h"
+#include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
@@ -23,7 +24,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 2, 1}, /* 2: dead-letter topics, of Kafka 4.4. */
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_BALANCER, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_BACKUP, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -172,6 +173,8 @@ static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
+    if (image_has_backup_records(image))
+        return CAIRN_BACKUP;
     if (image_has_balancer_marks(image))
         return CAIRN_BALANCER;
     if (topic_is_registry_managed(image, STR(REGISTRY_TOPIC)) || image_has_validation_configs(image))
@@ -210,8 +213,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
-        why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer is at "
-              "work, which need the present level.";
+        why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer or the "
+              "backup is at work, which need the present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

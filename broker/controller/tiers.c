@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/controller/backups.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/bugs.h"
@@ -110,12 +111,17 @@ static void log_unused(const struct controller *controller, const struct topic_c
 
 void controller_prepare_tiering(struct controller *controller, const struct topic_configs *configs)
 {
-    char text[NUMBER_TEXT];
     if (!is_true(configs, "remote.storage.enable")) {
         log_unused(controller, configs);
         return;
     }
     controller_raise_level(controller, CAIRN_TIERS);
+    controller_ensure_generation(controller);
+}
+
+void controller_ensure_generation(struct controller *controller)
+{
+    char text[NUMBER_TEXT];
     if (image_tier_generations(controller->image).count)
         return;
     snprintf(text, sizeof text, "%016llx", (unsigned long long)prng_next(&controller->prng));
@@ -140,12 +146,13 @@ bool controller_is_tiered(const struct controller *controller, struct str topic)
 
 void controller_delete_remote(struct controller *controller, const struct topic *topic)
 {
-    if (controller_is_tiered(controller, str_of(topic->name)))
+    if (controller_is_tiered(controller, str_of(topic->name)) ||
+        image_is_backed_up(controller->image, str_of(topic->name)))
         note_deletion(controller, topic->id, INT32_MAX);
 }
 
 /* All partitions get one new leader epoch, which sets the old objects apart from any that come later. */
-void controller_end_tiering(struct controller *controller, struct str name)
+void controller_drop_remote(struct controller *controller, struct str name, int32_t resource_type)
 {
     const struct topic *topic = image_topic(controller->image, name);
     struct uuid id = topic->id;
@@ -158,10 +165,15 @@ void controller_end_tiering(struct controller *controller, struct str name)
         next.leader_epoch = epoch;
         next.partition_epoch++;
         controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = next});
-        if (image_config(controller->image, RESOURCE_TIER, name, tier_index_key(i, key).data))
-            controller_set_config(controller, RESOURCE_TIER, name, str_of(key), STR_NULL);
+        if (image_config(controller->image, resource_type, name, tier_index_key(i, key).data))
+            controller_set_config(controller, resource_type, name, str_of(key), STR_NULL);
     }
     note_deletion(controller, id, epoch);
+}
+
+void controller_end_tiering(struct controller *controller, struct str name)
+{
+    controller_drop_remote(controller, name, RESOURCE_TIER);
     log_event(controller->logger, LOG_INFO, "tier",
               "disabled tiered storage; the remote segments are deleted", "topic=%.*s", STR_ARG(name));
 }
@@ -282,5 +294,6 @@ void controller_update_tier(struct controller *controller, const struct update_t
         if (deletion && str_is(swept->deletion, deletion))
             controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), swept->topic_id, STR_NULL);
     }
+    controller_update_backups(controller, request);
     response->metadata_end_offset = controller->image->next_offset;
 }

@@ -18,6 +18,9 @@ int16_t controller_check_tiering(const struct controller *controller, const stru
 void controller_prepare_tiering(struct controller *controller, const struct topic_configs *configs);
 /* After they were, of a topic that is not tiered any more: it loses its remote segments. */
 void controller_end_tiering(struct controller *controller, struct str name);
+void controller_ensure_generation(struct controller *controller); /* For the first use of the store. */
+/* Removes the topic's states of this resource type, and has the objects that it has so far deleted. */
+void controller_drop_remote(struct controller *controller, struct str name, int32_t resource_type);
 void controller_delete_remote(struct controller *controller,
                               const struct topic *topic); /* Before the topic. */
 

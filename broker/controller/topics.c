@@ -1,4 +1,5 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
+#include "broker/controller/backups.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
@@ -233,6 +234,8 @@ static int16_t check_configs(const struct controller *controller,
     if (!error)
         error = controller_check_tiering(controller, &own.configs, &why);
     if (!error)
+        error = controller_check_backup(controller, &own.configs, &why);
+    if (!error)
         error = controller_check_registry(controller, &own.configs, partitions_of(controller, asked), &why);
     if (!error)
         error = controller_check_validation(controller, &own.configs, &why);
@@ -247,6 +250,7 @@ static void create(struct controller *controller, const struct create_topics_req
 {
     struct asked_configs own = {{asked->name, asked_value}, asked};
     controller_prepare_tiering(controller, &own.configs);
+    controller_prepare_backup(controller, &own.configs);
     controller_prepare_registry(controller, &own.configs);
     controller_prepare_validation(controller, &own.configs);
     struct meta_record record = {.type = META_TOPIC};
@@ -465,9 +469,12 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
     result->topic_id = topic->id;
     log_event(controller->logger, LOG_INFO, "controller", "deleted a topic", "topic=%s", topic->name);
     controller_delete_remote(controller, topic);
+    bool had_backup_config = image_config(controller->image, RESOURCE_TOPIC, result->name, BACKUP_ENABLE);
     struct meta_record record = {.type = META_TOPIC_GONE};
     record.topic.id = topic->id;
     controller_decide(controller, &record);
+    if (had_backup_config)
+        controller_review_backups(controller);
     return KE_NONE;
 }
 

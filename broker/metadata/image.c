@@ -270,6 +270,7 @@ void image_apply(struct image *image, const struct meta_record *record)
         drop_config(image, RESOURCE_TOPIC, str_of(topic->name));
         drop_config(image, RESOURCE_MIRROR_TOPIC, str_of(topic->name));
         drop_config(image, RESOURCE_TIER, str_of(topic->name));
+        drop_config(image, RESOURCE_BACKUP, str_of(topic->name));
         drop_config(image, RESOURCE_BALANCER, str_of(topic->name));
         remove_topic(image, record->topic.id);
         image->topics_version++;

@@ -53,6 +53,7 @@ enum resource_type {
     RESOURCE_TIER_CLUSTER = 111,
     RESOURCE_TIER_DELETED = 112,
     RESOURCE_BALANCER = 113, /* The same: see balancing.h. */
+    RESOURCE_BACKUP = 114,   /* The same: see backups.h. */
     RESOURCE_CLIENT = 102,   /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 

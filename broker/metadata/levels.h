@@ -20,6 +20,9 @@ enum { CAIRN_SCHEMAS = 5 };
 /* The level that has the balancer's requests, and its marks on brokers and reassignments. */
 enum { CAIRN_BALANCER = 6 };
 
+/* The level that has the backup: its records and reports, and version 3 of checkpoints. */
+enum { CAIRN_BACKUP = 7 };
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

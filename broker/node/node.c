@@ -298,6 +298,13 @@ static enum err check_config(struct node *node, struct buf *why)
         buf_printf(why, "process.roles: must contain broker, controller or both");
         return ERR_INVALID;
     }
+    if (config_bool(node->runtime.config, BACKUP_ENABLE) &&
+        !config_bool(node->runtime.config, "remote.log.storage.system.enable")) {
+        buf_printf(why,
+                   BACKUP_ENABLE ": a backup needs a remote store; set remote.log.storage.system.enable=true "
+                                 "and remote.log.storage.url");
+        return ERR_INVALID;
+    }
     char number[NUMBER_TEXT];
     if (!retention_check(
             str_of(config_topic_default(node->runtime.config, topic_option(STR("retention.ms")), number)),

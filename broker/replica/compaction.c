@@ -5,6 +5,7 @@
  * time. The work goes on in pieces on helper threads; between two of them the log may change, and the pause
  * after each keeps all together below log.cleaner.io.max.bytes.per.second.
  */
+#include "broker/replica/backed_up.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -214,7 +215,8 @@ static bool is_candidate(const struct partition *partition, int64_t now)
 static enum err find_need(const struct partition *partition, int64_t wall_ms, struct clean_need *need)
 {
     struct log_moment moment = partition_cleanable(partition, wall_ms);
-    return cleaner_look(partition->log, moment.stable_offset, moment.wall_ms, need);
+    return cleaner_look(partition->log, backed_up_cleanable(partition, moment.stable_offset), moment.wall_ms,
+                        need);
 }
 
 static int64_t next_look_ms(const struct replicas *replicas)

@@ -1,6 +1,7 @@
 /* figures.c - see figures.h. */
 #include "broker/replica/figures.h"
 
+#include "broker/replica/backed_up.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 
@@ -12,6 +13,8 @@ static void store_copy_lag(const struct partition *partition, struct partition_f
 {
     const struct plog *log = partition->log;
     int64_t from = partition->tier ? partition->tier->state.head.end : INT64_MAX, bytes = 0, segments = 0;
+    if (partition->backup)
+        from = backup_end(&partition->backup->state);
     from = from > log->start_offset ? from : log->start_offset;
 
     for (size_t next = log->segments.count - 1; next > 0 && log->segments.items[next]->base > from; next--) {

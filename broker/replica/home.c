@@ -1,5 +1,6 @@
 /* home.c - the directory of one replica: its log is opened, begun, moved and removed there; see replicas.h.
  */
+#include "broker/replica/backed_up.h"
 #include "broker/replica/replicas.h"
 
 #include "broker/metadata/registry_topic.h"
@@ -242,6 +243,7 @@ static struct plog *close_but_log(struct partition *partition)
     scrubbing_leave(partition);
     moving_leave(partition);
     tiered_free(partition);
+    backed_up_free(partition);
     struct partition_key key = {partition->topic_id, partition->index};
     map_remove(&replicas->partitions, &key, sizeof key);
     partition->dir->partition_count--;

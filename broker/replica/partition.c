@@ -1,4 +1,5 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
+#include "broker/replica/backed_up.h"
 #include "broker/replica/replicas.h"
 
 #include "broker/metadata/registry_topic.h"
@@ -370,6 +371,7 @@ void partition_configure(struct partition *partition)
     }
     mirrored_configure(partition);
     tiered_configure(partition);
+    backed_up_refresh(partition);
     partition->configured = true;
     partition_touch(partition);
 }

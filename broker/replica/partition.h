@@ -31,6 +31,7 @@ struct scrubbing;
 struct mirror_copy;
 struct move;
 struct tiered;
+struct backed_up;
 
 /* Waits until all below `offset` is committed, or until that cannot happen here any more. */
 struct commit_wait {
@@ -191,6 +192,7 @@ struct partition {
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_mirror mirror;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
+    struct backed_up *backup;      /* See backed_up.h; NULL: the topic is tiered, or has no backup. */
     struct compaction *compaction; /* Under way; NULL: none. */
     struct move *move;             /* To another directory; NULL: none. */
     int64_t compact_ms;            /* Not before: the last attempt failed. */

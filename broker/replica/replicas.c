@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/backed_up.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
@@ -150,6 +151,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
         renewed = partition_renew(partition, &before);
     }
     tiered_take_state(partition);
+    backed_up_refresh(partition);
     if (partition->configured) /* A change of settings is a record of its own. */
         partition_touch(partition);
     else

@@ -54,6 +54,9 @@ struct tier_hooks {
     void (*keep)(struct file *file); /* Its reader has not used all of a slice that was read. */
     /* Control loop. An upload is under way, or its result is not committed yet. */
     bool (*is_uploading)(const struct partition *partition);
+    /* As on_change and on_leave, for partition->backup. */
+    void (*on_backup_change)(void *owner, struct partition *partition);
+    void (*on_backup_leave)(void *owner, struct partition *partition);
 };
 
 int64_t partition_start_offset(const struct partition *partition);

@@ -12,6 +12,9 @@
 enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, HEADER_BYTES = 39, CRC_BYTES = 4 };
 /* Of objects that have or renew schemas, so that an older `cairn restore` stops instead of losing them. */
 enum { SCHEMAS_VERSION = 2 };
+/* Of a state that ends with sections, each an int8 and a text. It needs CAIRN_BACKUP. */
+enum { SECTIONS_VERSION = 3 };
+enum section { SECTION_BACKUPS = 1 };
 
 static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal", ".schemas"};
 
@@ -134,6 +137,36 @@ static void put_groups(struct buf *out, const struct checkpoint_groups *groups)
     }
 }
 
+static void put_backups(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    for (size_t i = 0; i < checkpoint->backups.count; i++) {
+        const struct checkpoint_backup *backup = &checkpoint->backups.items[i];
+        buf_put(out, &backup->topic_id, sizeof backup->topic_id);
+        buf_put_u32(out, (uint32_t)backup->index);
+        buf_put_u64(out, (uint64_t)backup->covered_ms);
+
+        size_t start = out->size;
+        buf_put_u32(out, 0);
+        backup_state_print(&backup->state, out);
+        set_size(out, start);
+    }
+}
+
+static void put_section(struct buf *out, const struct tier_checkpoint *checkpoint, enum section section,
+                        void (*put)(struct buf *out, const struct tier_checkpoint *checkpoint))
+{
+    buf_put_u8(out, (uint8_t)section);
+    size_t start = out->size;
+    buf_put_u32(out, 0);
+    put(out, checkpoint);
+    set_size(out, start);
+}
+
+static bool has_sections(const struct tier_checkpoint *checkpoint)
+{
+    return checkpoint->backups.count > 0;
+}
+
 static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
 {
     buf_put_u32(out, (uint32_t)checkpoint->topics.count);
@@ -147,6 +180,9 @@ static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
     buf_put_u32(out, (uint32_t)checkpoint->groups.count);
     for (size_t i = 0; i < checkpoint->groups.count; i++)
         put_groups(out, &checkpoint->groups.items[i]);
+
+    if (checkpoint->backups.count)
+        put_section(out, checkpoint, SECTION_BACKUPS, put_backups);
 }
 
 void checkpoint_put_schema_record(struct buf *out, struct str key, struct str value)
@@ -171,19 +207,29 @@ static void put_renewal(struct buf *out, const uint64_t *renews)
         buf_put_u64(out, renews[CHECKPOINT_SCHEMAS]);
 }
 
+/* The lowest that can hold it. */
+static uint16_t version_of(const struct tier_checkpoint *checkpoint)
+{
+    if (has_sections(checkpoint))
+        return SECTIONS_VERSION;
+
+    bool has_schemas = checkpoint->kind == CHECKPOINT_SCHEMAS || checkpoint->renews[CHECKPOINT_SCHEMAS];
+    return has_schemas ? SCHEMAS_VERSION : FORMAT_VERSION;
+}
+
 void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out)
 {
     size_t start = out->size;
-    bool has_schemas = checkpoint->kind == CHECKPOINT_SCHEMAS || checkpoint->renews[CHECKPOINT_SCHEMAS];
+    uint16_t version = version_of(checkpoint);
     buf_put_u32(out, MAGIC);
-    buf_put_u16(out, has_schemas ? SCHEMAS_VERSION : FORMAT_VERSION);
+    buf_put_u16(out, version);
     buf_put_u8(out, (uint8_t)checkpoint->kind);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.confirmed_ms);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.metadata_offset);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.written_ms);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.interval_ms);
     verify(out->size - start == HEADER_BYTES);
-    if (has_schemas && checkpoint->kind < CHECKPOINT_RENEWAL)
+    if (version >= SCHEMAS_VERSION && checkpoint->kind < CHECKPOINT_RENEWAL)
         buf_put_u64(out, checkpoint->renews[CHECKPOINT_SCHEMAS]);
     if (checkpoint->kind == CHECKPOINT_METADATA)
         image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint->image, out});
@@ -287,6 +333,37 @@ static void take_state(struct cursor *in, struct tier_checkpoint *checkpoint)
         take_groups(in, vec_add(&checkpoint->groups));
 }
 
+static void take_backups(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    while (cursor_left(in) && !in->bad) {
+        struct checkpoint_backup *backup = vec_add(&checkpoint->backups);
+        backup->topic_id = take_id(in);
+        backup->index = take_index(in);
+        backup->covered_ms = take_number(in, COVERED_UNTIL_STAMP);
+
+        struct str state = take_text(in);
+        in->bad |= !backup_state_parse(state, &backup->state);
+    }
+}
+
+static enum err take_sections(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    while (cursor_left(in) && !in->bad) {
+        uint8_t section = cursor_u8(in);
+        struct str text = take_text(in);
+        struct cursor content = cursor_of(text.data, (size_t)text.size);
+        if (in->bad)
+            break;
+
+        switch (section) {
+        case SECTION_BACKUPS: take_backups(&content, checkpoint); break;
+        default: return ERR_UNSUPPORTED;
+        }
+        in->bad |= content.bad || cursor_left(&content);
+    }
+    return OK;
+}
+
 bool checkpoint_next_schema_record(struct cursor *in, struct str *key, struct str *value)
 {
     if (in->bad || !cursor_left(in))
@@ -323,8 +400,9 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     struct cursor in = cursor_of(data + sizeof(uint32_t), size - sizeof(uint32_t) - CRC_BYTES);
     uint16_t version = cursor_u16(&in);
     uint8_t kind = cursor_u8(&in);
-    bool is_known = version == SCHEMAS_VERSION ? kind <= CHECKPOINT_SCHEMAS
-                                               : version == FORMAT_VERSION && kind <= CHECKPOINT_RENEWAL;
+    bool is_known = (version == FORMAT_VERSION && kind <= CHECKPOINT_RENEWAL) ||
+                    (version == SCHEMAS_VERSION && kind <= CHECKPOINT_SCHEMAS) ||
+                    (version == SECTIONS_VERSION && kind == CHECKPOINT_STATE);
     if (!is_known)
         return ERR_UNSUPPORTED;
     checkpoint->kind = kind;
@@ -332,7 +410,7 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     checkpoint->stamp.metadata_offset = take_number(&in, 0);
     checkpoint->stamp.written_ms = take_number(&in, 0);
     checkpoint->stamp.interval_ms = take_number(&in, 0);
-    if (version == SCHEMAS_VERSION && kind < CHECKPOINT_RENEWAL)
+    if (version >= SCHEMAS_VERSION && kind < CHECKPOINT_RENEWAL)
         checkpoint->renews[CHECKPOINT_SCHEMAS] = cursor_u64(&in);
     if (in.bad)
         return ERR_CORRUPT;
@@ -343,6 +421,8 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     }
     if (kind == CHECKPOINT_STATE)
         take_state(&in, checkpoint);
+    if (version == SECTIONS_VERSION && take_sections(&in, checkpoint))
+        return ERR_UNSUPPORTED;
     if (kind == CHECKPOINT_RENEWAL)
         take_renewal(&in, version, checkpoint->renews);
     if (kind == CHECKPOINT_SCHEMAS)
@@ -355,6 +435,7 @@ void checkpoint_free(struct tier_checkpoint *checkpoint)
     for (size_t i = 0; i < checkpoint->groups.count; i++)
         vec_free(&checkpoint->groups.items[i].offsets);
     vec_free(&checkpoint->groups);
+    vec_free(&checkpoint->backups);
     vec_free(&checkpoint->partitions);
     vec_free(&checkpoint->topics);
     image_free(checkpoint->image);

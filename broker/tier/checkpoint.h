@@ -12,6 +12,7 @@
 #define BROKER_TIER_CHECKPOINT_H
 
 #include "broker/metadata/image.h"
+#include "common/backup_state.h"
 #include "common/cursor.h"
 #include "common/store.h"
 #include "common/tier_state.h"
@@ -41,7 +42,7 @@ struct checkpoint_stamp {    /* Times are since 1970. */
     int64_t interval_ms;     /* remote.log.upload.interval.ms */
 };
 
-struct checkpoint_topic { /* A tiered one. */
+struct checkpoint_topic { /* One that is tiered or backed up. */
     struct uuid id;
     int32_t partition_count;
 };
@@ -55,6 +56,13 @@ struct checkpoint_partition {
      */
     int64_t covered_ms;
     struct tier_state state;
+};
+
+struct checkpoint_backup { /* A partition that is backed up. */
+    struct uuid topic_id;
+    int32_t index;
+    int64_t covered_ms; /* As in struct checkpoint_partition. */
+    struct backup_state state;
 };
 
 struct checkpoint_offset {
@@ -74,9 +82,10 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     enum checkpoint_kind kind;
     struct checkpoint_stamp stamp;
     struct image *image; /* Of CHECKPOINT_METADATA. It is encoded without mirrors and logins. */
-    VEC(struct checkpoint_topic) topics; /* These three are of CHECKPOINT_STATE. */
+    VEC(struct checkpoint_topic) topics; /* These lists are of CHECKPOINT_STATE. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;
+    VEC(struct checkpoint_backup) backups;
     /*
      * The ids of the objects that are current as of the stamp; 0: none. A renewal names any kind. Metadata
      * and state name the schemas, since they advance the cut even if their round ends before its renewal.
@@ -85,6 +94,12 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     struct uuid schemas_topic; /* These two are of CHECKPOINT_SCHEMAS: the id of _schemas, */
     struct cursor schemas;     /* and its records. */
 };
+
+/* The time for which an entry's covered_ms stands. */
+static inline int64_t checkpoint_covered_ms(const struct tier_checkpoint *checkpoint, int64_t covered_ms)
+{
+    return covered_ms == COVERED_UNTIL_STAMP ? checkpoint->stamp.confirmed_ms : covered_ms;
+}
 
 /* "CLUSTER/GENERATION/checkpoints/" */
 void checkpoint_prefix(const char *cluster_id, uint64_t generation, char prefix[STORE_KEY_MAX]);

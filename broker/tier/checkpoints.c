@@ -5,11 +5,12 @@
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
+#include "broker/tier/cut.h"
 #include "broker/tier/work.h"
 
 /* In one remote.log.upload.interval.ms: */
 enum { ROUNDS = 4, TICKS = 16 };
-enum { TICK_MS_MIN = 25, SAMPLES_MAX = 48, ASK_MS = 10000, APPLIED_MS = 10, COMPLAIN_MS = 30000 };
+enum { TICK_MS_MIN = 25, ASK_MS = 10000, APPLIED_MS = 10, COMPLAIN_MS = 30000 };
 enum { EXTRA_MS = 250, RETRY_MS = 2000, FINAL_ASK_MS = 750 };
 
 static int64_t interval_ms(const struct tiers *tiers)
@@ -25,36 +26,25 @@ static int64_t wall_ms(const struct tiers *tiers)
 
 /* ---- coverage ---- */
 
-static bool is_covered(const struct partition *partition, int64_t end_offset)
-{
-    return end_offset <= partition->tier->state.head.stable_end ||
-           end_offset <= partition_figures(partition).start_offset;
-}
-
 void checkpoints_sample(struct tier_work *work)
 {
     const struct partition *partition = work->partition;
-    struct coverage *coverage = &work->coverage;
-    if (partition->role != PARTITION_LEADER || !partition->log)
-        return;
-    struct end_sample sample = {wall_ms(work->tiers), partition_figures(partition).end_offset};
-    size_t count = coverage->samples.count;
-    if (count == SAMPLES_MAX || (count && vec_last(&coverage->samples).end_offset >= sample.end_offset))
-        coverage->samples.count--;
-    vec_push(&coverage->samples, sample);
+    if (partition->role == PARTITION_LEADER && partition->log)
+        coverage_sample(&work->coverage,
+                        (struct end_sample){wall_ms(work->tiers), partition_figures(partition).end_offset});
 }
 
-/* The broker has all metadata from before `asked_ms`, and the samples are of the leader epoch in it. */
+/* Records that are deleted count as uploaded. */
 static void advance_coverage(struct tier_work *work, int64_t asked_ms)
 {
-    struct coverage *coverage = &work->coverage;
-    while (work->partition->log && coverage->samples.count &&
-           is_covered(work->partition, coverage->samples.items[0].end_offset)) {
-        coverage->covered_ms = coverage->samples.items[0].wall_ms;
-        vec_remove(&coverage->samples, 0);
+    const struct partition *partition = work->partition;
+    struct coverage_proof proof = {-1, asked_ms};
+    if (partition->log) {
+        int64_t start = partition_figures(partition).start_offset;
+        int64_t stable_end = partition->tier->state.head.stable_end;
+        proof.stable_end = stable_end > start ? stable_end : start;
     }
-    if (coverage->covered_ms > asked_ms)
-        coverage->covered_ms = asked_ms;
+    coverage_advance(&work->coverage, proof);
 }
 
 static void take_over_coverage(struct tiers *tiers, const struct buf *bytes)
@@ -65,9 +55,10 @@ static void take_over_coverage(struct tiers *tiers, const struct buf *bytes)
         const struct checkpoint_partition *entry = &last.partitions.items[i];
         struct partition *partition = replicas_peek(tiers->replicas, entry->topic_id, entry->index);
         if (partition && partition->tier)
-            partition->tier->work->coverage.covered_ms =
-                entry->covered_ms == COVERED_UNTIL_STAMP ? last.stamp.confirmed_ms : entry->covered_ms;
+            partition->tier->work->coverage.covered_ms = checkpoint_covered_ms(&last, entry->covered_ms);
     }
+    if (!err)
+        backups_take_over(tiers, &last);
     checkpoint_free(&last);
 }
 
@@ -77,7 +68,7 @@ static void add_topics(const struct tiers *tiers, struct tier_checkpoint *state)
 {
     const struct topic *topic;
     for (size_t at = 0; map_next(&tiers->view->image->topics, &at, &topic);)
-        if (topic_setting_bool(&tiers->view->settings, str_of(topic->name), "remote.storage.enable"))
+        if (image_is_uploaded(tiers->view->image, topic))
             vec_push(&state->topics, ((struct checkpoint_topic){topic->id, topic->partition_count}));
 }
 
@@ -178,9 +169,11 @@ static void take_written(struct tiers *tiers)
     struct checkpoints *self = &tiers->checkpoints;
     self->has_written = true;
     self->has_final = self->final == FINAL_WRITING;
+    self->written_ms = self->round.stamp.confirmed_ms;
     if (!self->round.has_metadata)
         return;
 
+    restore_point_survey(tiers, &self->round.stamp);
     self->written_offset = self->round.stamp.metadata_offset;
     if (self->wants_extra)
         tiers_pass_now(tiers);
@@ -253,6 +246,7 @@ static void start_writing(struct tiers *tiers)
     add_topics(tiers, &state);
     add_partitions(tiers, &state);
     add_groups(tiers, &state);
+    backups_add_entries(tiers, &state);
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
@@ -370,7 +364,7 @@ static void on_tick(struct timer *timer)
                      (tiers->runtime->state == NODE_RUNNING || self->is_stopping);
     if (may_begin && !may_write(tiers)) { /* The cluster has a new generation. */
         self->opened = false;
-        self->written_offset = 0;
+        self->written_offset = self->written_ms = 0;
     }
 
     bool asks = may_begin && self->opened && is_round_due(tiers);
@@ -381,6 +375,7 @@ static void on_tick(struct timer *timer)
         checkpoints_sample(container_of(link, struct tier_work, in_all));
         count++;
     }
+    count += backups_sample(tiers);
 
     if (may_begin && !self->opened) {
         self->due_ms = now + interval_ms(tiers) / ROUNDS; /* See has_restored_tail(). */
@@ -491,9 +486,6 @@ void checkpoints_check(const struct tiers *tiers)
     verify(implies(self->final == FINAL_WRITING, self->phase == ROUND_WRITING));
     verify(implies(self->schemas.phase != BACKUP_IDLE, self->phase == ROUND_CATCHING_UP));
     verify(implies(self->phase > ROUND_OPENING, self->opened));
-    list_each(&tiers->all, link) {
-        const struct coverage *coverage = &container_of(link, struct tier_work, in_all)->coverage;
-        verify(coverage->samples.count <= SAMPLES_MAX);
-        verify(coverage->covered_ms >= 0);
-    }
+    list_each(&tiers->all, link)
+        coverage_check(&container_of(link, struct tier_work, in_all)->coverage);
 }

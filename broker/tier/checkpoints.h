@@ -1,9 +1,8 @@
 /*
  * checkpoints.h - when this broker writes its checkpoints (checkpoint.h), and what they say.
  *
- * COVERAGE. A leader samples its log end offset. Once the remote segments reach a sample, and no transaction
- * is open in them before it, the store has every transaction that was decided before the sample's time. A
- * sample counts only if the broker turns out to be still the leader after it. So a round is:
+ * A sample of a partition (coverage.h) counts only if the broker turns out to be still the leader after it.
+ * So a round is:
  *
  *     IDLE --due--> ASKING --the controller's end offset--> CATCHING_UP --applied--> WRITING --> IDLE
  *
@@ -21,22 +20,13 @@
 #define BROKER_TIER_CHECKPOINTS_H
 
 #include "broker/tier/checkpoint_writer.h"
+#include "broker/tier/coverage.h"
 #include "broker/tier/schema_backup.h"
 #include "common/env.h"
 #include "common/timers.h"
 
 struct tiers;
 struct tier_work;
-
-struct end_sample {
-    int64_t wall_ms, end_offset;
-};
-
-struct coverage {                   /* Of one partition. */
-    VEC(struct end_sample) samples; /* Of the present leader epoch, oldest first. */
-    int64_t covered_ms;             /* See struct checkpoint_partition. It outlasts the leadership. */
-    int64_t upload_offset; /* The metadata has had a remote segment since this end offset; 0: not known. */
-};
 
 enum round_phase { ROUND_IDLE, ROUND_OPENING, ROUND_ASKING, ROUND_CATCHING_UP, ROUND_WRITING };
 
@@ -50,6 +40,7 @@ struct checkpoints {
     int64_t asked_ms;       /* Since 1970. */
     int64_t wanted_offset;  /* Of the metadata. */
     int64_t confirmed_ms;   /* The asked_ms of the last round that the controller has confirmed. */
+    int64_t written_ms;     /* That of the last round that is in the store. */
     uint64_t generation;    /* That the writer is for. */
     int64_t written_offset; /* The end offset of the last metadata that this process has written. */
     bool has_written, wants_extra;

@@ -21,7 +21,6 @@ static int64_t now_of(const struct tier_work *work)
 
 void work_fail(struct tier_work *work, enum tier_task kind, struct str why)
 {
-    const struct config *config = work->tiers->runtime->config;
     struct tier_failure *failure = &work->failures[kind];
     if (!failure->why)
         failure->first_ms = now_of(work);
@@ -29,12 +28,7 @@ void work_fail(struct tier_work *work, enum tier_task kind, struct str why)
     mem_free(failure->why);
     failure->why = mem_copy_str(why);
 
-    int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
-    int64_t ms = work->backoff_ms[kind]
-                     ? 2 * work->backoff_ms[kind]
-                     : span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
-    ms = ms < most ? ms : most;
-    work->backoff_ms[kind] = ms > 1 ? ms : 1;
+    work->backoff_ms[kind] = tiers_next_backoff_ms(work->tiers, work->backoff_ms[kind]);
     work->due_ms[kind] = now_of(work) + work->backoff_ms[kind];
 }
 

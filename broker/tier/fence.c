@@ -182,6 +182,7 @@ static void suspect_newest_segments(struct tiers *tiers)
         work->suspects_newest = true;
         work->idle.holds = false;
     }
+    backups_suspect_all(tiers);
 }
 
 static void take_listing(struct tiers *tiers)

@@ -18,7 +18,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     tiers->is_reporting = false;
     if (err || response->error_code)
         tiers->report_ms = env_now(tiers->runtime->env) + RETRY_MS;
-    if (!tiers->runtime->closing && !list_empty(&tiers->reporting))
+    if (!tiers->runtime->closing && (!list_empty(&tiers->reporting) || backups_have_report(tiers)))
         tiers_go_soon(tiers);
 }
 
@@ -43,7 +43,7 @@ void tiers_report(struct tiers *tiers)
     struct arena arena = {0};
     int32_t count = 0;
     if (tiers->is_reporting || env_now(tiers->runtime->env) < tiers->report_ms ||
-        (list_empty(&tiers->reporting) && !tiers->deletions.count))
+        (list_empty(&tiers->reporting) && !tiers->deletions.count && !backups_have_report(tiers)))
         return;
     struct update_tier_request *request = wire_new(&arena, update_tier_request);
     list_each(&tiers->reporting, link)
@@ -56,9 +56,10 @@ void tiers_report(struct tiers *tiers)
             put_partition(work, &arena, &request->partitions.items[request->partitions.count++]);
     }
     deletions_put_swept(tiers, &arena, request);
+    bool has_backups = backups_put_reports(tiers, &arena, request);
     request->broker_id = tiers->runtime->id;
     request->broker_epoch = tiers->replicas->broker_epoch;
-    tiers->is_reporting = request->partitions.count > 0 || request->swept.count > 0;
+    tiers->is_reporting = request->partitions.count > 0 || request->swept.count > 0 || has_backups;
     if (tiers->is_reporting)
         channel_call(tiers->quorum, &(struct call){on_reported, tiers, API_UPDATE_TIER, 0, REPORT_MS},
                      request);

@@ -88,6 +88,9 @@ void tiers_pass_now(struct tiers *tiers)
 
 static void go(struct tiers *tiers)
 {
+    tiers->backups.goes_first = !tiers->backups.goes_first;
+    if (tiers->backups.goes_first)
+        backups_start_tasks(tiers);
     while (!list_empty(&tiers->due) && tiers->slots.count < tiers->slot_limit) {
         struct tier_work *work = container_of(tiers->due.next, struct tier_work, in_due);
         list_unlink(&work->in_due);
@@ -96,6 +99,7 @@ static void go(struct tiers *tiers)
     }
     readbacks_start(tiers);
     work_share_quota(tiers);
+    backups_start_tasks(tiers);
     tiers_report(tiers);
 }
 
@@ -104,7 +108,7 @@ static void on_soon(struct timer *timer)
     go(container_of(timer, struct tiers, soon));
 }
 
-static void arm_pass(struct tiers *tiers)
+void tiers_arm_pass(struct tiers *tiers)
 {
     int64_t ms = config_int(tiers->runtime->config, "remote.log.manager.task.interval.ms");
     int64_t upload_ms =
@@ -139,13 +143,15 @@ static void on_pass(struct timer *timer)
         retention_without_store(work);
         work_make_due(work);
     }
+    backups_pass(tiers);
     deletions_review(tiers);
     searches_review(tiers, false);
     go(tiers);
     list_each(&tiers->all, link)
         work_note_if_idle(container_of(link, struct tier_work, in_all));
-    if (!list_empty(&tiers->all) || !list_empty(&tiers->searches) || has_deletions(tiers))
-        arm_pass(tiers);
+    if (!list_empty(&tiers->all) || !list_empty(&tiers->searches) || has_deletions(tiers) ||
+        backups_need_passes(tiers))
+        tiers_arm_pass(tiers);
 }
 
 static void on_retry(struct timer *timer)
@@ -170,7 +176,7 @@ static void on_change(void *owner, struct partition *partition)
         checkpoints_sample(work);
     work_make_due(work);
     tiers_go_soon(tiers);
-    arm_pass(tiers);
+    tiers_arm_pass(tiers);
 }
 
 static void on_leave(void *owner, struct partition *partition)
@@ -225,9 +231,17 @@ static void on_wish(void *owner, struct partition *partition)
 
 void tiers_init(struct tiers *tiers)
 {
-    tiers->hooks =
-        (struct tier_hooks){tiers,         on_change,   on_leave,        on_wish,          cache_read,
-                            cache_aborted, search_time, tier_chunk_keep, work_is_uploading};
+    tiers->hooks = (struct tier_hooks){.owner = tiers,
+                                       .on_change = on_change,
+                                       .on_leave = on_leave,
+                                       .on_wish = on_wish,
+                                       .read = cache_read,
+                                       .aborted = cache_aborted,
+                                       .search = search_time,
+                                       .keep = tier_chunk_keep,
+                                       .is_uploading = work_is_uploading,
+                                       .on_backup_change = backups_on_change,
+                                       .on_backup_leave = backups_on_leave};
     tiers->replicas->tier_hooks = &tiers->hooks;
     tiers->store = tiers->runtime->env->store;
     tiers->pass.fire = on_pass;
@@ -241,6 +255,7 @@ void tiers_init(struct tiers *tiers)
     list_init(&tiers->reporting);
     list_init(&tiers->searches);
     list_init(&tiers->readbacks);
+    backups_init(tiers);
     tiers_configure(tiers);
 }
 
@@ -273,6 +288,9 @@ static bool has_segments(const struct image *image)
     const struct config_set *set;
     const char *text;
     struct tier_state state;
+    if (image_restore_point(image).bytes > 0)
+        return true;
+
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
         for (size_t i = 0; set->type == RESOURCE_TIER && map_next(&set->values, &i, &text);)
             if (tier_state_parse(str_of(text), &state) && state.head.sequence)
@@ -293,7 +311,7 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
 {
     char key[TIER_INDEX_KEY];
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_DELETED)
-        arm_pass(tiers);
+        tiers_arm_pass(tiers);
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER)
         fence_refresh(tiers);
     if (record->type == META_BROKER || (record->type == META_CONFIG && record->config.type == RESOURCE_TIER))
@@ -302,6 +320,12 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC &&
         str_is(record->config.key, REGISTRY_MANAGED))
         checkpoints_hurry(tiers);
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_BACKUP) {
+        tiers->fence.view.has_changes |= record->config.name.size > 0;
+        if (str_is(record->config.key, BACKUP_KEY_POINT))
+            note_store_use(tiers);
+        backups_on_record(tiers, record);
+    }
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     note_store_use(tiers);
@@ -319,8 +343,8 @@ void tiers_refresh(struct tiers *tiers)
     probe_begin(tiers);
     fence_refresh(tiers);
     checkpoints_refresh(tiers);
-    if (has_deletions(tiers))
-        arm_pass(tiers);
+    if (has_deletions(tiers) || backups_need_passes(tiers))
+        tiers_arm_pass(tiers);
 }
 
 enum final_checkpoint tiers_stop(struct tiers *tiers)
@@ -340,6 +364,7 @@ void tiers_free(struct tiers *tiers)
     searches_review(tiers, true);
     deletions_free(tiers);
     checkpoints_free(tiers);
+    backups_free(tiers);
     fence_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
@@ -357,6 +382,7 @@ void tiers_check(const struct tiers *tiers)
     verify(tiers->memory->index_bytes >= 0);
     checkpoints_check(tiers);
     fence_check(tiers);
+    backups_check(tiers);
     list_each(&tiers->all, link) {
         const struct tier_work *work = container_of(link, struct tier_work, in_all);
         const struct partition *partition = work->partition;

@@ -12,6 +12,8 @@
  *     readback.h  the check of remote segments before their local copy is deleted
  *     search.c    ListOffsets by time
  *     checkpoints.h  what `cairn restore` needs besides the segments
+ *     backups.h   the backup of partitions that are not tiered
+ *     cut.h       what a restore makes of the checkpoints
  *
  * ORDER. Upload, commit in the metadata, read back, and only then delete locally. Retention commits the new
  * start, and only then deletes objects. Every call to the store is a job on a thread of its own, so a store
@@ -28,6 +30,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "broker/replica/traffic.h"
+#include "broker/tier/backups.h"
 #include "broker/tier/checkpoints.h"
 #include "broker/tier/fence.h"
 #include "protocol/tier_stuck.h"
@@ -111,6 +114,7 @@ struct tiers {
     bool is_deleting;
 
     struct checkpoints checkpoints;
+    struct backups backups;
     struct list searches;
     struct tier_slots search_slots;
 

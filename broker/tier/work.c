@@ -5,7 +5,6 @@
 #include "common/bugs.h"
 
 enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
-enum { TURN_SECONDS = 2, TURN_BYTES_MIN = 1 << 20 };
 
 static int64_t now_of(const struct tier_work *work)
 {
@@ -109,16 +108,7 @@ static void run_task(struct job *job)
 
 static void on_local_fault(struct tier_work *work, enum err err, int64_t offset)
 {
-    struct partition *partition = work->partition;
-    if (!work->backoff_ms[TASK_UPLOAD])
-        log_event(partition->replicas->logger, LOG_ERROR, "tier",
-                  "cannot read a local segment for its upload; retrying",
-                  "topic=%s partition=%d offset=%lld error=\"%s\"", partition->topic, partition->index,
-                  (long long)offset, err_text(err));
-    if (err == ERR_IO)
-        partition_fail_dir(partition, err);
-    else if (!err_may_pass(err))
-        partition_suspect(partition, offset, offset + 1);
+    tiers_on_local_fault(work->partition, err, offset, !work->backoff_ms[TASK_UPLOAD]);
 }
 
 static void take_upload(struct tier_work *work, struct task *task)
@@ -247,24 +237,9 @@ static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
 
 static void describe_upload(struct tier_work *work, struct tier_upload *upload)
 {
-    const struct partition *partition = work->partition;
-    const struct plog *log = partition->log;
-    struct env *env = work->tiers->runtime->env;
-    for (size_t i = 0; i < log->epochs.list.count; i++)
-        vec_push(&upload->epochs.list, log->epochs.list.items[i]);
     if (work->index && tier_index_segment(work->index)->end == upload->base)
         buf_put(&upload->producers, work->producers.data, work->producers.size);
-    upload->disk = log->disk;
-    plog_snapshot_path(log, upload->slice.base, upload->snapshot_path);
-    upload->forget_before_ms =
-        replicas_wall(partition->replicas) - span_of(setting(work, "producer.id.expiration.ms"));
-    upload->promoted_epoch = log->config.promoted_epoch;
-    upload->chunk_bytes = (int32_t)setting(work, "remote.log.chunk.bytes");
-    upload->page_segments = (int32_t)setting(work, "remote.log.index.page.segments");
-    upload->name.generation = image_tier_generations(work->tiers->view->image).ids[0];
-    upload->name.leader_epoch = work->leader_epoch;
-    upload->name.uploaded_ms = env_wall(env) > 0 ? env_wall(env) : 0;
-    env->ops->random(env, &upload->name.id, sizeof upload->name.id);
+    tiers_describe_upload(work->tiers, work->partition, upload);
 }
 
 /* Under the copy quota, partitions upload in the order in which they began to wait. */
@@ -278,15 +253,6 @@ static bool may_use_quota(struct tier_work *work)
     if (!work->in_quota.next)
         list_push(work->has_turn ? tiers->awaiting_quota.next : &tiers->awaiting_quota, &work->in_quota);
     return false;
-}
-
-/* A segment that took a minute of the quota would make all other partitions wait for that long. */
-static int32_t upload_bytes_max(const struct tier_work *work)
-{
-    int64_t most = setting(work, "remote.log.segment.bytes");
-    int64_t quota = setting(work, "remote.log.manager.copy.max.bytes.per.second");
-    quota = quota > TURN_BYTES_MIN / TURN_SECONDS ? quota : TURN_BYTES_MIN / TURN_SECONDS;
-    return (int32_t)(quota < most / TURN_SECONDS ? quota * TURN_SECONDS : most);
 }
 
 static bool plan_upload(struct tier_work *work, struct task *task)
@@ -309,7 +275,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
         return false;
     work->has_turn = false;
     list_unlink(&work->in_quota);
-    struct plog_want want = {upload->base, upload->limit, upload_bytes_max(work), true, false};
+    struct plog_want want = {upload->base, upload->limit, tiers_upload_bytes_max(work->tiers), true, false};
     enum err err = plog_read(log, &want, &upload->slice);
     if (!err && upload->slice.size)
         err =

@@ -94,8 +94,19 @@ void tiers_count_for(struct tiers *tiers, const struct partition *partition, enu
 void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why);
 void tiers_describe_error(enum err err, const struct buf *why, struct buf *out); /* Appends. */
 void tiers_go_soon(struct tiers *tiers);
+void tiers_arm_pass(struct tiers *tiers); /* Passes follow one another while there is anything to look at. */
 void tiers_pass_now(struct tiers *tiers); /* Looks at all partitions without waiting for the next pass. */
 int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *generations); /* How many. */
+
+/* ---- uploads.c: what tiered storage and the backup share ---- */
+
+int32_t tiers_upload_bytes_max(const struct tiers *tiers);
+/* Fills in what comes from the log and the configs. The slice is read, and the partition's loop paused. */
+void tiers_describe_upload(const struct tiers *tiers, const struct partition *partition,
+                           struct tier_upload *upload);
+/* The local log cannot be read at this offset. `is_first`: the last attempt has not failed. */
+void tiers_on_local_fault(struct partition *partition, enum err err, int64_t offset, bool is_first);
+int64_t tiers_next_backoff_ms(const struct tiers *tiers, int64_t last_ms); /* 0: there was none. */
 
 /* ---- work.c ---- */
 

@@ -5,6 +5,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/data/fetch_api.h"
+#include "broker/replica/backed_up.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
@@ -86,7 +87,7 @@ static void move_start(const struct request *request, struct partition *partitio
         offset++;
     if (partition->tier)
         tiered_want_start(partition, offset);
-    else
+    else if (!backed_up_delays_start(partition, offset))
         plog_cut_start(partition->log, offset);
     partition_touch(partition);
 }

@@ -60,7 +60,7 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
                              .wall_ms = env_wall(api->runtime->env)};
     struct append_result result;
     /* `cairn restore` keeps or aborts a transaction by this time, so all its markers need the same. */
-    if (partition->tier && marker->decision_timestamp >= 0)
+    if ((partition->tier || partition->backup) && marker->decision_timestamp >= 0)
         how.wall_ms = span_of(marker->decision_timestamp);
     txn_marker_write(marker->producer_id, marker->producer_epoch,
                      (struct txn_marker){marker->transaction_result, marker->coordinator_epoch}, how.wall_ms,

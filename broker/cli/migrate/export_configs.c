@@ -1,6 +1,7 @@
 /* export_configs.c - see export_configs.h. */
 #include "broker/cli/migrate/export_configs.h"
 
+#include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
@@ -143,6 +144,8 @@ const char *export_config_fault(int32_t type, const char *key, struct str *value
     if (type == RESOURCE_TOPIC && strcmp(key, REGISTRY_MANAGED) == 0)
         return "Kafka 4.3 has no schema registry. The topic keeps its records, and Confluent's registry can "
                "serve them";
+    if (strcmp(key, BACKUP_ENABLE) == 0)
+        return "Kafka has no backup";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)
         return NULL;
     if (type == RESOURCE_BROKER && key_fault(key))

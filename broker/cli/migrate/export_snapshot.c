@@ -377,6 +377,7 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_TIER_CLUSTER:
     case RESOURCE_TIER_DELETED:
     case RESOURCE_BALANCER:
+    case RESOURCE_BACKUP:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(

@@ -3,7 +3,8 @@
  *
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
  *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
- *   restore_cut.c      the cut, each partition's segments, and the group offsets
+ *   restore_cut.c      the cut and each partition's segments (broker/tier/cut.h)
+ *   restore_groups.c   the group offsets
  *   restore_missing.c  what the store lacks, in words
  *   restore_schemas.c  the schema registry
  *   restore_image.c    the new cluster's metadata
@@ -28,25 +29,15 @@
 #include "broker/cli/migrate/import.h"
 #include "broker/metadata/kraft_records.h"
 #include "broker/metadata/tiers.h"
-#include "broker/tier/checkpoint.h"
-#include "storage/tier_cut.h"
+#include "broker/tier/cut.h"
 
-#define RESTORE_MISSING "MISSING: " /* Begins each difference that is about a lost object. */
-#define OFFSETS_TOPIC "__consumer_offsets"
-
-struct loaded_checkpoint {
-    struct checkpoint_name name;
-    struct buf bytes;
-    struct tier_checkpoint content; /* Its stamp has been advanced by the renewals. */
-};
+#define RESTORE_MISSING CUT_MISSING /* Begins each difference that is about a lost object. */
+#define OFFSETS_TOPIC BACKUP_OFFSETS_TOPIC
 
 struct restore_source {             /* One generation of one cluster. */
     char cluster[TIER_CLUSTER_MAX]; /* As keys spell it. */
     uint64_t generation;
-    VEC(struct loaded_checkpoint) checkpoints; /* The intact ones. */
-    const struct tier_checkpoint *metadata;    /* The newest of them; NULL: there is none. */
-    VEC(int32_t) writers;                      /* Brokers that have written any object there. */
-    int64_t newest_ms;
+    struct checkpoint_set set;
     struct findings findings; /* Damaged objects, as differences. */
     int32_t other_copies;     /* Of the chosen one: its cluster's generations that it does not continue. */
 };
@@ -66,7 +57,8 @@ struct restore_plan {
     int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
     struct import_plan metadata;   /* With what differs from the source. */
     struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
-    bool has_gaps; /* A partition has several entries in `locals`, one after another: see tier_runs. */
+    bool has_gaps;    /* A partition has several entries in `locals`, one after another: see tier_runs. */
+    bool has_backups; /* The same holds for those that are backed up, which are copied whole. */
     struct tier_checkpoint schemas; /* What goes into _schemas, if its kind is CHECKPOINT_SCHEMAS. */
     struct buf bytes;               /* All of it, encoded. */
 };
@@ -89,6 +81,7 @@ struct restore_draft {
     const struct restore_source *source;
     struct image *image; /* Becomes the new cluster's. */
     struct findings findings;
+    struct cut cut; /* Its `set` is NULL until restore_cut_make(). The plan borrows texts from it. */
     struct restore_plan plan;
     struct buf schemas; /* The records of plan.schemas. */
     bool adds_registry; /* No checkpoint has _schemas: see restore_schemas_add_topic(). */
@@ -113,8 +106,10 @@ void restore_source_free(struct restore_source *source);
 bool restore_history_read(struct restore *restore, struct restore_history *history); /* It needs `plan`. */
 
 /* ---- restore_cut.c ---- */
-bool restore_is_tiered(const struct image *image, const struct topic *topic);
 bool restore_cut_make(struct restore *restore, struct restore_draft *draft); /* Sets cut_ms and `locals`. */
+
+/* ---- restore_groups.c ---- */
+bool restore_groups_choose(struct restore *restore, struct restore_draft *draft); /* The cut's last step. */
 
 /* ---- restore_missing.c ---- */
 struct restored_partition {

@@ -4,7 +4,7 @@
 #include "common/cursor.h"
 
 enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, CRC_BYTES = 4 };
-enum { PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, PLAN_VERSION_SCHEMAS = 3 };
+enum { PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, PLAN_VERSION_SCHEMAS = 3, PLAN_VERSION_BACKUPS = 4 };
 
 void restore_plan_free(struct restore_plan *plan)
 {
@@ -18,6 +18,8 @@ void restore_plan_free(struct restore_plan *plan)
 /* The lowest that can hold it, so that as many versions of Cairn as possible can read it. */
 static uint16_t version_of(const struct restore_plan *plan)
 {
+    if (plan->has_backups)
+        return PLAN_VERSION_BACKUPS;
     if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
         return PLAN_VERSION_SCHEMAS;
     return plan->has_gaps ? PLAN_VERSION_GAPS : PLAN_VERSION;
@@ -50,7 +52,9 @@ void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
     buf_put_u64(out, (uint64_t)plan->cut_ms);
     buf_put_u32(out, (uint32_t)plan->leader_epoch);
     put_checkpoint(out, &plan->locals);
-    if (version_of(plan) == PLAN_VERSION_SCHEMAS)
+    if (plan->has_backups)
+        buf_put_u8(out, plan->schemas.kind == CHECKPOINT_SCHEMAS);
+    if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
         put_checkpoint(out, &plan->schemas);
     import_plan_encode(&plan->metadata, out);
     buf_put_u32(out, crc32c(0, out->data, out->size));
@@ -65,7 +69,8 @@ enum err restore_plan_decode(struct restore_plan *plan)
     struct cursor in = cursor_of(bytes->data, size);
     uint16_t version = cursor_u32(&in) == PLAN_MAGIC ? cursor_u16(&in) : 0;
     plan->has_gaps = version == PLAN_VERSION_GAPS;
-    if (version < PLAN_VERSION || version > PLAN_VERSION_SCHEMAS)
+    plan->has_backups = version == PLAN_VERSION_BACKUPS;
+    if (version < PLAN_VERSION || version > PLAN_VERSION_BACKUPS)
         return ERR_UNSUPPORTED;
     plan->generation = cursor_u64(&in);
     plan->source_generation = cursor_u64(&in);
@@ -73,7 +78,8 @@ enum err restore_plan_decode(struct restore_plan *plan)
     plan->cut_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
     plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
     enum err err = take_checkpoint(&in, &plan->locals);
-    if (!err && version == PLAN_VERSION_SCHEMAS)
+    bool has_schemas = plan->has_backups ? cursor_u8(&in) != 0 : version == PLAN_VERSION_SCHEMAS;
+    if (!err && has_schemas)
         err = take_checkpoint(&in, &plan->schemas);
     struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};
     return err ? err : import_plan_decode(&plan->metadata, &rest);

@@ -12,16 +12,16 @@ static void note_own(const struct restore *restore, const struct restore_source 
                      struct restore_history *history)
 {
     history->started = true;
-    history->stale |= own->newest_ms - restore->plan.made_ms > STALE_MS;
+    history->stale |= own->set.newest_ms - restore->plan.made_ms > STALE_MS;
 
-    for (size_t i = 0; i < own->writers.count; i++)
-        history->took_part |= own->writers.items[i] == restore->node.node_id;
+    for (size_t i = 0; i < own->set.writers.count; i++)
+        history->took_part |= own->set.writers.items[i] == restore->node.node_id;
 }
 
 static void note_source(const struct restore *restore, const struct restore_source *source,
                         struct restore_history *history)
 {
-    int64_t missed_ms = source->newest_ms - restore->plan.made_ms;
+    int64_t missed_ms = source->set.newest_ms - restore->plan.made_ms;
 
     history->stale |= missed_ms > STALE_MS;
     if (missed_ms > history->missed_ms)

@@ -81,7 +81,7 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
 
 static void set_brokers(struct restore_draft *draft, const broker_list *brokers)
 {
-    const struct image *old = draft->source->metadata->image;
+    const struct image *old = draft->source->set.metadata->image;
     const struct image_broker *broker;
     for (size_t at = 0; map_next(&old->brokers, &at, &broker);)
         image_apply(draft->image,
@@ -123,7 +123,7 @@ static struct id_list place(const struct meta_partition *old, const broker_list 
 
 static void set_partitions(struct restore_draft *draft, const broker_list *brokers)
 {
-    const struct image *old = draft->source->metadata->image;
+    const struct image *old = draft->source->set.metadata->image;
     bool has_eligible = image_feature(old, "eligible.leader.replicas.version") > 0;
     const struct topic *topic;
     size_t turn = 0;
@@ -185,7 +185,7 @@ static void promote(struct restore_draft *draft, const struct topic *topic)
 
 static void review_topics(struct restore_draft *draft)
 {
-    const struct image *old = draft->source->metadata->image;
+    const struct image *old = draft->source->set.metadata->image;
     const struct topic *topic;
     char id[UUID_TEXT];
     for (size_t at = 0; map_next(&old->topics, &at, &topic);) {
@@ -218,7 +218,7 @@ static void drop_node_record(void *context, const struct meta_record *record)
 static void suspend_listener_marks(struct restore_draft *draft)
 {
     const struct config_set *set;
-    for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
+    for (size_t at = 0; map_next(&draft->source->set.metadata->image->configs, &at, &set);)
         for (const char *const *key = dynamic_marked_keys; set->type == RESOURCE_BROKER && *key; key++) {
             const char *value = listener_intended_value(&set->values, *key);
             if (value)
@@ -253,7 +253,7 @@ static void set_generations(struct restore_draft *draft)
     /* Set in a restored source, it would let this copy delete the objects of that source. */
     const char *key = "remote.log.storage.delete.restored.enable";
     const struct config_set *set;
-    for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
+    for (size_t at = 0; map_next(&draft->source->set.metadata->image->configs, &at, &set);)
         if (set->type == RESOURCE_BROKER)
             restore_image_set(draft->image, RESOURCE_BROKER, set->name, key, NULL);
     suspend_listener_marks(draft);
@@ -263,7 +263,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
 {
     broker_list brokers = {0};
     bool good =
-        list_brokers(restore, draft->source->metadata->image, &brokers) && choose_epoch(restore, draft);
+        list_brokers(restore, draft->source->set.metadata->image, &brokers) && choose_epoch(restore, draft);
     if (good) {
         /* Logs of two plans then never pass for one another: the follower gets the leader's snapshot. */
         draft->image->next_offset += 2 + (int64_t)(draft->plan.generation % OFFSET_SPREAD);
@@ -271,7 +271,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         set_brokers(draft, &brokers);
         set_partitions(draft, &brokers);
         review_topics(draft);
-        image_each_record(draft->source->metadata->image, drop_node_record, draft);
+        image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {
             struct voters_record_voter *voter = &restore->voters->voters.items[i];

@@ -76,8 +76,9 @@ void restore_missing_segments(struct findings *findings, const struct restored_p
 
 static bool has_checkpoint(const struct restore_source *source, enum checkpoint_kind kind, uint64_t id)
 {
-    for (size_t i = 0; i < source->checkpoints.count; i++)
-        if (source->checkpoints.items[i].name.kind == kind && source->checkpoints.items[i].name.id == id)
+    for (size_t i = 0; i < source->set.checkpoints.count; i++)
+        if (source->set.checkpoints.items[i].name.kind == kind &&
+            source->set.checkpoints.items[i].name.id == id)
             return true;
     return false;
 }
@@ -98,7 +99,7 @@ static void check_round(struct findings *findings, const struct restore_source *
                         "the newest state checkpoint of broker %d, so group offsets and the cut may be older",
                         name->broker_id);
     if (renews[CHECKPOINT_METADATA] &&
-        loaded->content.stamp.metadata_offset > source->metadata->stamp.metadata_offset)
+        loaded->content.stamp.metadata_offset > source->set.metadata->stamp.metadata_offset)
         findings_differ(
             findings,
             RESTORE_MISSING
@@ -113,7 +114,7 @@ static void check_topics(struct findings *findings, const struct image *image,
     for (size_t i = 0; i < state->topics.count; i++) {
         const struct checkpoint_topic *listed = &state->topics.items[i];
         const struct topic *topic = image_topic_by_id(image, listed->id);
-        int32_t count = topic && restore_is_tiered(image, topic) ? topic->partition_count : 0;
+        int32_t count = topic && image_is_uploaded(image, topic) ? topic->partition_count : 0;
         if (count < listed->partition_count)
             findings_differ(findings,
                             RESTORE_MISSING "no metadata checkpoint has partitions %d to %d of the tiered "
@@ -125,13 +126,13 @@ static void check_topics(struct findings *findings, const struct image *image,
 
 void restore_missing_checkpoints(struct findings *findings, const struct restore_source *source)
 {
-    const struct tier_checkpoint *newest = source->metadata;
+    const struct tier_checkpoint *newest = source->set.metadata;
     struct checkpoint_name last_round = {.broker_id = -1};
     char time[TIME_TEXT];
 
     /* They were loaded broker by broker, newest first. */
-    for (size_t i = 0; i < source->checkpoints.count; i++) {
-        const struct loaded_checkpoint *loaded = &source->checkpoints.items[i];
+    for (size_t i = 0; i < source->set.checkpoints.count; i++) {
+        const struct loaded_checkpoint *loaded = &source->set.checkpoints.items[i];
         if (loaded->name.broker_id != last_round.broker_id)
             last_round = loaded->name;
         if (loaded->name.sequence == last_round.sequence)
@@ -150,8 +151,8 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
                             loaded->name.broker_id);
     }
 
-    check_topics(findings, source->metadata->image, newest);
-    if (newest != source->metadata)
+    check_topics(findings, source->set.metadata->image, newest);
+    if (newest != source->set.metadata)
         findings_differ(findings, "the metadata is that of %s; later changes are missing from the store",
-                        restore_time_print(source->metadata->stamp.written_ms, time));
+                        restore_time_print(source->set.metadata->stamp.written_ms, time));
 }

@@ -147,7 +147,7 @@ static bool make_plan(struct restore *restore)
     bool adds_registry = restore_schemas_add_topic(restore, &source);
     struct restore_draft draft = {.source = &source,
                                   .adds_registry = adds_registry,
-                                  .image = image_clone(source.metadata->image),
+                                  .image = image_clone(source.set.metadata->image),
                                   .findings = source.findings,
                                   .plan = {.generation = random_number(),
                                            .source_generation = source.generation,
@@ -161,9 +161,12 @@ static bool make_plan(struct restore *restore)
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
-        good = restore_guards_check_dropped(restore, source.metadata->image) && restore_guards_check(restore);
+        good = restore_guards_check_dropped(restore, source.set.metadata->image) &&
+               restore_guards_check(restore);
     }
     restore_plan_free(&draft.plan);
+    if (draft.cut.set)
+        cut_free(&draft.cut);
     buf_free(&draft.schemas);
     image_free(draft.image);
     findings_free(&draft.findings);

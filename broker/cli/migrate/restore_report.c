@@ -8,8 +8,8 @@
 #include <time.h>
 
 struct totals {
-    int64_t topics, tiered, users, configs, offsets, bytes;
-    finding_list empty;   /* Topics that are not tiered; the names are borrowed. */
+    int64_t topics, tiered, backed_up, users, configs, offsets, bytes;
+    finding_list empty;   /* Topics that are not uploaded; the names are borrowed. */
     finding_list missing; /* The differences about lost objects; borrowed too. */
     finding_list unexamined;
 };
@@ -37,10 +37,11 @@ static struct totals count(const struct restore_plan *plan)
         if (topic_is_internal(str_of(topic->name)))
             continue;
         totals.topics++;
-        totals.tiered += restore_is_tiered(image, topic);
+        totals.tiered += image_is_tiered(image, topic);
+        totals.backed_up += image_is_backed_up(image, str_of(topic->name));
         bool has_schemas =
             plan->schemas.kind == CHECKPOINT_SCHEMAS && uuid_eq(topic->id, plan->schemas.schemas_topic);
-        if (!restore_is_tiered(image, topic) && !has_schemas)
+        if (!image_is_uploaded(image, topic) && !has_schemas)
             vec_push(&totals.empty, topic->name);
         for (int32_t i = 0; i < topic->partition_count; i++) {
             struct tier_state state = image_tier_state(image, str_of(topic->name), i);
@@ -87,7 +88,8 @@ static void print_json(const struct restore *restore, const struct restore_plan 
         table_of(restore->node.args,
                  "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
                  "tiered_topics bytes configs acls users group_offsets local_partitions "
-                 "local_bytes aborted_transactions empty_topics differences refusals missing not_examined");
+                 "local_bytes aborted_transactions empty_topics differences refusals missing not_examined "
+                 "backed_up_topics");
     const int64_t numbers[] = {plan->cut_ms,        restore->now_ms - plan->cut_ms,
                                plan->made_ms,       totals->topics,
                                totals->tiered,      totals->bytes,
@@ -108,6 +110,10 @@ static void print_json(const struct restore *restore, const struct restore_plan 
     import_report_put_list(&table, &restore->node.findings.refusals);
     import_report_put_list(&table, &totals->missing);
     import_report_put_list(&table, &totals->unexamined);
+    if (image)
+        table_int(&table, totals->backed_up);
+    else
+        table_text(&table, STR_NULL);
     table_print(&table);
 }
 
@@ -134,8 +140,11 @@ static void print_text(const struct restore *restore, const struct totals *total
     printf("Node %d of cluster %s, from generation %016llx\n", restore->node.node_id, image->cluster_id,
            (unsigned long long)plan->source_generation);
     print_cut(restore, totals);
-    printf("  Topics         %lld, of which %lld are tiered, with %s\n", (long long)totals->topics,
-           (long long)totals->tiered, size_print(totals->bytes, size));
+    printf("  Topics         %lld, of which %lld are tiered", (long long)totals->topics,
+           (long long)totals->tiered);
+    if (totals->backed_up)
+        printf(" and %lld backed up", (long long)totals->backed_up);
+    printf(", with %s\n", size_print(totals->bytes, size));
     printf("  Configs        %lld\n  ACLs           %lld\n  SCRAM users    %lld\n  Group offsets  %lld\n",
            (long long)totals->configs, (long long)image->acls.count, (long long)totals->users,
            (long long)totals->offsets);
@@ -143,7 +152,7 @@ static void print_text(const struct restore *restore, const struct totals *total
         printf("  Plan           made by node %d at %s\n", plan->metadata.node_id,
                restore_time_print(plan->made_ms, time));
     if (totals->empty.count)
-        printf("Not tiered, so restored without records:\n");
+        printf("Not tiered or backed up, so restored without records:\n");
     import_report_print_list(stdout, "  - ", &totals->empty);
     if (plan->metadata.findings.differences.count)
         printf("Notes:\n");

@@ -39,7 +39,7 @@ static struct id_list choose_replicas(const struct config *config, const struct 
 bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source)
 {
     const struct config *config = &restore->node.config;
-    struct image *image = source->metadata->image;
+    struct image *image = source->set.metadata->image;
     if (image_topic(image, STR(REGISTRY_TOPIC)) || !may_have_had_registry(config, image))
         return false;
 
@@ -66,8 +66,8 @@ static const struct tier_checkpoint *find_newest(const struct restore_source *so
 {
     const struct tier_checkpoint *newest = NULL;
 
-    for (size_t i = 0; i < source->checkpoints.count; i++) {
-        const struct tier_checkpoint *checkpoint = &source->checkpoints.items[i].content;
+    for (size_t i = 0; i < source->set.checkpoints.count; i++) {
+        const struct tier_checkpoint *checkpoint = &source->set.checkpoints.items[i].content;
         if (checkpoint->kind == CHECKPOINT_SCHEMAS && uuid_eq(checkpoint->schemas_topic, topic_id) &&
             (!newest || checkpoint->stamp.confirmed_ms > newest->stamp.confirmed_ms))
             newest = checkpoint;
@@ -96,8 +96,8 @@ static void load(struct findings *findings, const struct tier_checkpoint *checkp
 /* An object that names the schemas has also renewed them, unless they are absent. */
 static bool names_later_schemas(const struct restore_source *source, const struct tier_checkpoint *newest)
 {
-    for (size_t i = 0; i < source->checkpoints.count; i++) {
-        const struct tier_checkpoint *other = &source->checkpoints.items[i].content;
+    for (size_t i = 0; i < source->set.checkpoints.count; i++) {
+        const struct tier_checkpoint *other = &source->set.checkpoints.items[i].content;
 
         /* Metadata is renewed even in a round that goes without the registry. */
         if (other->kind != CHECKPOINT_METADATA && other->renews[CHECKPOINT_SCHEMAS] &&
@@ -137,7 +137,7 @@ static void put_record(void *context, const struct registry_record *record)
 void restore_schemas_choose(struct restore_draft *draft)
 {
     const struct topic *topic = image_topic(draft->image, STR(REGISTRY_TOPIC));
-    if (!topic || restore_is_tiered(draft->image, topic))
+    if (!topic || image_is_uploaded(draft->image, topic))
         return;
     if (!topic_is_registry_managed(draft->image, STR(REGISTRY_TOPIC))) {
         findings_differ(&draft->findings, "the schemas are not restored, since " REGISTRY_TOPIC

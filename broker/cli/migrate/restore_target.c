@@ -24,7 +24,7 @@ enum { SEGMENT_BYTES = 64 << 20, BATCH_BYTES = 256 * 1024, OFFSET_VALUE_VERSION 
 struct target {
     struct import_dir *dir;
     int marker; /* Its descriptor. */
-    VEC(struct checkpoint_entry) ends;
+    VEC(struct checkpoint_entry) starts, ends;
 };
 
 static const char *join(struct restore *restore, const char *dir, const char *name)
@@ -144,6 +144,8 @@ static bool write_offsets_files(struct restore *restore, const struct target *ta
     if (!err)
         err = log_dir_checkpoint(&dir, CHECKPOINT_WATERMARK, target->ends.items, target->ends.count, true);
     if (!err)
+        err = log_dir_checkpoint(&dir, CHECKPOINT_START, target->starts.items, target->starts.count, true);
+    if (!err)
         err = log_dir_mark_clean(&dir, broker->epoch);
     mem_free(dir.path);
     return report(restore, err, target->dir->target);
@@ -207,6 +209,8 @@ static bool close_log(struct restore *restore, struct local_log *local, enum err
     err = err ? err : plog_flush_now(log, true);
     vec_push(&local->target->ends,
              ((struct checkpoint_entry){local->topic->name, local->index, log->end_offset}));
+    vec_push(&local->target->starts,
+             ((struct checkpoint_entry){local->topic->name, local->index, log->start_offset}));
     plog_close(log);
     return report(restore, err, local->path);
 }
@@ -226,7 +230,8 @@ static bool write_tail(struct restore *restore, struct target *target,
     struct tier_tail tail = {
         .kept = image_tier_state(plan->metadata.image, str_of(local.topic->name), entry->index),
         .cut_ms = plan->cut_ms,
-        .leader_epoch = plan->leader_epoch};
+        .leader_epoch = plan->leader_epoch,
+        .is_backup = image_is_backed_up(plan->metadata.image, str_of(local.topic->name))};
     struct tier_access access;
     tier_place_cluster(&place, plan->metadata.image->cluster_id);
     tier_access_init(&access, restore->store, &place, &entry->state);
@@ -386,6 +391,7 @@ bool restore_target_write(struct restore *restore)
         good = good && finish(restore, &targets[i]);
         if (targets[i].marker >= 0)
             close(targets[i].marker);
+        vec_free(&targets[i].starts);
         vec_free(&targets[i].ends);
     }
     return good;

@@ -1,0 +1,181 @@
+/* backups.c - see backups.h. */
+#include "broker/controller/backups.h"
+
+#include "broker/metadata/levels.h"
+#include "protocol/kafka_error.h"
+
+#include <stdio.h>
+
+static void set_cluster_key(struct controller *controller, const char *key, const char *value)
+{
+    const char *now = image_config(controller->image, RESOURCE_BACKUP, STR(""), key);
+    bool is_same = now && value ? strcmp(now, value) == 0 : now == value;
+    if (!is_same)
+        controller_set_config(controller, RESOURCE_BACKUP, STR(""), str_of(key), str_of(value));
+}
+
+/* ---- beginning and ending ---- */
+
+static void begin_backup(struct controller *controller)
+{
+    char text[NUMBER_TEXT];
+    if (image_backup_since_ms(controller->image))
+        return;
+
+    controller_raise_level(controller, CAIRN_BACKUP);
+    controller_ensure_generation(controller);
+    snprintf(text, sizeof text, "%lld", (long long)(controller->wall_ms > 0 ? controller->wall_ms : 1));
+    set_cluster_key(controller, BACKUP_KEY_SINCE, text);
+    log_event(controller->logger, LOG_INFO, "backup", "the backup to the remote store begins", "since_ms=%s",
+              text);
+}
+
+int16_t controller_check_backup(const struct controller *controller, const struct topic_configs *configs,
+                                struct buf *why)
+{
+    struct str value = configs->get(configs, BACKUP_ENABLE);
+    if (value.size < 0)
+        return KE_NONE;
+
+    bool has_store = image_backup_since_ms(controller->image) ||
+                     config_bool(controller->settings.config, "remote.log.storage.system.enable");
+    if (topic_is_internal(configs->topic))
+        buf_printf(why,
+                   BACKUP_ENABLE " cannot be set on an internal topic. Group offsets are backed up along "
+                                 "with any other topic.");
+    else if (!has_store && str_is_any_case(value, "true"))
+        buf_printf(why, BACKUP_ENABLE " needs a remote store. Set remote.log.storage.system.enable=true and "
+                                      "remote.log.storage.url on all nodes.");
+    else if (controller_supports_level(controller, CAIRN_BACKUP, why))
+        return KE_NONE;
+    return KE_INVALID_CONFIG;
+}
+
+void controller_prepare_backup(struct controller *controller, const struct topic_configs *configs)
+{
+    struct str value = configs->get(configs, BACKUP_ENABLE);
+    if (value.size >= 0)
+        controller_raise_level(controller, CAIRN_BACKUP);
+    if (str_is_any_case(value, "true"))
+        begin_backup(controller);
+}
+
+void controller_end_backup(struct controller *controller, struct str name)
+{
+    controller_drop_remote(controller, name, RESOURCE_BACKUP);
+    log_event(controller->logger, LOG_INFO, "backup",
+              "the topic is tiered or no longer backed up; the objects of its backup are deleted",
+              "topic=%.*s", STR_ARG(name));
+}
+
+static bool any_broker_asks(const struct image *image)
+{
+    const struct image_broker *broker;
+    char key[BACKUP_BROKER_KEY];
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        if (image_config(image, RESOURCE_BACKUP, STR(""), backup_broker_key(broker->info.id, key)))
+            return true;
+    return false;
+}
+
+static bool any_topic_asks(const struct image *image)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        if (str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, str_of(topic->name), BACKUP_ENABLE)),
+                            "true"))
+            return true;
+    return false;
+}
+
+/* Changes a key that decides which topics are backed up, and ends the backups of those that it leaves out. */
+static void clear_cluster_key(struct controller *controller, const char *key)
+{
+    VEC(char *) names = {0};
+    const struct topic *topic;
+    if (!image_config(controller->image, RESOURCE_BACKUP, STR(""), key))
+        return;
+
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        if (image_is_backed_up(controller->image, str_of(topic->name)))
+            vec_push(&names, mem_copy_str(str_of(topic->name)));
+    set_cluster_key(controller, key, NULL);
+
+    for (size_t i = 0; i < names.count; i++) {
+        if (!image_is_backed_up(controller->image, str_of(names.items[i])))
+            controller_end_backup(controller, str_of(names.items[i]));
+        mem_free(names.items[i]);
+    }
+    vec_free(&names);
+}
+
+void controller_review_backups(struct controller *controller)
+{
+    if (!image_backup_since_ms(controller->image) || any_broker_asks(controller->image))
+        return;
+
+    clear_cluster_key(controller, BACKUP_KEY_DEFAULT);
+    if (any_topic_asks(controller->image))
+        return;
+
+    clear_cluster_key(controller, BACKUP_KEY_SINCE);
+    set_cluster_key(controller, BACKUP_KEY_POINT, NULL);
+    log_event(controller->logger, LOG_WARN, "backup",
+              "the backup to the remote store ends, as no broker and no topic asks for it", "setting=%s",
+              BACKUP_ENABLE);
+}
+
+/* ---- UpdateTier ---- */
+
+static void take_default(struct controller *controller, int32_t broker_id, bool is_enabled)
+{
+    char key[BACKUP_BROKER_KEY];
+    struct buf why = {0};
+    bool is_supported = controller_supports_level(controller, CAIRN_BACKUP, &why);
+    buf_free(&why);
+    if (!is_supported)
+        return;
+
+    if (is_enabled) {
+        begin_backup(controller);
+        set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
+    }
+    set_cluster_key(controller, backup_broker_key(broker_id, key), is_enabled ? "true" : NULL);
+    controller_review_backups(controller);
+}
+
+static void take_state(struct controller *controller, int32_t broker_id,
+                       const struct update_tier_request_backup *report)
+{
+    const struct topic *topic = image_topic_by_id(controller->image, report->topic_id);
+    const struct meta_partition *partition = topic_partition(topic, report->index);
+    if (!partition || partition->leader != broker_id || partition->leader_epoch != report->leader_epoch ||
+        !image_is_backed_up(controller->image, str_of(topic->name)))
+        return;
+
+    struct backup_state next;
+    char key[TIER_INDEX_KEY];
+    int64_t version = image_backup_state(controller->image, str_of(topic->name), report->index).version;
+    if (backup_state_parse(report->state, &next) && next.version == version + 1)
+        controller_set_config(controller, RESOURCE_BACKUP, str_of(topic->name),
+                              tier_index_key(report->index, key), report->state);
+}
+
+static void take_point(struct controller *controller, struct str text)
+{
+    struct restore_point point;
+    int64_t since_ms = image_backup_since_ms(controller->image);
+    if (since_ms && restore_point_parse(text, &point))
+        controller_set_config(controller, RESOURCE_BACKUP, STR(""), STR(BACKUP_KEY_POINT), text);
+}
+
+void controller_update_backups(struct controller *controller, const struct update_tier_request *request)
+{
+    if (request->backup_default >= 0)
+        take_default(controller, request->broker_id, request->backup_default > 0);
+    if (request->restore_point.size > 0)
+        take_point(controller, request->restore_point);
+
+    for (int32_t i = 0; i < request->backups.count && !controller_is_full(controller); i++)
+        take_state(controller, request->broker_id, &request->backups.items[i]);
+}

@@ -1,0 +1,22 @@
+/* backups.h - the controller's decisions about the backup; metadata/backups.h has the records. PURE. */
+#ifndef BROKER_CONTROLLER_BACKUPS_H
+#define BROKER_CONTROLLER_BACKUPS_H
+
+#include "broker/controller/tiers.h"
+#include "broker/metadata/backups.h"
+
+/* The rules for a topic's own remote.backup.enable. Yields Kafka's error code. */
+int16_t controller_check_backup(const struct controller *controller, const struct topic_configs *configs,
+                                struct buf *why);
+/* Before a topic's checked configs are decided: prepares the cluster for its first backup. */
+void controller_prepare_backup(struct controller *controller, const struct topic_configs *configs);
+/* After they were, of a topic that is not backed up any more: it loses its objects. */
+void controller_end_backup(struct controller *controller, struct str name);
+/* After a broker is gone, or a topic's own config. The cluster's backup ends if nothing asks for it any more.
+ */
+void controller_review_backups(struct controller *controller);
+
+/* The backup's part of an UpdateTier, whose broker epoch is checked. */
+void controller_update_backups(struct controller *controller, const struct update_tier_request *request);
+
+#endif

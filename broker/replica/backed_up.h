@@ -1,0 +1,37 @@
+/*
+ * backed_up.h - a partition that has a backup in the remote store (common/backup_state.h).
+ *
+ * A backup changes neither what the partition serves nor what it keeps. It only lets two kinds of deletion
+ * wait for the upload, each for a bounded time, because a restore may need those records: compaction, and
+ * DeleteRecords. The work with the store is done above, behind struct tier_hooks.
+ *
+ * THREAD: the control loop with all loops paused, unless said otherwise.
+ */
+#ifndef BROKER_REPLICA_BACKED_UP_H
+#define BROKER_REPLICA_BACKED_UP_H
+
+#include "broker/replica/partition.h"
+#include "common/backup_state.h"
+
+struct backup_work;
+
+struct backed_up {
+    struct backup_state state;    /* Committed. */
+    _Atomic int64_t cleanable;    /* Compaction may go up to this offset. Any loop reads it. */
+    _Atomic int64_t wanted_start; /* Of a leader's DeleteRecords that waits for the upload; 0: none does. */
+    struct backup_work *work;     /* The hooks' own. */
+};
+
+/* The partition's state, role or configs have changed, or which topics are backed up. */
+void backed_up_refresh(struct partition *partition);
+void backed_up_free(struct partition *partition);
+
+/* For DeleteRecords, on the partition's loop. true: the log start offset moves after the upload. */
+bool backed_up_delays_start(struct partition *partition, int64_t offset);
+/* Moves it now, as the upload is committed or has taken too long. Only its own loop has to be paused. */
+void backed_up_move_start(struct partition *partition);
+
+/* The smaller of `offset` and what the backup lets compaction reach. Any loop. */
+int64_t backed_up_cleanable(const struct partition *partition, int64_t offset);
+
+#endif

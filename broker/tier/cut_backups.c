@@ -1,0 +1,200 @@
+/*
+ * cut_backups.c - which of a partition's backups a restore takes; see cut.h.
+ *
+ * Each checkpoint has a state, and each state one or two bases. The choice is the latest state, with its
+ * newest base, that fits the cut and has all its objects. A copy of the store that took long has the objects
+ * of an earlier state than its newest checkpoint.
+ */
+#include "broker/tier/cut.h"
+
+struct lost_part { /* No state with this base is complete if it goes beyond this offset. */
+    int64_t taken_ms;
+    int64_t offset;
+};
+
+struct choosing {
+    struct cut *cut;
+    struct cut_partition *known;
+    struct tier_access *access;
+    bool needs_indexes; /* Its batches are read by cut_group_offsets(). */
+    VEC(struct lost_part) lost;
+};
+
+struct backup_option {
+    const struct backup_state *state;
+    const struct backup_base *base;
+    int64_t cut_ms;
+};
+
+/* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
+static int64_t start_at_cut(const struct choosing *self, const struct backup_option *option)
+{
+    const struct backup_base *base = option->base;
+    int64_t start = tier_segment_count(&base->segments) ? base->segments.start : base->end;
+
+    for (size_t i = 0; i < self->known->entries.count; i++) {
+        const struct backup_state *state = self->known->entries.items[i].state;
+        bool is_early = state->start_ms + cut_margin(self->cut) < option->cut_ms;
+        if (is_early && state->start > start && state->start <= option->state->start)
+            start = state->start;
+    }
+    return start;
+}
+
+/* `finds_newer`: segments that were uploaded after the checkpoint count too. */
+static enum err plan_list(struct choosing *self, struct tier_state list, bool finds_newer,
+                          struct tier_cut *out)
+{
+    const struct tier_generations *generations = &self->cut->generations;
+    tier_cut_free(out);
+
+    /* All of it is copied, so there is no need to look for late commits. */
+    *out = (struct tier_cut){.cut_ms = INT64_MAX,
+                             .survey = {.generations = generations->ids, .generation_count = finds_newer}};
+    self->access->state = list;
+    return tier_plan_cut(self->access, out);
+}
+
+/* The first offset that it lacks; INT64_MAX: none. */
+static int64_t first_loss(const struct choosing *self, const struct tier_cut *list)
+{
+    for (size_t i = 0; i < list->losses.count; i++)
+        if (list->losses.items[i].kind != LOSS_INDEX || self->needs_indexes)
+            return list->losses.items[i].from;
+    return INT64_MAX;
+}
+
+static struct tier_state list_from(struct tier_state list, int64_t start)
+{
+    list.start = start > list.start ? start : list.start;
+    return list;
+}
+
+/* Sets the partition's result. *lost: the first offset that it lacks, or INT64_MAX. */
+static enum err plan_option(struct choosing *self, const struct backup_option *option, int64_t *lost)
+{
+    struct cut_partition *known = self->known;
+    int64_t start = start_at_cut(self, option);
+    struct tier_state log =
+        list_from(option->state->log, start > option->base->end ? start : option->base->end);
+
+    enum err err = plan_list(self, list_from(option->base->segments, start), false, &known->base);
+    if (!err)
+        err = plan_list(self, log, true, &known->segments);
+
+    int64_t log_loss = first_loss(self, &known->segments);
+    if (!err && log_loss >= log.head.end && log_loss != INT64_MAX)
+        err = plan_list(self, log, false, &known->segments);
+    if (err)
+        return err;
+
+    known->runs.count = 0;
+    cut_add_runs(&known->base, true, &known->runs);
+    cut_add_runs(&known->segments, true, &known->runs);
+    known->start = known->runs.count ? known->runs.items[0].start : known->segments.end;
+    known->end = known->runs.count ? vec_last(&known->runs).head.end : known->start;
+
+    *lost = first_loss(self, &known->base);
+    if (*lost == INT64_MAX)
+        *lost = first_loss(self, &known->segments);
+    return OK;
+}
+
+static bool is_known_incomplete(const struct choosing *self, const struct backup_option *option)
+{
+    for (size_t i = 0; i < self->lost.count; i++)
+        if (self->lost.items[i].taken_ms == option->base->taken_ms &&
+            self->lost.items[i].offset < backup_end(option->state))
+            return true;
+    return false;
+}
+
+static enum err try_entry(struct choosing *self, const struct backup_entry *entry, int64_t cut_ms,
+                          bool *found)
+{
+    const struct backup_base *const bases[] = {&entry->state->next, &entry->state->base};
+    enum err err = OK;
+
+    for (size_t i = !backup_has_next(entry->state); !err && !*found && i < countof(bases); i++) {
+        struct backup_option option = {entry->state, bases[i], cut_ms};
+        int64_t lost = INT64_MAX;
+        if (!cut_base_fits(self->cut, option.base, cut_ms) || is_known_incomplete(self, &option))
+            continue;
+
+        err = plan_option(self, &option, &lost);
+        *found = !err && lost == INT64_MAX;
+        if (!err && !*found)
+            vec_push(&self->lost, ((struct lost_part){option.base->taken_ms, lost}));
+    }
+    return err;
+}
+
+/*
+ * A partition whose retention keeps overtaking its uploads has no backup that fits any recent cut. It must
+ * not take the transactions of all others far back.
+ */
+static int64_t earliest_cut_ms(const struct choosing *self)
+{
+    const struct cut *cut = self->cut;
+    const struct backup_base *base = &self->known->entries.items[0].state->base;
+    bool has_only_expired = !tier_segment_count(&base->segments) && !cut_base_fits(cut, base, cut->cut_ms);
+    return has_only_expired ? cut->cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms : 0;
+}
+
+static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *found)
+{
+    struct cut_partition *known = self->known;
+    enum err err = OK;
+
+    for (size_t i = 0; !err && !*found && i < known->entries.count; i++) {
+        const struct backup_entry *entry = &known->entries.items[i];
+        int64_t covered_ms = entry->covered_ms - cut_margin(self->cut);
+        int64_t cut_ms = covered_ms < self->cut->cut_ms ? covered_ms : self->cut->cut_ms;
+        if (cut_ms <= 0 || cut_ms < earliest_cut_ms(self))
+            break;
+
+        err = try_entry(self, entry, cut_ms, found);
+        if (*found && cut_ms < *whole_ms)
+            *whole_ms = cut_ms;
+        if (*found && i > 0 && self->lost.count && known->end < backup_end(known->entries.items[0].state))
+            known->lost_offset = self->lost.items[0].offset;
+    }
+    return err;
+}
+
+/* Takes what is left of the newest state. With its older base, compaction has removed less. */
+static enum err choose_newest(struct choosing *self, int64_t cut_ms)
+{
+    const struct backup_entry *newest = &self->known->entries.items[0];
+    for (size_t i = 1; i < self->known->entries.count; i++)
+        if (self->known->entries.items[i].metadata_offset > newest->metadata_offset)
+            newest = &self->known->entries.items[i];
+
+    struct backup_option option = {newest->state, &newest->state->base, cut_ms};
+    int64_t lost;
+    enum err err = plan_option(self, &option, &lost);
+    if (err || lost == INT64_MAX || !backup_has_next(newest->state) || lost >= newest->state->next.end)
+        return err;
+
+    option.base = &newest->state->next;
+    return plan_option(self, &option, &lost);
+}
+
+enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_access *access, int64_t *whole_ms)
+{
+    struct cut_partition *known = cut_partition_of(cut, topic->id, access->place.index);
+    struct choosing self = {.cut = cut,
+                            .known = known,
+                            .access = access,
+                            .needs_indexes = strcmp(topic->name, BACKUP_OFFSETS_TOPIC) == 0};
+    bool has_part = !cut_reason_to_pass_over(cut, topic);
+    bool found = false;
+
+    enum err err = has_part ? choose_fitting(&self, whole_ms, &found) : OK;
+    known->is_doubtful = has_part && !found;
+    if (!err && !found)
+        err = choose_newest(&self, has_part ? cut->cut_ms : INT64_MAX);
+
+    vec_free(&self.lost);
+    return err;
+}

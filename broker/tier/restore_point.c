@@ -1,0 +1,71 @@
+/*
+ * restore_point.c - what the checkpoints in the store can restore; see backups.h.
+ *
+ * After each of its rounds, one broker reads every broker's newest state from the store, applies the rule of
+ * `cairn restore`, and has the controller store the result. So all brokers show the same, and the point ages
+ * by itself if anything on that way fails.
+ */
+#include "broker/metadata/mirrors.h"
+#include "broker/tier/cut.h"
+#include "broker/tier/work.h"
+
+static void run_survey(struct job *job)
+{
+    struct point_survey *survey = container_of(job, struct point_survey, job);
+    survey->why.size = 0;
+    survey->err =
+        checkpoint_set_load(&survey->set, survey->store, survey->prefix, LOAD_NEWEST_STATES, &survey->why);
+}
+
+static void report_point(struct tiers *tiers)
+{
+    struct point_survey *survey = &tiers->backups.survey;
+    const struct image *image = tiers->view->image;
+    const struct restore_point last = image_restore_point(image);
+    struct cut cut = {.set = &survey->set, .settings = tiers->view->settings, .stamp = survey->stamp};
+
+    cut_choose_time(&cut);
+    struct restore_point point = cut_restore_point(&cut);
+    cut_free(&cut);
+
+    /* The last point stays restorable, as nothing is deleted that it needs. */
+    if (!point.cut_ms || (point.uncovered && !last.cut_ms))
+        point.cut_ms = last.cut_ms;
+    point.examined_ms = survey->stamp.written_ms;
+
+    survey->unreported.size = 0;
+    restore_point_print(&point, &survey->unreported);
+    tiers_go_soon(tiers);
+    tiers_arm_pass(tiers);
+}
+
+static void on_surveyed(struct job *job)
+{
+    struct tiers *tiers = container_of(job, struct tiers, backups.survey.job);
+    struct point_survey *survey = &tiers->backups.survey;
+    survey->is_reading = false;
+
+    if (survey->err)
+        tiers_note_result(tiers, survey->err, &survey->why);
+    else if (!tiers->runtime->closing && strcmp(survey->prefix, tiers->checkpoints.writer.prefix) == 0)
+        report_point(tiers);
+    checkpoint_set_free(&survey->set);
+}
+
+void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *stamp)
+{
+    struct point_survey *survey = &tiers->backups.survey;
+    const struct image *image = tiers->view->image;
+    bool is_due = image_backup_since_ms(image) && !tiers->is_stopping && !tiers->runtime->closing &&
+                  (mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers));
+    if (!is_due || survey->is_reading)
+        return;
+
+    survey->is_reading = true;
+    survey->store = tiers->store;
+    survey->stamp = *stamp;
+    memcpy(survey->prefix, tiers->checkpoints.writer.prefix, sizeof survey->prefix);
+
+    survey->job = (struct job){.work = run_survey, .done = on_surveyed, .lane = survey};
+    tiers->runtime->env->ops->submit(tiers->runtime->env, &survey->job);
+}

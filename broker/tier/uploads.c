@@ -1,0 +1,67 @@
+/* uploads.c - what the uploads of tiered storage and of the backup share; see work.h. */
+#include "broker/tier/work.h"
+
+#include "broker/replica/ownership.h"
+
+enum { TURN_SECONDS = 2, TURN_BYTES_MIN = 1 << 20 };
+
+static int64_t setting(const struct tiers *tiers, const char *name)
+{
+    return broker_setting_int(&tiers->view->settings, name);
+}
+
+/* A segment that took a minute of the quota would make all other partitions wait for that long. */
+int32_t tiers_upload_bytes_max(const struct tiers *tiers)
+{
+    int64_t most = setting(tiers, "remote.log.segment.bytes");
+    int64_t quota = setting(tiers, "remote.log.manager.copy.max.bytes.per.second");
+    quota = quota > TURN_BYTES_MIN / TURN_SECONDS ? quota : TURN_BYTES_MIN / TURN_SECONDS;
+    return (int32_t)(quota < most / TURN_SECONDS ? quota * TURN_SECONDS : most);
+}
+
+void tiers_describe_upload(const struct tiers *tiers, const struct partition *partition,
+                           struct tier_upload *upload)
+{
+    const struct plog *log = partition->log;
+    struct env *env = tiers->runtime->env;
+
+    for (size_t i = 0; i < log->epochs.list.count; i++)
+        vec_push(&upload->epochs.list, log->epochs.list.items[i]);
+    upload->disk = log->disk;
+    plog_snapshot_path(log, upload->slice.base, upload->snapshot_path);
+    upload->forget_before_ms =
+        replicas_wall(partition->replicas) - span_of(setting(tiers, "producer.id.expiration.ms"));
+    upload->promoted_epoch = log->config.promoted_epoch;
+    upload->chunk_bytes = (int32_t)setting(tiers, "remote.log.chunk.bytes");
+    upload->page_segments = (int32_t)setting(tiers, "remote.log.index.page.segments");
+
+    upload->name.generation = image_tier_generations(tiers->view->image).ids[0];
+    upload->name.leader_epoch = partition->state.leader_epoch;
+    upload->name.uploaded_ms = env_wall(env) > 0 ? env_wall(env) : 0;
+    env->ops->random(env, &upload->name.id, sizeof upload->name.id);
+}
+
+void tiers_on_local_fault(struct partition *partition, enum err err, int64_t offset, bool is_first)
+{
+    if (is_first)
+        log_event(partition->replicas->logger, LOG_ERROR, "tier",
+                  "cannot read a local segment for its upload; retrying",
+                  "topic=%s partition=%d offset=%lld error=\"%s\"", partition->topic, partition->index,
+                  (long long)offset, err_text(err));
+
+    if (err == ERR_IO)
+        partition_fail_dir(partition, err);
+    else if (!err_may_pass(err))
+        partition_suspect(partition, offset, offset + 1);
+}
+
+int64_t tiers_next_backoff_ms(const struct tiers *tiers, int64_t last_ms)
+{
+    const struct config *config = tiers->runtime->config;
+    int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
+    int64_t ms =
+        last_ms ? 2 * last_ms : span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
+
+    ms = ms < most ? ms : most;
+    return ms > 1 ? ms : 1;
+}
