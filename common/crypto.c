@@ -1,6 +1,7 @@
 /* crypto.c - see crypto.h. */
 #include "common/crypto.h"
 
+#include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -72,6 +73,40 @@ bool ed25519_is_valid(const uint8_t public_key[ED25519_KEY_SIZE], const struct b
     EVP_PKEY_free(key);
     ERR_clear_error(); /* TLS on this thread would take an error for its own. */
     return valid;
+}
+
+static bool run_aead(const uint8_t key[AEAD_KEY_SIZE], struct aead_message *message, bool encrypts)
+{
+    static const uint8_t nonce[12];
+    EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+    uint8_t rest[EVP_MAX_BLOCK_LENGTH];
+    int size;
+    verify(context && message->size <= INT_MAX && message->clear_size <= INT_MAX);
+
+    verify(EVP_CipherInit_ex(context, EVP_aes_256_gcm(), NULL, key, nonce, encrypts) == 1);
+    verify(EVP_CipherUpdate(context, NULL, &size, message->clear, (int)message->clear_size) == 1);
+    if (message->size)
+        verify(EVP_CipherUpdate(context, message->data, &size, message->data, (int)message->size) == 1);
+
+    if (!encrypts)
+        verify(EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_SET_TAG, AEAD_TAG_SIZE, message->tag) == 1);
+    bool is_valid = EVP_CipherFinal_ex(context, rest, &size) == 1;
+    if (encrypts)
+        verify(EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_GCM_GET_TAG, AEAD_TAG_SIZE, message->tag) == 1);
+
+    EVP_CIPHER_CTX_free(context);
+    ERR_clear_error();
+    return is_valid;
+}
+
+void aead_encrypt(const uint8_t key[AEAD_KEY_SIZE], struct aead_message *message)
+{
+    verify(run_aead(key, message, true));
+}
+
+bool aead_decrypt(const uint8_t key[AEAD_KEY_SIZE], struct aead_message *message)
+{
+    return run_aead(key, message, false);
 }
 
 bool secret_eq(const void *a, const void *b, size_t size)

@@ -26,6 +26,19 @@ void ed25519_sign(const uint8_t secret[ED25519_KEY_SIZE], const struct buf *mess
 bool ed25519_is_valid(const uint8_t public_key[ED25519_KEY_SIZE], const struct buf *message,
                       const uint8_t signature[ED25519_SIGNATURE_SIZE]);
 
+/* AES-256-GCM, in place. The nonce is fixed, so a key must never encrypt two different messages. */
+enum { AEAD_KEY_SIZE = 32, AEAD_TAG_SIZE = 16 };
+struct aead_message {
+    const uint8_t *clear; /* It is only authenticated. */
+    size_t clear_size;
+    uint8_t *data;
+    size_t size; /* At most INT_MAX. */
+    uint8_t tag[AEAD_TAG_SIZE];
+};
+void aead_encrypt(const uint8_t key[AEAD_KEY_SIZE], struct aead_message *message);
+/* false: the key is another, or a byte was changed. `data` is then of no use. */
+NODISCARD bool aead_decrypt(const uint8_t key[AEAD_KEY_SIZE], struct aead_message *message);
+
 /* How long it takes does not tell where they differ. */
 bool secret_eq(const void *a, const void *b, size_t size);
 bool secret_is(struct str given, const char *wanted); /* Nor how long the wanted one is. */

@@ -25,7 +25,8 @@ enum checkpoint_kind {
     CHECKPOINT_SCHEMAS,
     CHECKPOINT_KINDS
 };
-enum { CHECKPOINT_BYTES_MAX = 1 << 30 };
+enum { CHECKPOINT_BYTES_MAX = 1 << 30, CHECKPOINT_HEADER_BYTES = 39 };
+enum { CHECKPOINT_ENCRYPTED_VERSION = 4 }; /* Of metadata; see encryption.h. */
 #define COVERED_UNTIL_STAMP INT64_C(-1)
 
 struct checkpoint_name {
@@ -86,6 +87,7 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;
     VEC(struct checkpoint_backup) backups;
+    VEC(struct checkpoint_groups) shares; /* Share groups' start offsets, by partition of their state topic. */
     /*
      * The ids of the objects that are current as of the stamp; 0: none. A renewal names any kind. Metadata
      * and state name the schemas, since they advance the cut even if their round ends before its renewal.
@@ -109,6 +111,8 @@ bool checkpoint_key_parse(const char *prefix, const char *key, struct checkpoint
 void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out); /* Appends. */
 /* ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Texts point into `data`. Free the checkpoint in any case. */
 NODISCARD enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint);
+/* Of a header alone, whatever its version. false: it is none. */
+bool checkpoint_read_stamp(const struct buf *bytes, struct checkpoint_stamp *stamp);
 /* Do two encoded ones differ in their stamps alone? */
 bool checkpoint_same_content(const struct buf *a, const struct buf *b);
 void checkpoint_free(struct tier_checkpoint *checkpoint);

@@ -15,6 +15,10 @@ struct schemas_revision { /* The registry is unchanged while both are. */
     int64_t next_offset;
 };
 
+struct round_mark { /* All rounds up to this sequence had ended by this monotonic time. */
+    int64_t sequence, ms;
+};
+
 struct checkpoint_writer {
     struct store *store;
     char prefix[STORE_KEY_MAX];
@@ -28,6 +32,10 @@ struct checkpoint_writer {
     struct schemas_revision last_schemas_revision;
     struct checkpoint_name last[CHECKPOINT_KINDS]; /* That this process has written; id 0: none. */
     struct buf why;                                /* Of the last error. */
+
+    VEC(struct round_mark) marks; /* Those within the delay, oldest first. */
+    int64_t expired_sequence;     /* What this round or an earlier one has replaced is past the delay. */
+    int encrypted_count;          /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {
@@ -39,6 +47,10 @@ struct checkpoint_round {
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
 
+    int64_t now_ms;             /* Monotonic. */
+    int64_t delay_ms;           /* For how long a replaced object stays. */
+    const char *encryption_key; /* For the metadata; NULL: it is written in clear text. */
+
     uint64_t schemas_id;               /* The object that has the registry as of the stamp; 0: none has. */
     struct registry_snapshot *schemas; /* Its content, if this round is to write it. */
     struct schemas_revision schemas_revision;
@@ -49,6 +61,8 @@ struct checkpoint_round {
 NODISCARD enum err checkpoint_writer_open(struct checkpoint_writer *writer);
 /* Does the next round need an image with this end offset? Does not block. */
 bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64_t metadata_offset);
+/* May one of the broker's newest metadata objects be in clear text, or have a former key? */
+bool checkpoint_writer_keeps_former_key(const struct checkpoint_writer *writer);
 bool checkpoint_writer_wants_schemas(const struct checkpoint_writer *writer,
                                      struct schemas_revision revision);
 /* Writes what has changed, renews the rest, and then deletes old objects. */

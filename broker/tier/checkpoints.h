@@ -44,6 +44,8 @@ struct checkpoints {
     uint64_t generation;    /* That the writer is for. */
     int64_t written_offset; /* The end offset of the last metadata that this process has written. */
     bool has_written, wants_extra;
+    bool lacks_key;      /* The last round went without metadata, which the cluster encrypts. */
+    int encryption_said; /* The enum encryption_state that was logged last. */
     int64_t extra_ms;    /* No extra round begins before this time. */
     int64_t stopping_ms; /* When the shutdown began. */
     bool is_stopping, asked_final, has_final;

@@ -24,6 +24,7 @@ PURE = re.compile(
     json_(loadb|delete|object\w*|array\w*|string\w*|number_value) |   # broker/sasl/jwt*.c: tokens and their signatures
     json_(loads|pack|dump_callback|integer_value) |   # broker/http: bodies and the OpenAPI file
     EVP_DigestSign(Init)? |                           # common/crypto.c: Ed25519, whose signatures use no randomness
+    EVP_(CIPHER_CTX_\w+|Cipher\w+|aes_256_gcm) |      # common/crypto.c: with a key and a nonce that the caller gives
     MD5_(Init|Update|Final) |                         # common/md5.c
     BN_\w+ | OSSL_PARAM_\w+ | EVP_(PKEY_|MD_CTX_|DigestVerify)\w* | (i2d_)?ECDSA_SIG\w* | ERR_clear_error | CRYPTO_free
     )""", re.VERBOSE)
