@@ -131,7 +131,7 @@ static enum err read_configs(struct import *node, struct buf *why)
     return err ? err : config_report_rejected(&node->config, why);
 }
 
-static bool open_node(struct restore *restore)
+bool restore_open_store(struct restore *restore)
 {
     struct import *node = &restore->node;
     struct buf why = {0};
@@ -140,16 +140,30 @@ static bool open_node(struct restore *restore)
         err = shell_store_open(&node->config, &restore->store, &why);
     if (err == ERR_MISSING && !why.size)
         buf_printf(&why, "%s names no remote store. Set remote.log.storage.url", node->file);
-    if (!err && !config_bool(&node->config, "remote.log.storage.system.enable"))
+
+    if (err)
+        findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
+    buf_free(&why);
+    return !err;
+}
+
+static bool open_node(struct restore *restore)
+{
+    struct import *node = &restore->node;
+    struct buf why = {0};
+    if (!restore_open_store(restore))
+        return false;
+
+    if (!config_bool(&node->config, "remote.log.storage.system.enable"))
         buf_printf(&why,
                    "a restored node needs tiered storage. Set remote.log.storage.system.enable=true in %s",
                    node->file);
-    if (!err && !why.size && !node->dry_run &&
+    if (!why.size && !node->dry_run &&
         config_bool(&node->config, "remote.log.storage.delete.restored.enable"))
         buf_printf(&why,
                    "with remote.log.storage.delete.restored.enable=true the restored cluster would delete "
                    "objects of its source. Remove it, and set it again once the source is gone for good");
-    if (err || why.size)
+    if (why.size)
         findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
     buf_free(&why);
     if (node->findings.refusals.count)

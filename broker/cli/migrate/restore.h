@@ -88,6 +88,7 @@ struct restore_draft {
 };
 
 /* ---- restore.c ---- */
+bool restore_open_store(struct restore *restore); /* Reads the configs of node.file, and sets `store`. */
 /* Adds a refusal for an error of the store, and returns false. Empties `why`. */
 bool restore_store_failed(struct restore *restore, enum err err, struct buf *why);
 bool restore_voters_are_stopped(struct restore *restore);
@@ -139,6 +140,9 @@ bool restore_guards_check(struct restore *restore);
 bool restore_guards_check_dropped(struct restore *restore, const struct image *source);
 
 /* ---- restore_plan.c ---- */
+/* Chooses the source and the cut, and only reads. Both are zero at first; free both in any case. */
+bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft);
+void restore_draft_free(struct restore_draft *draft);
 bool restore_plan_get(struct restore *restore);       /* Finds or makes `plan`. */
 bool restore_plan_mark_used(struct restore *restore); /* By this node. */
 

@@ -137,39 +137,58 @@ static bool read_plan(struct restore *restore, const struct rounds *rounds)
 
 /* ---- a new plan ---- */
 
+bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft)
+{
+    if (!restore_source_choose(restore, source))
+        return false;
+
+    bool adds_registry = restore_schemas_add_topic(restore, source);
+    *draft = (struct restore_draft){.source = source,
+                                    .adds_registry = adds_registry,
+                                    .image = image_clone(source->set.metadata->image),
+                                    .findings = source->findings,
+                                    .plan = {.generation = random_number(),
+                                             .source_generation = source->generation,
+                                             .made_ms = restore->now_ms,
+                                             .locals.kind = CHECKPOINT_STATE}};
+    source->findings = (struct findings){0};
+
+    bool good = restore_cut_make(restore, draft);
+    if (good)
+        restore_schemas_choose(draft);
+    return good;
+}
+
+void restore_draft_free(struct restore_draft *draft)
+{
+    if (!draft->source)
+        return;
+
+    restore_plan_free(&draft->plan);
+    if (draft->cut.set)
+        cut_free(&draft->cut);
+    buf_free(&draft->schemas);
+    image_free(draft->image);
+    findings_free(&draft->findings);
+    *draft = (struct restore_draft){0};
+}
+
 static bool make_plan(struct restore *restore)
 {
     struct restore_source source = {0};
+    struct restore_draft draft = {0};
     restore_plan_free(&restore->plan);
     restore->joined = false;
-    if (!restore_source_choose(restore, &source))
-        return false;
-    bool adds_registry = restore_schemas_add_topic(restore, &source);
-    struct restore_draft draft = {.source = &source,
-                                  .adds_registry = adds_registry,
-                                  .image = image_clone(source.set.metadata->image),
-                                  .findings = source.findings,
-                                  .plan = {.generation = random_number(),
-                                           .source_generation = source.generation,
-                                           .made_ms = restore->now_ms,
-                                           .locals.kind = CHECKPOINT_STATE}};
-    source.findings = (struct findings){0};
-    bool good = restore_cut_make(restore, &draft);
-    if (good)
-        restore_schemas_choose(&draft);
-    good = good && restore_image_make(restore, &draft);
+
+    bool good = restore_draft_make(restore, &source, &draft) && restore_image_make(restore, &draft);
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
         good = restore_guards_check_dropped(restore, source.set.metadata->image) &&
                restore_guards_check(restore);
     }
-    restore_plan_free(&draft.plan);
-    if (draft.cut.set)
-        cut_free(&draft.cut);
-    buf_free(&draft.schemas);
-    image_free(draft.image);
-    findings_free(&draft.findings);
+
+    restore_draft_free(&draft);
     restore_source_free(&source);
     return good;
 }
