@@ -50,6 +50,7 @@ static enum audit_kind kind_of(const struct request *request)
     case API_EXPIRE_DELEGATION_TOKEN:
     case API_UPDATE_FEATURES:
     case API_UNREGISTER_BROKER:
+    case API_UNREGISTER_CONTROLLER:
     case API_ALTER_BALANCER:
     case API_ALTER_MIRROR: return AUDIT_CHANGE;
     case API_CREATE_TOPICS: return sets_configs(request->body) ? AUDIT_CHANGE : AUDIT_KINDS;

@@ -45,6 +45,7 @@ static const struct route routes[WIRE_API_COUNT] = {
     [API_CONSUMER_GROUP_HEARTBEAT] = GROUP_MEMBER(consumer_group_heartbeat),
     [API_SHARE_GROUP_HEARTBEAT] = GROUP_MEMBER(share_group_heartbeat),
     [API_STREAMS_GROUP_HEARTBEAT] = GROUP_MEMBER(streams_group_heartbeat),
+    [API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE] = GROUP_MEMBER(streams_group_topology_description_update),
     [API_INIT_PRODUCER_ID] = PRODUCER(init_producer_id),
     [API_ADD_OFFSETS_TO_TXN] = PRODUCER(add_offsets_to_txn),
     [API_END_TXN] = PRODUCER(end_txn),

@@ -33,7 +33,7 @@
     ROW(API_ADD_OFFSETS_TO_TXN, 0, 4, 0, ON_BROKER, handle_add_offsets_to_txn, &all->txn)                    \
     ROW(API_END_TXN, 0, 5, 0, ON_BROKER, handle_end_txn, &all->txn)                                          \
     ROW(API_WRITE_TXN_MARKERS, 1, 2, 1, ON_BROKER, handle_write_txn_markers, &all->txn)                      \
-    ROW(API_TXN_OFFSET_COMMIT, 0, 5, 0, ON_BROKER, handle_txn_offset_commit, &all->group)                    \
+    ROW(API_TXN_OFFSET_COMMIT, 0, 6, 0, ON_BROKER, handle_txn_offset_commit, &all->group)                    \
     ROW(API_DESCRIBE_ACLS, 1, 3, 1, ON_BOTH, handle_describe_acls, &all->security)                           \
     ROW(API_CREATE_ACLS, 1, 3, 1, ON_BOTH, handle_create_acls, &all->controller)                             \
     ROW(API_DELETE_ACLS, 1, 3, 1, ON_BOTH, handle_delete_acls, &all->controller)                             \
@@ -47,7 +47,7 @@
     ROW(API_RENEW_DELEGATION_TOKEN, 1, 2, 1, ON_BOTH, handle_renew_delegation_token, &all->controller)       \
     ROW(API_EXPIRE_DELEGATION_TOKEN, 1, 2, 1, ON_BOTH, handle_expire_delegation_token, &all->controller)     \
     ROW(API_DESCRIBE_DELEGATION_TOKEN, 1, 3, 1, ON_BOTH, handle_describe_delegation_token, &all->security)   \
-    ROW(API_DELETE_GROUPS, 0, 2, 0, ON_BROKER, handle_delete_groups, &all->group)                            \
+    ROW(API_DELETE_GROUPS, 0, 3, 0, ON_BROKER, handle_delete_groups, &all->group)                            \
     ROW(API_ELECT_LEADERS, 0, 2, 0, ON_BOTH, handle_elect_leaders, &all->controller)                         \
     ROW(API_INCREMENTAL_ALTER_CONFIGS, 0, 1, 0, ON_BOTH, handle_incremental_alter_configs, &all->controller) \
     ROW(API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, 0, ON_BOTH, handle_alter_reassignments, &all->controller)   \
@@ -98,13 +98,16 @@
     ROW(API_DELETE_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, handle_delete_share_group_state, &all->share)      \
     ROW(API_READ_SHARE_GROUP_STATE_SUMMARY, 0, 1, 0, ON_BROKER, handle_read_share_group_state_summary,       \
         &all->share)                                                                                         \
-    ROW(API_STREAMS_GROUP_HEARTBEAT, 0, 0, 0, ON_BROKER, handle_streams_group_heartbeat, &all->group)        \
-    ROW(API_STREAMS_GROUP_DESCRIBE, 0, 0, 0, ON_BROKER, handle_streams_group_describe, &all->group)          \
+    ROW(API_STREAMS_GROUP_HEARTBEAT, 0, 1, 0, ON_BROKER, handle_streams_group_heartbeat, &all->group)        \
+    ROW(API_STREAMS_GROUP_DESCRIBE, 0, 1, 0, ON_BROKER, handle_streams_group_describe, &all->group)          \
     ROW(API_LIST_CONFIG_RESOURCES, 0, 1, 0, ON_BROKER, handle_list_config_resources, &all->admin)            \
     ROW(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, 0, ON_BROKER, handle_describe_share_group_offsets,           \
         &all->share)                                                                                         \
     ROW(API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_alter_share_group_offsets, &all->share)    \
     ROW(API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_delete_share_group_offsets, &all->share)  \
+    ROW(API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, 0, 0, 0, ON_BROKER,                                   \
+        handle_streams_group_topology_description_update, &all->group)                                       \
+    ROW(API_UNREGISTER_CONTROLLER, 0, 0, 0, ON_BOTH, handle_unregister_controller, &all->controller)         \
     ROW(API_SEARCH_RECORDS, 0, 0, 0, ON_BROKER, handle_search_records, &all->fetch)                          \
     ROW(API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, 0, ON_BROKER, handle_describe_topic_partitions, &all->metadata) \
     ROW(API_ACT_AS, 0, 0, 0, ON_BROKER, handle_act_as, &all->security)                                       \

@@ -11,6 +11,7 @@
 
 #include "broker/controller/decommission.h"
 #include "broker/controller/maintenance.h"
+#include "broker/metadata/cordons.h"
 #include "broker/metadata/levels.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
@@ -122,7 +123,7 @@ static unsigned shape_of(const struct balancer *balancer, const struct watched_b
     const bool facts[] = {
         watched->down_ms >= 0,         is_unreachable(balancer, watched, now_ms),
         watched->repair == REPAIR_DUE, broker && (broker->in_shutdown || broker->in_maintenance),
-        broker && broker->removing,    broker && decommission_is_cordoned(image, broker)};
+        broker && broker->removing,    broker && broker_is_cordoned(image, broker)};
     unsigned shape = 0;
 
     for (size_t i = 0; i < countof(facts); i++)
@@ -343,7 +344,7 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
                                    .is_unreachable = is_unreachable(balancer, watched, now_ms),
                                    .is_stopping = broker && (broker->in_shutdown || broker->in_maintenance),
                                    .is_removing = broker && broker->removing,
-                                   .is_cordoned = !broker || decommission_is_cordoned(image, broker),
+                                   .is_cordoned = !broker || broker_is_cordoned(image, broker),
                                    .was_empty = watched->was_empty,
                                    .repair = watched->repair,
                                    .report = report,

@@ -1,22 +1,7 @@
 /* decommission.c - see decommission.h. */
 #include "broker/controller/decommission.h"
 
-#include <stdio.h>
-
-#define CORDON "cordoned.log.dirs"
-
-static bool has_cordon_config(const struct image *image, int32_t id)
-{
-    char name[sizeof "-2147483648"];
-    snprintf(name, sizeof name, "%d", id);
-    const char *dirs = image_config(image, RESOURCE_BROKER, str_of(name), CORDON);
-    return dirs && strcmp(dirs, "*") == 0;
-}
-
-bool decommission_is_cordoned(const struct image *image, const struct meta_broker *broker)
-{
-    return broker->cordoned || broker->removing || has_cordon_config(image, broker->id);
-}
+#include "broker/metadata/cordons.h"
 
 /* A replica that a reassignment is still filling does not count, nor does one on an unregistered broker. */
 static bool is_only_replica(const struct image *image, const struct meta_partition *partition, int32_t id)
@@ -58,8 +43,8 @@ void decommission_unregister(struct controller *controller, const struct unregis
     }
 
     /* A later node with this id does not inherit the cordon. A running one registers again, and keeps it. */
-    if (broker && (broker->fenced || broker->in_shutdown) && has_cordon_config(controller->image, id))
-        controller_set_config(controller, RESOURCE_BROKER, arena_printf(arena, "%d", id), STR(CORDON),
+    if (broker && (broker->fenced || broker->in_shutdown) && broker_has_cordon_config(controller->image, id))
+        controller_set_config(controller, RESOURCE_BROKER, arena_printf(arena, "%d", id), STR(CORDON_CONFIG),
                               STR_NULL);
     response->error_code = controller_unregister(controller, id);
 }

@@ -17,12 +17,12 @@
 #include <stdio.h>
 
 const struct feature_range features[] = {
-    {"metadata.version", 7, 30, 30},
+    {"metadata.version", 7, 33, 33},
     {"kraft.version", 0, 1, 1},
     {"eligible.leader.replicas.version", 0, 1, 1},
     {"group.version", 0, 1, 1},
     {"transaction.version", 0, 2, 2},
-    {"share.version", 0, 2, 1}, /* 2: dead-letter topics, of Kafka 4.4. */
+    {"share.version", 0, 2, 2},
     {"streams.version", 0, 1, 1},
     {CAIRN_FEATURE, 0, CAIRN_BACKUP, 0}, /* Raised by the first use of what needs it. */
 };
@@ -32,7 +32,8 @@ _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
 enum { UPGRADE = 1, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE };
 
 /* Levels of metadata.version that brought records of a new form. Nothing can fall below one of them. */
-static const int8_t metadata_steps[] = {8, 11, 13, 14, 15, 17, 23, 30};
+static const int8_t metadata_steps[] = {
+    8, 11, 13, 14, 15, 17, 23, 30, METADATA_SUBNET_ACLS, METADATA_UNREGISTER_CONTROLLER};
 
 const struct feature_range *feature_range(struct str name)
 {

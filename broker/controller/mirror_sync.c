@@ -1,6 +1,6 @@
 /* mirror_sync.c - UpdateMirror: the topics, configs and ACLs that the sync broker sends; see mirrors.h. */
-#include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
+#include "broker/metadata/cordons.h"
 
 #include "broker/controller/config_request.h"
 #include "broker/metadata/mirror_settings.h"
@@ -29,7 +29,7 @@ static int16_t replication_factor(const struct update *self, int32_t at_source)
     if (factor > 0)
         return (int16_t)factor;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
-        brokers += !decommission_is_cordoned(image, &broker->info) && brokers < REPLICAS_MAX;
+        brokers += !broker_is_cordoned(image, &broker->info) && brokers < REPLICAS_MAX;
     factor = broker_setting_int(&self->controller->settings, "default.replication.factor");
     factor = at_source > factor ? at_source : factor;
     return (int16_t)(factor < brokers ? factor : brokers > 0 ? brokers : 1);

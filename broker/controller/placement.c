@@ -6,7 +6,7 @@
  * first leader is drawn, so that small topics do not all sit on the first brokers.
  */
 #include "broker/controller/controller.h"
-#include "broker/controller/decommission.h"
+#include "broker/metadata/cordons.h"
 
 struct ring {
     const struct meta_broker **brokers;
@@ -104,7 +104,7 @@ const char *controller_place(struct controller *controller, int32_t first, int32
     for (int away = 0; away < 2 && (ring.count < replicas || !away); away++) {
         struct image_broker *broker;
         for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
-            if (is_away(&broker->info) == away && !decommission_is_cordoned(controller->image, &broker->info))
+            if (is_away(&broker->info) == away && !broker_is_cordoned(controller->image, &broker->info))
                 ring.brokers[ring.count++] = &broker->info;
     }
     if (replicas > ring.count)

@@ -8,6 +8,7 @@
 #include "broker/controller/controller.h"
 
 #include "broker/metadata/balancing.h"
+#include "broker/metadata/cordons.h"
 #include "broker/metadata/levels.h"
 #include "common/bugs.h"
 
@@ -117,6 +118,13 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
                                     "The replica assignment includes broker %d, which is not registered or "
                                     "is listed more than once.",
                                     ids[i]);
+            return KE_INVALID_REPLICA_ASSIGNMENT;
+        }
+        /* Unlike in Kafka a replica may stay on a cordoned broker, so that it does not pin the others. */
+        bool is_new = !ids_has(&old, ids[i]) && !ids_has(&coming, ids[i]);
+        const char *cordoned = is_new ? cordon_refusal(controller->image, ids[i], arena) : NULL;
+        if (cordoned) {
+            *message = str_of(cordoned);
             return KE_INVALID_REPLICA_ASSIGNMENT;
         }
         ids_add(&target, ids[i]);

@@ -1,6 +1,8 @@
 /* roster.c - see roster.h. */
 #include "broker/controller/roster.h"
 
+#include "broker/controller/signers.h"
+
 #include <stdio.h>
 
 #define ROSTER STR("listeners")
@@ -101,10 +103,36 @@ void roster_strike(struct controller *controller, int32_t id)
 {
     char text[16];
     struct str key = key_of(id, text);
-    log_event(controller->logger, LOG_INFO, "controller",
-              "unregistered a controller that is not a voter and is no longer reachable", "controller=%d",
-              id);
+    if (!image_broker(controller->image, id))
+        controller_note_signer(controller, id, UUID_ZERO);
     controller_set_config(controller, RESOURCE_CONTROLLER, ROSTER, key, STR_NULL);
     for (size_t i = 0; i < feature_count; i++)
         controller_set_config(controller, RESOURCE_CONTROLLER, key, str_of(features[i].name), STR_NULL);
+}
+
+void roster_unregister(struct controller *controller, const struct unregister_controller_request *request,
+                       struct arena *arena, struct unregister_controller_response *response)
+{
+    int32_t id = request->controller_id;
+    bool is_listed = roster_has(controller->image, id);
+
+    if (image_feature(controller->image, "metadata.version") < METADATA_UNREGISTER_CONTROLLER) {
+        response->error_code = KE_UNSUPPORTED_VERSION;
+        response->error_message = STR(UNREGISTER_CONTROLLER_NEEDS);
+    } else if (id == controller->settings.node_id) {
+        response->error_code = KE_INVALID_REQUEST;
+        response->error_message =
+            arena_printf(arena, "Controller %d is the active controller. Stop it first.", id);
+    } else if (!is_listed && !ids_has(&controller->voters, id)) {
+        response->error_code = KE_CONTROLLER_ID_NOT_REGISTERED;
+        response->error_message = arena_printf(
+            arena,
+            "Controller %d is not registered. One that is not a voter is unregistered automatically "
+            "when it has been unreachable for broker.session.timeout.ms.",
+            id);
+    } else if (is_listed) { /* A voter that is also a broker may have no entry: see quorum/enrol.c. */
+        log_event(controller->logger, LOG_INFO, "controller", "unregistered a controller on request",
+                  "controller=%d", id);
+        roster_strike(controller, id);
+    }
 }

@@ -14,9 +14,16 @@
 
 enum { ROSTER_MAX = 64 }; /* Beyond so many only voters get in. */
 
+#define UNREGISTER_CONTROLLER_NEEDS \
+    "Unregistering a controller needs metadata.version 4.4-IV2; see kafka-features upgrade."
+
 /* Yields Kafka's error code; with one, nothing is decided. */
 int16_t roster_enter(struct controller *controller, const struct controller_registration_request *request);
-void roster_strike(struct controller *controller, int32_t id); /* With its features. */
+void roster_strike(struct controller *controller, int32_t id); /* With its features and its signing key. */
+/* UnregisterController (KIP-1312). As in Kafka, a voter keeps its vote and a running controller registers
+ * again. */
+void roster_unregister(struct controller *controller, const struct unregister_controller_request *request,
+                       struct arena *arena, struct unregister_controller_response *response);
 
 bool roster_has(const struct image *image, int32_t id);
 /* Has it just these listeners? */

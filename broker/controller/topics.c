@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/controller/assignments.h"
 #include "broker/metadata/mirrors.h"
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
@@ -58,26 +59,8 @@ static void count_name(struct map *times, struct str name)
 static int16_t check_replicas(const struct controller *controller, const int32_t *ids, int32_t count,
                               struct arena *arena, struct id_list *list, struct str *message)
 {
-    *list = (struct id_list){0};
-    if (count < 1 || count > REPLICAS_MAX)
-        return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                      arena_printf(arena, "A partition must have 1 to %d replicas.", REPLICAS_MAX));
-    for (int32_t i = 0; i < count; i++) {
-        if (!image_broker(controller->image, ids[i]))
-            return refuse(
-                message, KE_INVALID_REPLICA_ASSIGNMENT,
-                arena_printf(
-                    arena,
-                    "The manual partition assignment includes broker %d, but no such broker is registered.",
-                    ids[i]));
-        if (ids_has(list, ids[i]))
-            return refuse(
-                message, KE_INVALID_REPLICA_ASSIGNMENT,
-                arena_printf(arena, "The manual partition assignment includes the broker %d more than once.",
-                             ids[i]));
-        ids_add(list, ids[i]);
-    }
-    return KE_NONE;
+    const char *why = assignment_read(controller->image, ids, count, arena, list);
+    return why ? refuse(message, KE_INVALID_REPLICA_ASSIGNMENT, str_of(why)) : KE_NONE;
 }
 
 static int16_t plan_manual(const struct controller *controller,

@@ -131,7 +131,7 @@ static size_t check_streams(const struct group *group)
 {
     const struct streams *streams = group->streams;
     const struct streams_member *member, *other;
-    size_t bytes = streams->counted;
+    size_t bytes = streams->counted + streams->description.counted;
 
     verify(streams->target_epoch <= streams->epoch);
     verify(implies(streams->members.count > 0, streams_topology(streams) != NULL));

@@ -2,6 +2,7 @@
 #include "broker/group/streams.h"
 
 #include "broker/group/group.h"
+#include "broker/group/streams_description.h"
 #include "broker/group/task_assignor.h"
 #include "common/bugs.h"
 
@@ -45,7 +46,7 @@ struct streams_member *streams_add(struct group *group, struct str id)
 void streams_count(struct streams_member *member)
 {
     room_count(member->group->groups, &member->counted,
-               sizeof *member + strlen(member->id) + kept_room(&member->info));
+               sizeof *member + strlen(member->id) + kept_room(&member->info) + kept_room(&member->offsets));
 }
 
 void streams_forget(struct streams_member *member)
@@ -58,6 +59,7 @@ void streams_forget(struct streams_member *member)
     tasks_free(&member->revoking);
     tasks_free(&member->target);
     kept_free(&member->info);
+    kept_free(&member->offsets);
     mem_free(member->id);
     mem_free(member);
 }
@@ -188,6 +190,7 @@ void streams_set_topology(struct group *group, const topology_value *topology)
     if (!kept_set(&streams->topology, &streams_group_topology_value_message, topology))
         return;
     room_count(group->groups, &streams->counted, kept_room(&streams->topology));
+    description_forget(group);
     for (size_t at = 0; map_next(&streams->members, &at, &member);) { /* Only a damaged log has any. */
         tasks_free(&member->assigned);
         tasks_free(&member->revoking);
@@ -352,6 +355,7 @@ void streams_free(struct group *group)
     plan_free(&streams->plan);
     room_count(group->groups, &streams->counted, 0);
     kept_free(&streams->topology);
+    description_forget(group);
     mem_free(streams->stopped_by);
     mem_free(streams);
     group->streams = NULL;

@@ -48,7 +48,6 @@ struct streams_description {
 struct streams {
     struct group *group;
     struct map members;   /* Id -> struct streams_member */
-    struct map instances; /* Instance id -> struct streams_member, for static members. */
     struct kept topology; /* streams_group_topology_value */
     struct streams_description description;
     struct task_plan plan;

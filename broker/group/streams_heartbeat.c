@@ -1,5 +1,8 @@
 /* streams_heartbeat.c - StreamsGroupHeartbeat: joining, staying and leaving; see streams.h. */
 #include "broker/group/group.h"
+#include "broker/group/streams_description.h"
+#include "broker/group/streams_offsets.h"
+#include "broker/group/streams_static.h"
 
 /* Whoever waits for others, or for topics that are being made, is asked to come back so soon. */
 enum { SOON_MS = 500 };
@@ -16,15 +19,9 @@ static const struct refusal FINE = {KE_NONE, NULL};
 
 /* ---- what cannot be ---- */
 
-/* Kafka 4.3 does not do these either, and its clients do not ask for them. */
+/* Kafka 4.4 does not support these either. */
 static const char *find_unsupported(const beat *body)
 {
-    if (body->instance_id.size >= 0)
-        return "Static members of streams groups are not supported.";
-    if (body->task_offsets.count >= 0 || body->task_end_offsets.count >= 0)
-        return "TaskOffsets and TaskEndOffsets are not supported.";
-    if (body->warmup_tasks.count > 0)
-        return "Warm-up tasks are not supported.";
     for (int32_t i = 0; body->topology && i < body->topology->subtopologies.count; i++)
         if (body->topology->subtopologies.items[i].source_topic_regex.count > 0)
             return "Regular expressions for source topics are not supported.";
@@ -41,16 +38,20 @@ static const char *find_fault(const beat *body)
         return "GroupId can't be empty.";
     if (body->rack_id.size == 0)
         return "RackId can't be empty.";
-    if (body->member_epoch < EPOCH_LEAVE)
+    if (body->instance_id.size == 0)
+        return "InstanceId can't be empty.";
+    if (body->member_epoch < EPOCH_LEAVE_STATIC)
         return "MemberEpoch is invalid.";
+    if (body->member_epoch == EPOCH_LEAVE_STATIC && body->instance_id.size < 0)
+        return "InstanceId can't be null.";
     if (told != 0 && told != 3)
         return "ActiveTasks, StandbyTasks and WarmupTasks must be all null or all non-null.";
     if (body->member_epoch != EPOCH_JOIN)
         return body->topology ? "Topology can only be provided when (re-)joining." : NULL;
     if (body->rebalance_timeout_ms < 0)
         return "RebalanceTimeoutMs must be provided in first request.";
-    if (body->active_tasks.count > 0 || body->standby_tasks.count > 0)
-        return "ActiveTasks and StandbyTasks must be empty when (re-)joining.";
+    if (body->active_tasks.count > 0 || body->standby_tasks.count > 0 || body->warmup_tasks.count > 0)
+        return "ActiveTasks, StandbyTasks and WarmupTasks must be empty when (re-)joining.";
     return body->topology ? NULL : "Topology must be non-null when (re-)joining.";
 }
 
@@ -87,13 +88,18 @@ static struct refusal check_group(const struct groups *groups, const struct grou
     const struct streams_member *member =
         group && group->streams ? streams_find(group, body->member_id) : NULL;
     int64_t most = config_int(coordinators_of(groups)->settings->config, "group.streams.max.size");
+    struct refusal refusal = FINE;
+    refusal.error = static_member_check(group, body, &refusal.why);
+    if (refusal.error)
+        return refusal;
     if (body->member_epoch != EPOCH_JOIN) /* Also when the group has gone: its clients then join anew. */
         return member
                    ? FINE
                    : (struct refusal){KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member."};
     if (group && !group->streams && (group->consumer || group->share || !group_is_empty(group)))
         return (struct refusal){KE_GROUP_ID_NOT_FOUND, "The group is not a streams group."};
-    if (!member && group && group->streams && (int64_t)group->streams->members.count >= most)
+    if (!member && group && group->streams && (int64_t)group->streams->members.count >= most &&
+        !static_member_find(group, body->instance_id))
         return (struct refusal){KE_GROUP_MAX_SIZE_REACHED,
                                 "The group has reached its maximum size (group.streams.max.size)."};
     return FINE;
@@ -102,7 +108,8 @@ static struct refusal check_group(const struct groups *groups, const struct grou
 static struct refusal check_epoch(const struct streams_member *member, int32_t epoch,
                                   const struct task_set *owned)
 {
-    bool lost_answer = epoch == member->previous_epoch && tasks_within(owned, &member->assigned);
+    bool lost_answer = member->epoch != EPOCH_LEAVE_STATIC && epoch == member->previous_epoch &&
+                       tasks_within(owned, &member->assigned);
     return epoch == EPOCH_JOIN || epoch == member->epoch || lost_answer
                ? FINE
                : (struct refusal){KE_FENCED_MEMBER_EPOCH,
@@ -181,7 +188,20 @@ static struct group *open_group(struct groups *groups, const beat *body)
     return group;
 }
 
-/* What it does not say stays as it was. true: it is something else than before. */
+/* Whether the two differ in what the task assignor reads. */
+static bool affects_assignment(const struct streams_group_member_metadata_value *old,
+                               const struct streams_group_member_metadata_value *next)
+{
+    bool same = old->topology_epoch == next->topology_epoch && str_eq(old->rack_id, next->rack_id) &&
+                str_eq(old->process_id, next->process_id) &&
+                old->client_tags.count == next->client_tags.count;
+    for (int32_t i = 0; same && i < old->client_tags.count; i++)
+        same = str_eq(old->client_tags.items[i].key, next->client_tags.items[i].key) &&
+               str_eq(old->client_tags.items[i].value, next->client_tags.items[i].value);
+    return !same;
+}
+
+/* What it does not say stays as it was. true: the group has to rebalance. */
 static bool update(struct streams_member *member, struct request *request)
 {
     const beat *body = request->body;
@@ -190,7 +210,8 @@ static bool update(struct streams_member *member, struct request *request)
                            : *wire_new(&request->arena, streams_group_member_metadata_value);
     info.client_id = request->client_id.size < 0 ? STR("") : request->client_id;
     info.client_host = arena_printf(&request->arena, "/%s", request->conn ? request->conn->peer : "");
-    info.instance_id = STR_NULL;
+    if (!member->info.value)
+        info.instance_id = body->instance_id;
     if (!member->info.value || body->rack_id.size >= 0)
         info.rack_id = body->rack_id;
     if (body->rebalance_timeout_ms >= 0)
@@ -200,18 +221,20 @@ static bool update(struct streams_member *member, struct request *request)
     if (body->process_id.size >= 0)
         info.process_id = body->process_id;
     _Static_assert(sizeof *body->user_endpoint == sizeof *info.user_endpoint, "another layout");
-    if (body->user_endpoint)
+    if (body->user_endpoint || body->member_epoch == EPOCH_JOIN)
         info.user_endpoint = (void *)body->user_endpoint;
     if (body->client_tags.count >= 0) {
         _Static_assert(sizeof *body->client_tags.items == sizeof *info.client_tags.items, "another layout");
         info.client_tags.items = (void *)body->client_tags.items;
         info.client_tags.count = body->client_tags.count;
     }
+    bool is_static = member->info.value && info.instance_id.size > 0;
+    bool rebalances = !is_static || affects_assignment(streams_info(member), &info);
     if (!kept_set(&member->info, &streams_group_member_metadata_value_message, &info))
         return false;
     streams_count(member);
     streams_put_info(member);
-    return true;
+    return rebalances;
 }
 
 /* ---- answers ---- */
@@ -367,6 +390,9 @@ static answer *tell(const struct streams_member *member, struct request *request
     response->member_id = str_of(member->id);
     response->member_epoch = member->epoch;
     response->heartbeat_interval_ms = choose_interval(member, joins);
+    response->task_offset_interval_ms = TASK_OFFSET_INTERVAL_MS;
+    response->acceptable_recovery_lag = ACCEPTABLE_RECOVERY_LAG;
+    response->topology_description_required = request->version >= 1 && description_request(member);
     if (joins || !member->confirmed) {
         const topology_value *topology = streams_topology(streams);
         TASKS_WRITE(&member->assigned.of[TASK_ACTIVE], topology, arena, response->active_tasks);
@@ -401,7 +427,10 @@ static answer *leave(struct streams_member *member, struct request *request)
     response->status.count = 0;
     if (body->shutdown_application)
         stop_application(member->group, body->member_id);
-    streams_remove(member, "a member left");
+    if (body->member_epoch == EPOCH_LEAVE_STATIC)
+        static_member_leave(member);
+    else
+        streams_remove(member, "a member left");
     return response;
 }
 
@@ -409,6 +438,9 @@ static answer *stay(struct group *group, struct streams_member *member, const st
                     struct request *request)
 {
     const beat *body = request->body;
+    struct streams_member *replaced = member ? NULL : static_member_find(group, body->instance_id);
+    if (replaced)
+        member = static_member_replace(replaced, body->member_id);
     bool is_new = !member, told = body->active_tasks.count >= 0;
     if (is_new)
         member = streams_add(group, body->member_id);
@@ -419,9 +451,11 @@ static answer *stay(struct group *group, struct streams_member *member, const st
         member->state = STREAMS_STABLE;
         member->confirmed = false;
     }
+    bool had_endpoint = !is_new && streams_info(member)->user_endpoint;
     bool changed = update(member, request);
+    task_offsets_store(member, body);
     if (body->member_epoch == EPOCH_JOIN) /* The others hear of it, also if it gets no task. */
-        group->streams->endpoint_epoch += streams_info(member)->user_endpoint != NULL;
+        group->streams->endpoint_epoch += had_endpoint || streams_info(member)->user_endpoint;
     if (changed)
         group_note_rebalance(group, "%s member=%s client=%.*s",
                              is_new ? "a member joined" : "a member changed its metadata", member->id,
@@ -447,7 +481,7 @@ static answer *refuse(struct request *request, struct refusal refusal)
 /* As in consumer_heartbeat.c: who has nothing new to tell needs nothing written. */
 static bool goes_on(const struct streams_member *member, const beat *body)
 {
-    return member && member->confirmed && body->member_epoch == member->epoch &&
+    return member && member->confirmed && body->member_epoch > 0 && body->member_epoch == member->epoch &&
            body->active_tasks.count < 0 && !body->topology && body->process_id.size < 0 &&
            !body->shutdown_application;
 }
@@ -464,6 +498,7 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
         struct streams_member *member = group && group->streams ? streams_find(group, body->member_id) : NULL;
         if (goes_on(member, body)) {
             streams_heard(member);
+            task_offsets_store(member, body);
             return tell(member, request);
         }
         refusal = (struct refusal){KE_COORDINATOR_NOT_AVAILABLE,
@@ -473,14 +508,14 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
         refusal = check_group(groups, group, body);
     if (!refusal.error && body->topology)
         refusal = check_topology(group, body, &request->arena);
-    if (!refusal.error && body->member_epoch != EPOCH_LEAVE)
+    if (!refusal.error && body->member_epoch >= EPOCH_JOIN)
         refusal = check_room(groups, group, request);
     if (refusal.error)
         return refuse(request, refusal);
     if (body->member_epoch == EPOCH_JOIN)
         group = open_group(groups, body);
     struct streams_member *member = streams_find(group, body->member_id);
-    if (body->member_epoch == EPOCH_LEAVE) {
+    if (body->member_epoch < EPOCH_JOIN) {
         *opened = group;
         return leave(member, request);
     }
@@ -488,6 +523,7 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
     const topology_value *topology = streams_topology(group->streams);
     TASKS_READ(&owned.of[TASK_ACTIVE], topology, body->active_tasks);
     TASKS_READ(&owned.of[TASK_STANDBY], topology, body->standby_tasks);
+    TASKS_READ(&owned.of[TASK_WARMUP], topology, body->warmup_tasks);
     if (member)
         refusal = check_epoch(member, body->member_epoch, &owned);
     if (!refusal.error)

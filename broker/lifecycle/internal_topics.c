@@ -1,7 +1,7 @@
 /* internal_topics.c - see internal_topics.h. */
 #include "broker/lifecycle/internal_topics.h"
 
-#include "broker/controller/decommission.h"
+#include "broker/metadata/cordons.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
@@ -41,8 +41,7 @@ static struct candidates find_candidates(const struct image *image, struct arena
     struct candidates found = {arena_alloc(arena, (image->brokers.count + 1) * sizeof(void *)), 0};
     struct image_broker *broker;
     for (size_t at = 0; map_next(&image->brokers, &at, (void *)&broker);)
-        if (!broker->info.fenced && !broker->info.in_shutdown &&
-            !decommission_is_cordoned(image, &broker->info))
+        if (!broker->info.fenced && !broker->info.in_shutdown && !broker_is_cordoned(image, &broker->info))
             found.brokers[found.count++] = &broker->info;
     return found;
 }

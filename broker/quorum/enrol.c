@@ -8,7 +8,6 @@
  * mistake, he sees it and registers again.
  */
 #include "broker/controller/roster.h"
-#include "broker/controller/signers.h"
 #include "broker/metadata/signers.h"
 #include "broker/quorum/quorum.h"
 
@@ -119,8 +118,9 @@ static void strike_one(struct quorum *quorum, int64_t now)
     for (size_t at = 0; roster_next(quorum->controller->image, &at, &id);)
         if (is_gone(quorum, id, now)) {
             quorum->controller->wall_ms = env_wall(quorum->runtime->env);
-            if (!image_broker(quorum->controller->image, id))
-                controller_note_signer(quorum->controller, id, UUID_ZERO);
+            log_event(&quorum->runtime->logger, LOG_INFO, "controller",
+                      "unregistered a controller that is not a voter and is no longer reachable",
+                      "controller=%d", id);
             roster_strike(quorum->controller, id);
             quorum_append_decided(quorum, &end);
             return;

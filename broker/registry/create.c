@@ -6,7 +6,7 @@
  */
 #include "broker/registry/parts.h"
 
-#include "broker/controller/decommission.h"
+#include "broker/metadata/cordons.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/topic_configs.h"
 
@@ -22,7 +22,7 @@ static int16_t replication_factor(const struct registry *registry)
     int64_t factor = config_int(config, key), brokers = 0;
 
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
-        brokers += !decommission_is_cordoned(image, &broker->info);
+        brokers += !broker_is_cordoned(image, &broker->info);
 
     /* lifecycle/internal_topics.h adds the others when there are more brokers. */
     return (int16_t)(config_given(config, key) || factor <= brokers ? factor : brokers);

@@ -11,18 +11,18 @@ from cluster import CONTROLLER_PORT, PATIENT, ROOT, Cluster, wait_for
 from http_api import SASL_PORT, Api, password_of, start_secured
 from listener_tools import Connection
 
-# test_audit.py checks the lines for ACLs, users and configs, and this file the others.
+# test_audit.py checks the lines for ACLs, users and configs, test_roster.py that for controllers, and this file the others.
 AUDITED = """create_acls delete_acls alter_user_scram_credentials alter_configs incremental_alter_configs
     alter_client_quotas create_delegation_token renew_delegation_token expire_delegation_token delete_topics
     delete_records delete_groups offset_delete alter_share_group_offsets delete_share_group_offsets write_txn_markers
     elect_leaders update_features unregister_broker add_raft_voter remove_raft_voter alter_mirror schema_registry
-    alter_balancer"""
+    alter_balancer unregister_controller"""
 READING = """fetch metadata offset_fetch find_coordinator api_versions offset_for_leader_epoch search_records
     verify_mirror get_telemetry_subscriptions"""
 KEEPING_ALL_DATA = "create_topics create_partitions alter_partition_reassignments alter_replica_log_dirs"
 OF_APPLICATIONS = """produce offset_commit join_group leave_group sync_group sasl_handshake sasl_authenticate
     init_producer_id add_partitions_to_txn add_offsets_to_txn end_txn txn_offset_commit share_fetch share_acknowledge
-    push_telemetry"""
+    push_telemetry streams_group_topology_description_update"""
 OF_NODES = """vote begin_quorum_epoch end_quorum_epoch alter_partition envelope fetch_snapshot broker_registration
     controller_registration allocate_producer_ids update_raft_voter assign_replicas_to_dirs act_as update_tier
     initialize_share_group_state read_share_group_state write_share_group_state delete_share_group_state

@@ -310,13 +310,13 @@ def test_metadata_that_cannot_be_carried_is_refused_by_name(node, values, messag
 def test_only_the_final_state_counts_and_differences_are_listed(node):
     append(node, config(2, "plain", "remote.storage.enable", "true"), config(2, "plain", "remote.storage.enable", None),
            config(2, "plain", "message.format.version", "3.0"),
-           config(4, "1", "ssl.client.auth", "required"), feature("metadata.version", 31), feature("future.version", 1),
+           config(4, "1", "ssl.client.auth", "required"), feature("metadata.version", 34), feature("future.version", 1),
            *topic_records("unordered", (1, [1]), (0, [1])))
     append(node, BEGIN, config(2, "plain", "retention.bytes", "111"))
     append(node, END, BEGIN, config(2, "plain", "retention.bytes", "222"), ABORT, BEGIN, config(2, "plain", "retention.bytes", "333"))
     differences = "\n".join(imported(node)["differences"])
     for message in ("message.format.version of topic plain is not carried",
-                    "metadata.version is at level 30 instead of 31", "future.version is not carried", "unfinished transaction",
+                    "metadata.version is at level 33 instead of 34", "future.version is not carried", "unfinished transaction",
                     "replica unordered-1 is in none of the log directories"):
         assert message in differences
     assert re.findall(r'"retention.bytes".*"(\d+)"', "\n".join(metadata_records(node))) == ["111"]

@@ -6,9 +6,11 @@ from types import SimpleNamespace
 
 from clients import ask, packed
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, Node, wait_for
+from schemas import call
+from test_audit_requests import authors
 
 TOOLS_PORT = 9094
-INVALID_REQUEST, POLICY_VIOLATION = 42, 44
+INVALID_REQUEST, POLICY_VIOLATION, CONTROLLER_ID_NOT_REGISTERED = 42, 44, 136
 
 
 def described(node, port=CONTROLLER_PORT):
@@ -76,6 +78,27 @@ def test_a_controller_without_a_vote_is_listed_while_it_runs(clusters):
     second.kill()
     wait_listed([first])
     wait_listed([first, second.start(**settings)])
+
+
+def test_a_controller_is_unregistered_on_request(clusters):
+    cluster = clusters(nodes=1, audit_log_enable="true", **PATIENT)
+    first, second = cluster.nodes[1], cluster.nodes.setdefault(2, Node(cluster, 2))
+    second.port = CONTROLLER_PORT
+    wait_listed([first, second.start(process_roles="controller", listeners="CONTROLLER://" + second.address, **without_vote(cluster))])
+
+    def unregister(number):
+        return call(first, "unregister_controller", 0, controller_id=number)["error_code"]
+
+    assert unregister(1) == INVALID_REQUEST and unregister(9) == CONTROLLER_ID_NOT_REGISTERED
+    assert unregister(2) == 0
+    wait_listed([first, second])  # It runs, so it registers again.
+
+    second.kill()
+    assert tool("kafka-cluster", "unregister-controller", "--id", 2, "-b", first.address) == "Controller 2 is no longer registered.\n"
+    assert described(first)[1] == [(1, first.host, CONTROLLER_PORT)] and unregister(2) == CONTROLLER_ID_NOT_REGISTERED
+    wait_for(lambda: authors(cluster, "controller unregistered", controller=2) == ["ANONYMOUS"] * 2, "the audit lines")
+    first.kill()
+    wait_listed([first.start()])
 
 
 def test_a_controller_without_a_vote_can_be_configured_and_become_a_broker(clusters):

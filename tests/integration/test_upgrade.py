@@ -10,6 +10,7 @@ import pytest
 from cluster import CAIRN, GUARD_S, Node, wait_for
 from mirror_tools import Mirror
 from schemas import call
+from test_metadata_versions import UNSUPPORTED_VERSION, levels
 from test_restore import lose, offsets_of, restore, wait_for_cut
 from tiered_tools import EARLIEST, TieredCluster
 
@@ -171,6 +172,30 @@ def test_the_balancer_is_refused_until_the_last_node_is_upgraded(clusters):
     cluster.cairn("topic", "set-replication", "t", 2)
     wait_for(lambda: len(cluster.partition("t")["replicas"]) == 2 and cluster.level() == 6, "two replicas, and level 6")
     assert cluster.records("t") == written
+
+
+def test_the_levels_of_kafka_4_4_wait_for_the_last_node_to_upgrade(clusters):
+    cluster = clusters()
+    if levels(cluster)[0] != "4.3-IV0":
+        pytest.skip("OTHER has the levels of Kafka 4.4")
+    cluster.create("t")
+    written = cluster.write("t")
+    upgrade = "kafka-features", "upgrade", "--release-version", "4.4"
+
+    # The refusal comes first from an old controller, and then from a new one.
+    last = cluster.controller()
+    for node in cluster.nodes.values():
+        if node is not last:
+            cluster.replace_binary(node, CAIRN, "t")
+            assert call(node, "unregister_controller", 0, controller_id=9)["error_code"] == UNSUPPORTED_VERSION
+    assert "only supports versions 7-30" in cluster.run(*upgrade).stdout
+    cluster.replace_binary(last, OTHER, "t")
+    assert "only supports versions 7-30" in cluster.run(*upgrade).stdout
+
+    cluster.replace_binary(last, CAIRN, "t")
+    assert levels(cluster) == ("4.3-IV0", "1")
+    cluster.cairn(*upgrade)
+    assert levels(cluster) == ("4.4-IV2", "2") and cluster.records("t") == written
 
 
 def test_an_upgrade_applies_confluents_switch_which_the_release_only_stored(clusters):

@@ -1,5 +1,5 @@
 /* balancer_commands_test.c - AlterBalancer: removals, maintenance, replication factors and cancelling. */
-#include "broker/controller/decommission.h"
+#include "broker/metadata/cordons.h"
 #include "broker/metadata/levels.h"
 #include "tests/unit/balancer_world.h"
 
@@ -50,7 +50,7 @@ Test(balancer_commands, a_removed_broker_is_drained_and_unregistered_once_it_has
 {
     begin_off(4, 20);
     cr_assert_eq(ask(BALANCER_REMOVE_BROKER, 4).error_code, KE_NONE);
-    cr_assert(decommission_is_cordoned(cluster.controller->image, broker(4)));
+    cr_assert(broker_is_cordoned(cluster.controller->image, broker(4)));
 
     world_run(500);
     world_fail_over();

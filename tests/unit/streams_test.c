@@ -15,6 +15,7 @@ enum { THREADS = 6, BEAT_MS = 3000, RETRY_MS = 100, REVOKE_MS = 4000, PARTITIONS
 struct thread {
     bool alive;
     char id[16], process[16];
+    char instance[16]; /* Empty: it is not a static member. */
     int32_t epoch;
     struct task_set owned, given;
     int64_t beat_ms, done_ms; /* When it has what it was given; INT64_MAX: nothing is under way. */
@@ -103,6 +104,9 @@ static void come(int number)
     thread->beat_ms = group_world.now_ms;
     snprintf(thread->id, sizeof thread->id, "m%d", lives++);
     snprintf(thread->process, sizeof thread->process, "p%d", number / 2);
+    snprintf(thread->instance, sizeof thread->instance, "i%d", number);
+    if (number % 3)
+        thread->instance[0] = 0;
 }
 
 static void take(struct thread *thread, const answer *response, const topology_value *topology)
@@ -120,6 +124,8 @@ static void heartbeat(struct thread *thread)
 {
     struct request request;
     beat *body = make_beat(&request, thread->id, thread->epoch);
+    if (*thread->instance)
+        body->instance_id = str_of(thread->instance);
     if (thread->epoch == 0) {
         body->rebalance_timeout_ms = 60000;
         body->process_id = str_of(thread->process);
@@ -138,7 +144,8 @@ static void heartbeat(struct thread *thread)
         thread->tell = true;
     } else if (response->error_code) {
         cr_assert(response->error_code == KE_FENCED_MEMBER_EPOCH ||
-                      response->error_code == KE_UNKNOWN_MEMBER_ID,
+                      response->error_code == KE_UNKNOWN_MEMBER_ID ||
+                      (*thread->instance && response->error_code == KE_UNRELEASED_INSTANCE_ID),
                   "seed %llu: %d %.*s", (unsigned long long)group_world.seed, response->error_code,
                   STR_ARG(response->error_message));
         lose_all(thread);
@@ -162,7 +169,9 @@ static void leave(struct thread *thread, bool tell)
 {
     struct request request;
     if (tell && thread->epoch > 0) {
-        make_beat(&request, thread->id, EPOCH_LEAVE);
+        beat *body = make_beat(&request, thread->id, *thread->instance ? EPOCH_LEAVE_STATIC : EPOCH_LEAVE);
+        if (*thread->instance)
+            body->instance_id = str_of(thread->instance);
         ask(&request);
         arena_free(&request.arena);
     }
@@ -354,7 +363,7 @@ SPOIL(without_id, body->member_id = STR(""))
 SPOIL(without_topology, body->topology = NULL)
 SPOIL(without_timeout, body->rebalance_timeout_ms = -1)
 SPOIL(with_tasks, wire_array(arena, &body->active_tasks, streams_group_heartbeat_request_active_task, 1))
-SPOIL(static_one, body->instance_id = STR("i"))
+SPOIL(with_an_empty_instance, body->instance_id = STR(""))
 SPOIL(of_nobody, body->member_epoch = 3; body->topology = NULL)
 SPOIL(in_a_circle, body->topology->subtopologies.items[1].repartition_sink_topics.count = 0)
 SPOIL(with_others_topology, body->topology->subtopologies.items[1].source_topics.items[0] = STR("other"))
@@ -369,7 +378,7 @@ Test(streams, refuses_what_cannot_be)
     cr_assert_eq(refusal_of(without_topology), KE_INVALID_REQUEST);
     cr_assert_eq(refusal_of(without_timeout), KE_INVALID_REQUEST);
     cr_assert_eq(refusal_of(with_tasks), KE_INVALID_REQUEST);
-    cr_assert_eq(refusal_of(static_one), KE_INVALID_REQUEST);
+    cr_assert_eq(refusal_of(with_an_empty_instance), KE_INVALID_REQUEST);
     cr_assert_eq(refusal_of(of_nobody), KE_UNKNOWN_MEMBER_ID);
     cr_assert_eq(refusal_of(in_a_circle), KE_STREAMS_INVALID_TOPOLOGY);
     cr_assert_eq(refusal_of(with_an_old_topology), KE_STREAMS_INVALID_TOPOLOGY);

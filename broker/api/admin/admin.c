@@ -12,6 +12,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
+#include "broker/controller/roster.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/quorum.h"
@@ -186,6 +187,9 @@ ADMIN_HANDLER(alter_mirror, alter_mirror_response, true,
               audit_mirror_change(request, response->error_code))
 ADMIN_HANDLER(unregister_broker, unregister_broker_response, true,
               decommission_unregister(controller, request->body, arena, response))
+ADMIN_HANDLER(unregister_controller, unregister_controller_response, true,
+              roster_unregister(controller, request->body, arena, response);
+              audit_controller_unregistered(request, response->error_code))
 
 /* ---- by brokers ---- */
 

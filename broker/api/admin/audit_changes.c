@@ -130,6 +130,14 @@ void audit_mirror_change(const struct request *request, int16_t error)
     buf_free(&topics);
 }
 
+void audit_controller_unregistered(const struct request *request, int16_t error)
+{
+    const struct unregister_controller_request *asked = request->body;
+    if (!error)
+        audit_request(request, AUDIT_CHANGE, "controller unregistered", "controller=%d",
+                      asked->controller_id);
+}
+
 void audit_change(const void *context, const struct meta_record *record)
 {
     const struct request *request = context;

@@ -5,7 +5,7 @@
  * its handler checks with may(), and is named for that. A request that stands nowhere here is refused: to
  * forget one must not open a door.
  *
- * SPEC: KafkaApis and ControllerApis of Kafka 4.3. Whoever may not describe a topic gets the same answer
+ * SPEC: KafkaApis and ControllerApis of Kafka 4.4. Whoever may not describe a topic gets the same answer
  * whether it is there or not.
  */
 #include "broker/api/common/access.h"
@@ -30,6 +30,7 @@ static const struct rule {
     {API_ALTER_SHARE_GROUP_OFFSETS, ACL_READ, ACL_GROUP, "group_id"},    /* And the topics. */
     {API_DELETE_SHARE_GROUP_OFFSETS, ACL_DELETE, ACL_GROUP, "group_id"}, /* And the topics. */
     {API_INIT_PRODUCER_ID, ACL_WRITE, ACL_TXN_ID, "transactional_id"},   /* Without one its handler checks. */
+    {API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, ACL_READ, ACL_GROUP, "group_id"},
     {API_ADD_OFFSETS_TO_TXN, ACL_WRITE, ACL_TXN_ID, "transactional_id"},
     {API_ADD_OFFSETS_TO_TXN, ACL_READ, ACL_GROUP, "group_id"},
     {API_END_TXN, ACL_WRITE, ACL_TXN_ID, "transactional_id"},
@@ -42,6 +43,7 @@ static const struct rule {
     {API_LIST_PARTITION_REASSIGNMENTS, ACL_DESCRIBE, ACL_CLUSTER, NULL},
     {API_UPDATE_FEATURES, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_UNREGISTER_BROKER, ACL_ALTER, ACL_CLUSTER, NULL},
+    {API_UNREGISTER_CONTROLLER, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_DESCRIBE_QUORUM, ACL_DESCRIBE, ACL_CLUSTER, NULL},
     {API_ADD_RAFT_VOTER, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_REMOVE_RAFT_VOTER, ACL_ALTER, ACL_CLUSTER, NULL},

@@ -3,8 +3,8 @@
 
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/first_topics.h"
-#include "broker/controller/decommission.h"
 #include "broker/lifecycle/internal_topics.h"
+#include "broker/metadata/cordons.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/mirror/names.h"
 #include "broker/net/local_call.h"
@@ -85,7 +85,7 @@ static int32_t count_open_brokers(const struct image *image)
     struct image_broker *broker;
     int32_t count = 0;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
-        count += !decommission_is_cordoned(image, &broker->info);
+        count += !broker_is_cordoned(image, &broker->info);
     return count;
 }
 

@@ -8,6 +8,7 @@
 #include "broker/api/common/envelope.h"
 
 #include "broker/api/common/access.h"
+#include "broker/controller/roster.h"
 #include "broker/metadata/levels.h"
 #include "broker/net/header.h"
 #include "broker/quorum/quorum.h"
@@ -194,6 +195,12 @@ void forward(struct request *request)
     struct api_common *common = api_common_of(request);
     if (is_too_new(common, request)) {
         refuse_too_new(common, request);
+        return;
+    }
+    if (request->key ==
+            API_UNREGISTER_CONTROLLER && /* Below this level the controller may be an older one. */
+        image_feature(common->view->image, "metadata.version") < METADATA_UNREGISTER_CONTROLLER) {
+        request_refuse(request, KE_UNSUPPORTED_VERSION, STR(UNREGISTER_CONTROLLER_NEEDS));
         return;
     }
     if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&common->quorum->raft) < 0) {

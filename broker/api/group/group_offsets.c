@@ -150,12 +150,21 @@ void handle_offset_commit(struct group_api *api, struct request *request)
 
 /* ---- TxnOffsetCommit (KIP-98, KIP-447) ---- */
 
-static bool is_late_txn(const struct group_api *api, const struct txn_offset_commit_request *body,
-                        const struct group *group)
+enum { TXN_COMMIT_BY_ID = 6 }; /* The version that has topic ids and exact errors (KIP-1319). */
+
+static const struct topic *find_txn_topic(const struct group_api *api, const struct request *request,
+                                          const struct txn_offset_commit_request_topic *asked)
 {
+    return request->version >= TXN_COMMIT_BY_ID ? image_topic_by_id(api->view->image, asked->topic_id)
+                                                : image_topic(api->view->image, asked->name);
+}
+
+static bool is_late_txn(const struct group_api *api, const struct request *request, const struct group *group)
+{
+    const struct txn_offset_commit_request *body = request->body;
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
-        const struct topic *topic = image_topic(api->view->image, body->topics.items[t].name);
+        const struct topic *topic = find_txn_topic(api, request, &body->topics.items[t]);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, body->generation_id, topic,
@@ -164,27 +173,42 @@ static bool is_late_txn(const struct group_api *api, const struct txn_offset_com
     return had;
 }
 
+static int16_t open_group_in_txn(struct group_api *api, const struct request *request, struct group **group)
+{
+    const struct txn_offset_commit_request *body = request->body;
+    struct commit_right right = {body->member_id, body->group_instance_id, body->generation_id, true, true};
+    int16_t error = open_group(api, body->group_id, &right, group);
+
+    if (error == KE_STALE_MEMBER_EPOCH && is_late_txn(api, request, *group))
+        return KE_NONE;
+    if (request->version < TXN_COMMIT_BY_ID)
+        return error == KE_STALE_MEMBER_EPOCH ? KE_ILLEGAL_GENERATION : error;
+    return error == KE_ILLEGAL_GENERATION && !*group ? KE_GROUP_ID_NOT_FOUND : error;
+}
+
 /* `refused`: the transaction's coordinator said no. */
 static void commit_in_txn(struct group_api *api, struct request *request, int16_t refused)
 {
     const struct txn_offset_commit_request *body = request->body;
     struct arena *arena = &request->arena;
     struct txn_offset_commit_response *response = wire_new(arena, txn_offset_commit_response);
-    struct commit_right right = {body->member_id, body->group_instance_id, body->generation_id, true, true};
     struct group *group = NULL;
     bool denied = refused;
-    refused = refused ? refused : open_group(api, body->group_id, &right, &group);
-    if (refused == KE_STALE_MEMBER_EPOCH) /* Producers do not know this word. */
-        refused = is_late_txn(api, body, group) ? KE_NONE : KE_ILLEGAL_GENERATION;
+    refused = refused ? refused : open_group_in_txn(api, request, &group);
     bool written = false;
     wire_array(arena, &response->topics, txn_offset_commit_response_topic, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct txn_offset_commit_request_topic *asked = &body->topics.items[t];
         struct txn_offset_commit_response_topic *out = &response->topics.items[t];
-        const struct topic *topic = image_topic(api->view->image, asked->name);
+        const struct topic *topic = find_txn_topic(api, request, asked);
         out->name = asked->name;
+        out->topic_id = asked->topic_id;
         wire_array(arena, &out->partitions, txn_offset_commit_response_partition, asked->partitions.count);
-        int16_t hidden = denied ? KE_NONE : check_access(request, ACL_READ, ACL_TOPIC, asked->name);
+        int16_t hidden = KE_NONE;
+        if (!denied && !topic && request->version >= TXN_COMMIT_BY_ID)
+            hidden = KE_UNKNOWN_TOPIC_ID;
+        else if (!denied)
+            hidden = check_access(request, ACL_READ, ACL_TOPIC, topic ? str_of(topic->name) : asked->name);
         for (int32_t p = 0; p < asked->partitions.count; p++) {
             const struct txn_offset_commit_request_partition *from = &asked->partitions.items[p];
             int16_t error = hidden    ? hidden

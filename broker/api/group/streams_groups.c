@@ -1,9 +1,11 @@
-/* streams_groups.c - StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). */
+/* streams_groups.c - the requests of streams groups (KIP-1071, KIP-1331). */
 #include "broker/api/common/access.h"
 #include "broker/api/common/auto_topics.h"
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
+#include "broker/group/streams_description.h"
+#include "broker/group/streams_offsets.h"
 
 /* ---- the topics of an application ---- */
 
@@ -95,6 +97,38 @@ void handle_streams_group_heartbeat(struct group_api *api, struct request *reque
     coordinator_reply(groups->shard, request, response);
 }
 
+/* ---- StreamsGroupTopologyDescriptionUpdate ---- */
+
+static int16_t update_description(struct group_api *api, const description_update *update, const char **why)
+{
+    struct groups *groups;
+    int16_t error = find_groups_of(api->common, "streams", update->group_id, &groups);
+    if (error == KE_INVALID_GROUP_ID || (!error && str_empty(update->member_id))) {
+        *why = "The GroupId or the MemberId is empty or too long.";
+        return KE_INVALID_REQUEST;
+    }
+    if (error)
+        return error;
+
+    struct group *group = group_find(groups, update->group_id);
+    if (!group || !group->streams) {
+        *why = "There is no streams group with this id.";
+        return KE_GROUP_ID_NOT_FOUND;
+    }
+    return description_store(group, update, why);
+}
+
+void handle_streams_group_topology_description_update(struct group_api *api, struct request *request)
+{
+    struct streams_group_topology_description_update_response *response =
+        wire_new(&request->arena, streams_group_topology_description_update_response);
+    const char *why = NULL;
+
+    response->error_code = update_description(api, request->body, &why);
+    response->error_message = why ? str_of(why) : STR_NULL;
+    request_reply(request, response);
+}
+
 /* ---- StreamsGroupDescribe ---- */
 
 typedef struct streams_group_describe_response_group group_out;
@@ -150,6 +184,7 @@ static void describe_member(const struct streams_member *member, struct arena *a
     out->user_endpoint = (void *)info->user_endpoint;
     out->client_tags.items = (void *)info->client_tags.items;
     out->client_tags.count = info->client_tags.count;
+    task_offsets_show(member, out);
     TASKS_WRITE(&has[TASK_ACTIVE], topology, arena, out->assignment.active_tasks);
     TASKS_WRITE(&has[TASK_STANDBY], topology, arena, out->assignment.standby_tasks);
     TASKS_WRITE(&has[TASK_WARMUP], topology, arena, out->assignment.warmup_tasks);
@@ -184,6 +219,9 @@ static void describe(const struct group *group, struct request *request, group_o
     out->group_state = str_of(group_state(group));
     out->group_epoch = streams->epoch;
     out->assignment_epoch = streams->target_epoch;
+    out->assignor_name = STR("sticky");
+    if (((const struct streams_group_describe_request *)request->body)->include_topology_description)
+        description_show(group, out);
     if (topology) {
         out->topology = wire_new(arena, streams_group_describe_response_topology);
         out->topology->epoch = topology->epoch;

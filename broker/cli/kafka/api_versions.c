@@ -1,5 +1,6 @@
 /* api_versions.c - `kafka-broker-api-versions`: which requests each broker takes. */
-#include "broker/cli/kafka/admin.h"
+#include "broker/cli/kafka/api_versions.h"
+
 #include "broker/cli/kafka/tools.h"
 
 #include <ctype.h>
@@ -20,24 +21,11 @@ static void print_name(const char *name)
 /* Only clients' requests are missed when a broker lacks them: not those among brokers and controllers. */
 static bool is_for_clients(int16_t key)
 {
-    static const int16_t others[] = {4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 93, 94};
+    static const int16_t others[] = {4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82};
     for (size_t i = 0; i < countof(others); i++)
         if (others[i] == key)
             return false;
     return wire_apis[key].name != NULL;
-}
-
-/* The newest version that Kafka 4.3 speaks by default; the schemas go on to 4.4. */
-static int16_t newest(int16_t key)
-{
-    switch (key) {
-    case API_API_VERSIONS: return 4;
-    case API_TXN_OFFSET_COMMIT: return 5;
-    case API_DELETE_GROUPS: return 2;
-    case API_STREAMS_GROUP_HEARTBEAT:
-    case API_STREAMS_GROUP_DESCRIBE: return 0;
-    default: return wire_apis[key].request->max_version;
-    }
 }
 
 static void print_versions(const struct api_versions_response *response)
@@ -66,7 +54,7 @@ static void print_versions(const struct api_versions_response *response)
             printf(" to %d", found->max_version);
         if (!wire_apis[key].name)
             continue;
-        int16_t ours = newest(key);
+        int16_t ours = wire_apis[key].request->max_version;
         if (ours < found->min_version)
             printf(" [unusable: node too new]");
         else if (found->max_version < wire_apis[key].request->min_version)
@@ -77,27 +65,32 @@ static void print_versions(const struct api_versions_response *response)
     printf("\n)\n");
 }
 
-static int run(struct opts *opts)
+void api_versions_print(struct admin *admin)
 {
-    struct admin admin;
-    opts_need(opts, "bootstrap-server");
-    admin_open(&admin, opts);
-    struct api_versions_request *request = wire_new(&admin.arena, api_versions_request);
+    struct api_versions_request *request = wire_new(&admin->arena, api_versions_request);
     request->client_software_name = STR("cairn");
     request->client_software_version = STR(KAFKA_RELEASE);
-    for (int32_t i = 0; i < admin.cluster->brokers.count; i++) {
-        const struct describe_cluster_response_broker *broker = &admin.cluster->brokers.items[i];
+    for (int32_t i = 0; i < admin->cluster->brokers.count; i++) {
+        const struct describe_cluster_response_broker *broker = &admin->cluster->brokers.items[i];
         void *response;
         struct str rack = broker->rack.size < 0 ? STR("null") : broker->rack;
         printf("%.*s:%d (id: %d rack: %.*s isFenced: false) -> ", STR_ARG(broker->host), broker->port,
                broker->broker_id, STR_ARG(rack));
-        enum err err = client_ask(admin.client, broker->broker_id, API_API_VERSIONS, 3, request, &admin.arena,
-                                  &response);
+        enum err err = client_ask(admin->client, broker->broker_id, API_API_VERSIONS, 3, request,
+                                  &admin->arena, &response);
         if (err)
             printf("ERROR: %s\n", err_text(err));
         else
             print_versions(response);
     }
+}
+
+static int run(struct opts *opts)
+{
+    struct admin admin;
+    opts_need(opts, "bootstrap-server");
+    admin_open(&admin, opts);
+    api_versions_print(&admin);
     admin_close(&admin);
     return 0;
 }

@@ -1,12 +1,12 @@
 /* cluster.c - `kafka-cluster`: the cluster's id and its brokers. */
-#include "broker/cli/kafka/admin.h"
+#include "broker/cli/kafka/api_versions.h"
 #include "broker/cli/kafka/tools.h"
 
 static const struct flag flags[] = {{"bootstrap-server|b", "HOST:PORT,...", "The cluster"},
                                     FLAG_CONTROLLER,
                                     FLAG_CONFIG("command-config|c"),
                                     {"config", "FILE", "The old name of --command-config"},
-                                    {"id|i", "ID", "Which broker to unregister"},
+                                    {"id|i", "ID", "Which broker or controller to unregister"},
                                     {"include-fenced-brokers", NULL, "List also brokers that do not serve"},
                                     {0}};
 
@@ -20,6 +20,25 @@ static void unregister(struct admin *admin)
     if (response->error_code)
         opts_refuse(admin->opts, response->error_code, response->error_message);
     printf("Broker %d is no longer registered.\n", request->broker_id);
+}
+
+static void unregister_controller(struct admin *admin)
+{
+    struct unregister_controller_request *request = wire_new(&admin->arena, unregister_controller_request);
+    opts_need(admin->opts, "id");
+    request->controller_id = opts_int32(admin->opts, "id", 0);
+
+    const struct unregister_controller_response *response =
+        admin_ask(admin, ANY_BROKER, API_UNREGISTER_CONTROLLER, 0, request);
+    if (response->error_code)
+        opts_refuse(admin->opts, response->error_code, response->error_message);
+    printf("Controller %d is no longer registered.\n", request->controller_id);
+}
+
+static void list_api_versions(struct admin *admin)
+{
+    cluster_sort_brokers(admin->cluster);
+    api_versions_print(admin);
 }
 
 static int widest(int width, struct str text)
@@ -66,16 +85,21 @@ static int run(struct opts *opts)
         printf("Cluster ID: %.*s\n", STR_ARG(admin.cluster->cluster_id));
     else if (strcmp(opts->action, "unregister") == 0)
         unregister(&admin);
+    else if (strcmp(opts->action, "unregister-controller") == 0)
+        unregister_controller(&admin);
+    else if (strcmp(opts->action, "api-versions") == 0)
+        list_api_versions(&admin);
     else
         list(&admin);
     admin_close(&admin);
     return 0;
 }
 
-const struct tool kafka_cluster = {.name = "kafka-cluster",
-                                   .run = run,
-                                   .help = "Show the cluster's id and its brokers.",
-                                   .flags = flags,
-                                   .actions = "cluster-id unregister list-endpoints",
-                                   .long_way = true,
-                                   .names_errors = true};
+const struct tool kafka_cluster = {
+    .name = "kafka-cluster",
+    .run = run,
+    .help = "Show the cluster's id and its brokers.",
+    .flags = flags,
+    .actions = "cluster-id unregister unregister-controller list-endpoints api-versions",
+    .long_way = true,
+    .names_errors = true};

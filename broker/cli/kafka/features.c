@@ -11,7 +11,7 @@ static const struct flag flags[] = {
     FLAG_CONTROLLER,
     FLAG_CONFIG("command-config"),
     {"feature", "NAME=LEVEL", "Which feature; may come again"},
-    {"release-version", "VERSION", "All features as in this release, like 4.3"},
+    {"release-version", "VERSION", "All features as in this release, like 4.4"},
     {"metadata", "VERSION", "The old name of --feature metadata.version=LEVEL"},
     {"unsafe", NULL, "Though metadata may be lost"},
     {"dry-run", NULL, "Only say whether it could be done"},

@@ -6,19 +6,20 @@
 #include <stdlib.h>
 
 /* Levels of metadata.version, from the first. */
-static const char *const versions[] = {
-    "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0",
-    "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2",
-    "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0"};
+static const char *const versions[] = {"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0",
+                                       "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3",
+                                       "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2",
+                                       "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0",
+                                       "4.4-IV0", "4.4-IV1", "4.4-IV2", "4.5-IV0"};
 
 _Static_assert(countof(versions) == RELEASE_LATEST - RELEASE_FIRST + 1, "each has a name");
 
-const struct release_feature release_features[] = {{"kraft.version", 1, 21},
-                                                   {"transaction.version", 2, 24},
-                                                   {"group.version", 1, 22},
-                                                   {"eligible.leader.replicas.version", 1, 26},
-                                                   {"share.version", 1, 28},
-                                                   {"streams.version", 1, 29},
+const struct release_feature release_features[] = {{"kraft.version", 1, 21, 0},
+                                                   {"transaction.version", 2, 24, 0},
+                                                   {"group.version", 1, 22, 0},
+                                                   {"eligible.leader.replicas.version", 1, 26, 0},
+                                                   {"share.version", 2, 31, 28},
+                                                   {"streams.version", 1, 29, 0},
                                                    {0}};
 
 const struct release_feature *release_feature(struct str name)
@@ -31,7 +32,9 @@ const struct release_feature *release_feature(struct str name)
 
 int16_t release_default(const struct release_feature *feature, int metadata)
 {
-    return metadata >= feature->since ? feature->level : 0;
+    if (metadata >= feature->since)
+        return feature->level;
+    return feature->first_since && metadata >= feature->first_since;
 }
 
 const char *release_name(int level)

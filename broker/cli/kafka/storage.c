@@ -13,7 +13,7 @@ static const struct flag flags[] = {
     {"config|c", "FILE", "server.properties of the node"},
     {"cluster-id|t", "ID", "The id of the cluster"},
     {"ignore-formatted|g", NULL, "Pass over directories that are formatted"},
-    {"release-version|r", "VERSION", "Begin with the features of this release, like 4.3"},
+    {"release-version|r", "VERSION", "Begin with the features of this release, like 4.4"},
     {"feature|f", "NAME=LEVEL", "Begin with this level of a feature; may come again"},
     {"standalone|s", NULL, "Begin with this node as the only controller"},
     {"initial-controllers|I", "ID@HOST:PORT:DIRECTORY,...", "Begin with these controllers"},

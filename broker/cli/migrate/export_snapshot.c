@@ -20,7 +20,7 @@ enum { BATCH_BYTES = 512 * 1024 }; /* Kafka reads batches of up to 8 MiB. */
 /* The levels of metadata.version that changed a record, or that a feature needs. */
 enum { LEVEL_MIGRATION = 8, LEVEL_DIRECTORIES = 17, LEVEL_VOTERS = 21, LEVEL_ELR = 23, LEVEL_CORDONS = 30 };
 
-enum { LEVEL_FIRST = 7, LEVEL_LAST = 30 }; /* Those that Kafka 4.3 supports. */
+enum { LEVEL_FIRST = 7, LEVEL_LAST = 33 }; /* Those that Kafka 4.4 supports. */
 
 enum record_type {
     TYPE_BROKER = 0,
@@ -134,7 +134,7 @@ static void put_feature(struct writer *writer, struct str name, int32_t level)
         int32_t level;
     } highest[] = {{"eligible.leader.replicas.version", 1},
                    {"group.version", 1},
-                   {"share.version", 1},
+                   {"share.version", 2},
                    {"streams.version", 1},
                    {"transaction.version", 2}};
     if (str_is(name, "metadata.version") || str_is(name, "kraft.version") || str_is(name, CAIRN_FEATURE))

@@ -7,6 +7,7 @@
 #include "broker/http/admin.h"
 #include "broker/http/routes/rest_routes.h"
 #include "broker/http/routes/rest_topics.h"
+#include "broker/metadata/cordons.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -151,6 +152,16 @@ static void read_target(struct rest_call *call, const json_t *item, struct id_li
     }
 }
 
+static void check_cordons(struct rest_call *call, const struct move *move)
+{
+    for (int32_t i = 0; i < move->target.count && !call->ended; i++) {
+        int32_t id = move->target.ids[i];
+        const char *why = cordon_refusal(call->admin->view->image, id, &call->arena);
+        if (why && !ids_has(&move->current, id))
+            rest_fail(call, 400, "INVALID_REPLICA_ASSIGNMENT", "%s", why);
+    }
+}
+
 static void read_move(struct rest_call *call, json_t *item, struct map *seen, struct move *move)
 {
     rest_allow_members(call, item, "topic,partition,replicas");
@@ -168,6 +179,7 @@ static void read_move(struct rest_call *call, json_t *item, struct map *seen, st
                   STR_ARG(move->topic));
     else
         move->current = partition->replicas;
+    check_cordons(call, move);
 }
 
 static void start_reassignments(struct rest_call *call)
