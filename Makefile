@@ -324,7 +324,7 @@ BENCH_TOOLS_latency := build/release/clients build/release/baseline
 BENCH_TOOLS_append := build/release/generator build/release/baseline
 BENCH_TOOLS_heal := build/release/load build/release/planning
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
-	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
+	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/connect-moved.jar))
 
 .PHONY: bench
 bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append or heal; ROWS=help)
