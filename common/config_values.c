@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define ASSIGNOR_PACKAGE "org.apache.kafka.coordinator.group.assignor."
+#define STICKY_TASK_ASSIGNOR "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"
 
 /* Java's String.trim(). */
 static struct str trim(struct str text)
@@ -29,6 +30,8 @@ static void put(struct buf *out, struct str text)
 
 static struct str item_spelling(const struct option *option, struct str item)
 {
+    if (strcmp(option->name, "group.streams.assignors") == 0 && str_is(item, STICKY_TASK_ASSIGNOR))
+        return STR("sticky");
     if (strcmp(option->name, "group.consumer.assignors") != 0)
         return item;
     return str_is(item, ASSIGNOR_PACKAGE "UniformAssignor") ? STR("uniform")

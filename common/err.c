@@ -20,6 +20,7 @@ const char *err_text(enum err err)
     case ERR_UNSUPPORTED: return "not supported";
     case ERR_CLOSED: return "the connection was closed";
     case ERR_TIMEOUT: return "timed out";
+    case ERR_RECORD_SIZE: return "a record is larger than max.decompressed.message.bytes";
     }
     return "unknown error";
 }

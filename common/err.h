@@ -22,6 +22,7 @@ enum err {
     ERR_UNSUPPORTED, /* A version or a codec that we do not have. */
     ERR_CLOSED,      /* The other side went away. */
     ERR_TIMEOUT,     /* It took too long. */
+    ERR_RECORD_SIZE, /* A sound record is larger than max.decompressed.message.bytes. */
 };
 
 /* Nothing is broken: there is no room, or no descriptor, and some time there may be. */

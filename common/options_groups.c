@@ -2,6 +2,9 @@
  */
 #include "common/config.h"
 
+#define NO_OFFLOAD "Has no effect: assignments are always computed on the group's data loop."
+#define NO_WARMUP "Has no effect: no warm-up tasks are assigned."
+
 /* clang-format off */
 const struct topic_option group_options[] = {
     {.name = "consumer.assignment.interval.ms",
@@ -59,6 +62,9 @@ const struct topic_option group_options[] = {
      .broker_name = "group.streams.assignment.interval.ms",
      .option = {.name = "streams.assignment.interval.ms", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 0, .max = INT32_MAX,
                 .doc = "Minimum time between two task assignments of this streams group."}},
+    {.name = "streams.assignor.name",
+     .option = {.name = "streams.assignor.name", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .choices = "sticky",
+                .doc = "The task assignor of this streams group, which must be in group.streams.assignors. Default: the first of those."}},
     {.name = "streams.heartbeat.interval.ms",
      .broker_name = "group.streams.heartbeat.interval.ms",
      .option = {.name = "streams.heartbeat.interval.ms", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 1, .max = INT32_MAX,
@@ -71,10 +77,36 @@ const struct topic_option group_options[] = {
      .broker_name = "group.streams.num.standby.replicas",
      .option = {.name = "streams.num.standby.replicas", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 0, .max = INT32_MAX,
                 .doc = "Number of standby replicas of each stateful task in this streams group."}},
+    {.name = "streams.rack.aware.assignment.tags",
+     .broker_name = "group.streams.rack.aware.assignment.tags",
+     .option = {.name = "streams.rack.aware.assignment.tags", .type = OPTION_LIST, .scope = OPTION_DYNAMIC,
+                .doc = "Keys of the client tags that members of this streams group should have; one that lacks a key gets the status MISSING_CLIENT_TAGS. As in Kafka, the sticky assignor does not place standby tasks by tags."}},
     {.name = "streams.session.timeout.ms",
      .broker_name = "group.streams.session.timeout.ms",
      .option = {.name = "streams.session.timeout.ms", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 1, .max = INT32_MAX,
                 .doc = "How long a member of this streams group may go without a heartbeat before it is removed."}},
+
+    /* Kafka does not document these, and describes them only where they are set. */
+    {.name = "consumer.assignor.offload.enable",
+     .broker_name = "group.consumer.assignor.offload.enable",
+     .option = {.name = "consumer.assignor.offload.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT_DYNAMIC, .doc = NO_OFFLOAD}},
+    {.name = "share.assignor.offload.enable",
+     .broker_name = "group.share.assignor.offload.enable",
+     .option = {.name = "share.assignor.offload.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT_DYNAMIC, .doc = NO_OFFLOAD}},
+    {.name = "streams.assignor.offload.enable",
+     .broker_name = "group.streams.assignor.offload.enable",
+     .option = {.name = "streams.assignor.offload.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT_DYNAMIC, .doc = NO_OFFLOAD}},
+    {.name = "streams.acceptable.recovery.lag",
+     .broker_name = "group.streams.acceptable.recovery.lag",
+     .option = {.name = "streams.acceptable.recovery.lag", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = INT64_MAX,
+                .doc = "The changelog lag, in offsets, up to which members of this streams group count a task as caught up. They get it with each heartbeat."}},
+    {.name = "streams.num.warmup.replicas",
+     .broker_name = "group.streams.num.warmup.replicas",
+     .option = {.name = "streams.num.warmup.replicas", .type = OPTION_INT, .scope = OPTION_INERT_DYNAMIC, .min = 0, .max = INT32_MAX, .doc = NO_WARMUP}},
+    {.name = "streams.task.offset.interval.ms",
+     .broker_name = "group.streams.task.offset.interval.ms",
+     .option = {.name = "streams.task.offset.interval.ms", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 1, .max = INT32_MAX,
+                .doc = "How often members of this streams group report the changelog offsets of their tasks."}},
 };
 
 const struct option metrics_options[] = {

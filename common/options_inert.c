@@ -10,6 +10,7 @@
 #define OAUTH_ONLY "Cairn cannot load Java classes. Only the built-in classes for OAUTHBEARER have an effect."
 #define NO_ASSERTION "A node gets its token with a client secret or from a file, not with an assertion."
 #define NO_REMOTE "Tiered storage is built in, and does not need this."
+#define NO_WARMUP "No warm-up tasks are assigned."
 
 #define ROW(name_, type_, scope_, value_, doc_)                                              \
     {                                                                                        \
@@ -82,6 +83,7 @@ const struct option inert_options[] = {
     INERT("add.partitions.to.txn.retry.backoff.ms", INT, "20", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
     INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
     INERT("group.share.assignors", LIST, "simple", "Share groups always use the built-in assignor."),
+    INERT("group.streams.topology.description.plugin.class", CLASS, NULL, "Cairn cannot load Java classes."),
 
     /* Kafka does not document these, but files for tests have them. */
     INERT("controller.performance.sample.period.ms", LONG, "60000", "Applies only to Kafka's controller performance logging."),
@@ -94,6 +96,8 @@ const struct option inert_options[] = {
     INERT("log.initial.task.delay.ms", LONG, "30000", "Log maintenance starts without an initial delay."),
     INERT("producer.id.expiration.check.interval.ms", INT, "600000", "Each partition is checked for expired producer IDs about once a minute."),
     INERT("group.share.initialize.retry.interval.ms", INT, "30000", "Share partition initialization is retried at an interval that is not configurable."),
+    INERT("group.streams.max.warmup.replicas", INT, "20", NO_WARMUP),
+    INERT("group.streams.num.warmup.replicas", INT, "2", NO_WARMUP),
     INERT("share.coordinator.state.topic.prune.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
     INERT("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
     INERT("remote.log.index.file.cache.ttl.ms", LONG, "900000", NO_REMOTE),

@@ -12,11 +12,15 @@
 
 enum { WINDOW = 8 * 1024 };
 static const char TOO_MUCH[] = "the decompressed records exceed the broker's size limit";
+static const char TOO_LARGE[] =
+    "Invalid record size: a record exceeds the configured maximum record size; see "
+    "max.decompressed.message.bytes";
 
 struct walker {
     struct unpacker *unpacker;
     const uint8_t *at, *end; /* In `window`, or in the batch itself when it is not compressed. */
     size_t passed, limit;    /* Bytes unpacked so far, and how many may be. */
+    int64_t record_max;      /* Of a record without its length, as Kafka counts it. */
     const char *broken;
     uint8_t window[WINDOW];
 };
@@ -237,6 +241,8 @@ __attribute__((noinline)) static struct record_fields read_record(struct walker 
     left = next_varint(w, &left);
     if (left < 0 && !w->broken)
         w->broken = "a record has a negative size";
+    if (left > w->record_max && !w->broken)
+        w->broken = TOO_LARGE;
     if (w->unpacker && left > (int64_t)(w->limit - w->passed) + (w->end - w->at) && !w->broken)
         w->broken = TOO_MUCH; /* Before all of it is unpacked, which takes its time. */
     skip(w, 1, &left);
@@ -261,6 +267,8 @@ check_record(struct walker *w, const struct record_batch *batch, int32_t number,
 {
     struct record_fields fields;
     const uint8_t *next = record_skim(w->at, w->end, &fields);
+    if (next && next - w->at > w->record_max) /* The general reader knows the size without the length. */
+        next = NULL;
     if (next && heads)
         skim_heads(&fields, next, heads);
     if (next)
@@ -322,6 +330,7 @@ void records_check(const struct record_batch *batch, const struct record_rules *
     w.broken = NULL;
     w.passed = 0;
     w.limit = limit;
+    w.record_max = batch_codec(batch) != CODEC_NONE && rules->record_max > 0 ? rules->record_max : INT64_MAX;
     w.at = w.end = records;
     if (batch_codec(batch) == CODEC_NONE) {
         w.end = records + size;

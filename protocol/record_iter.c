@@ -17,6 +17,27 @@ enum err record_iter_init(struct record_iter *iter, const struct record_batch *b
     return err;
 }
 
+enum err record_iter_init_within(struct record_iter *iter, const struct record_batch *batch,
+                                 int32_t record_max)
+{
+    enum err err = record_iter_init(iter, batch, BATCH_UNPACKED_MAX);
+    if (err || record_max <= 0 || iter->unpacked.size <= (size_t)record_max)
+        return err;
+
+    /* Damage is left for record_next() to find. */
+    struct cursor in = iter->in;
+    for (int32_t i = 0; i < batch->count; i++) {
+        int64_t size = cursor_varint(&in);
+        if (size < 0 || !cursor_take(&in, (size_t)size))
+            break;
+        if (size > record_max) {
+            iter->left = 0;
+            return ERR_RECORD_SIZE;
+        }
+    }
+    return OK;
+}
+
 static struct bytes read_bytes(struct cursor *in)
 {
     int64_t size = cursor_varint(in);

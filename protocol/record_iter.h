@@ -28,6 +28,12 @@ struct record_iter {
 
 /* ERR_LIMIT: the records unfold to more than `limit` bytes. End it with record_iter_free() always. */
 NODISCARD enum err record_iter_init(struct record_iter *iter, const struct record_batch *batch, size_t limit);
+/*
+ * The same with BATCH_UNPACKED_MAX, and with a topic's max.decompressed.message.bytes; 0: it has none.
+ * ERR_RECORD_SIZE: the batch is compressed, and one of its records is larger than that.
+ */
+NODISCARD enum err record_iter_init_within(struct record_iter *iter, const struct record_batch *batch,
+                                           int32_t record_max);
 /* false at the end, and at damage: then iter->in.bad is set. Pointers last as long as the iterator. */
 bool record_next(struct record_iter *iter, struct record *record);
 bool record_next_header(struct record *record, struct record_header *header);
@@ -42,6 +48,7 @@ struct record_rules {
     int64_t min_timestamp, max_timestamp; /* Of CreateTime records. */
     struct codec_spare *spare;            /* Of the thread that checks; may be NULL. */
     struct record_judge *judge;           /* See record_judge.h; NULL: the topic does not validate. */
+    int32_t record_max;                   /* max.decompressed.message.bytes; 0: there is no limit. */
 };
 
 /* Those that are refused for the same reason, as far as they are near the first one (KIP-467). */

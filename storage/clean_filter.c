@@ -122,7 +122,7 @@ enum err clean_filter_note(struct clean_filter *filter, const struct record_batc
     }
     if (is_aborted(filter, batch))
         return OK;
-    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    enum err err = record_iter_init_within(&iter, batch, filter->record_max);
     if (err == ERR_LIMIT)
         err = ERR_CORRUPT;
     while (!err && record_next(&iter, &record))
@@ -227,7 +227,7 @@ static enum err copy_records(struct clean_filter *filter, const struct record_ba
     struct record_iter iter;
     struct record record;
     bool tombstones = false;
-    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    enum err err = record_iter_init_within(&iter, batch, filter->record_max);
     filter->kept.count = 0;
     while (!err && record_next(&iter, &record))
         if (stays(filter, batch, &record)) {

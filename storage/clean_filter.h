@@ -48,6 +48,7 @@ struct clean_filter {
     offset_ranges only; /* If there are any, records go by their offsets and not by their keys. */
     int64_t keys_end;   /* Records from here on are in no map yet, and so all of them stay. */
     int64_t wall_ms, delete_retention_ms;
+    int32_t record_max;               /* max.decompressed.message.bytes; 0: there is no limit. */
     bool wall_doubted;                /* No horizon is set by it. */
     bool awaited;                     /* Some replica may be behind. */
     VEC(struct last_word) last_words; /* By producer and offset. */

@@ -83,6 +83,7 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
         cleaner->filter.wall_doubted = how->wall_doubted;
         cleaner->filter.awaited = how->awaited;
         cleaner->filter.delete_retention_ms = log->config.delete_retention_ms;
+        cleaner->filter.record_max = how->only ? 0 : log->config.record_max;
         cleaner->need = *need;
         cleaner->cuts = log->cuts;
         cleaner->disk = log->disk;

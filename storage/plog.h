@@ -30,6 +30,7 @@ struct plog_config {
     bool preallocate;
     bool tiered; /* The records before its start may live on in the store, so their producers count. */
     int32_t promoted_epoch; /* See plog_promotion.c; 0: it was never mirrored. */
+    int32_t record_max;     /* max.decompressed.message.bytes; 0: there is no limit. */
 };
 
 struct tail_entry {       /* Batches that were written last, so that their readers need no index. */

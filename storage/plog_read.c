@@ -206,7 +206,7 @@ static enum err find_in_batch(const struct plog *log, const struct record_batch 
 {
     struct record_iter iter;
     struct record record;
-    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    enum err err = record_iter_init_within(&iter, batch, log->config.record_max);
     while (!err && record_next(&iter, &record))
         if (record.timestamp >= timestamp && record.offset >= log->start_offset) {
             *found = (struct plog_time){record.offset, record.timestamp, batch->leader_epoch};

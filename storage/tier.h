@@ -77,6 +77,7 @@ struct tier_access {
     struct remote_segment suspect; /* The newest segment with an error of tier_is_loss(); all zero: none. */
     int64_t suspect_chunk;         /* The chunk of it that failed; -1: its index did. */
     struct tier_index *substitute; /* The last one that tier_get_list() has made. */
+    int32_t record_max; /* max.decompressed.message.bytes, for searches by time; 0: there is no limit. */
 };
 
 void tier_access_init(struct tier_access *access, struct store *store, const struct tier_place *place,

@@ -296,9 +296,10 @@ enum err tier_get_producers(struct tier_access *access, const struct tier_index 
 
 /* ---- by time ---- */
 
-static enum err search_chunk(const struct iovec *chunk, int64_t start, int64_t timestamp,
+static enum err search_chunk(const struct tier_access *access, const struct iovec *chunk, int64_t timestamp,
                              struct plog_time *found)
 {
+    int64_t start = access->state.start;
     const uint8_t *data = chunk->iov_base;
     struct record_batch batch;
     struct record_iter iter;
@@ -309,7 +310,7 @@ static enum err search_chunk(const struct iovec *chunk, int64_t start, int64_t t
             return ERR_CORRUPT;
         if (batch.max_timestamp < timestamp || batch_next_offset(&batch) <= start)
             continue;
-        err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+        err = record_iter_init_within(&iter, &batch, access->record_max);
         while (!err && found->offset < 0 && record_next(&iter, &record))
             if (record.timestamp >= timestamp && record.offset >= start)
                 *found = (struct plog_time){record.offset, record.timestamp, batch.leader_epoch};
@@ -330,7 +331,7 @@ static enum err search_segment(struct tier_access *access, const struct remote_s
         struct iovec part = {mem_alloc((size_t)chunk->size), (size_t)chunk->size};
         err = tier_get_chunks(access, index, i, &part, 1);
         if (!err)
-            err = search_chunk(&part, access->state.start, timestamp, found);
+            err = search_chunk(access, &part, timestamp, found);
         mem_free(part.iov_base);
     }
     return err;
@@ -355,8 +356,10 @@ static enum err search_page(struct tier_access *access, const page_list *pages, 
     return err;
 }
 
-static enum err largest_in_chunk(const struct iovec *chunk, int64_t start, int64_t *largest)
+static enum err largest_in_chunk(const struct tier_access *access, const struct iovec *chunk,
+                                 int64_t *largest)
 {
+    int64_t start = access->state.start;
     const uint8_t *data = chunk->iov_base;
     struct record_batch batch;
     struct record_iter iter;
@@ -367,7 +370,7 @@ static enum err largest_in_chunk(const struct iovec *chunk, int64_t start, int64
             return ERR_CORRUPT;
         if (batch.max_timestamp <= *largest || batch_next_offset(&batch) <= start)
             continue;
-        err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+        err = record_iter_init_within(&iter, &batch, access->record_max);
         while (!err && record_next(&iter, &record))
             if (record.offset >= start && record.timestamp > *largest)
                 *largest = record.timestamp;
@@ -392,7 +395,7 @@ static enum err largest_after_start(struct tier_access *access, const struct rem
     struct iovec part = {mem_alloc(size), size};
     err = tier_get_chunks(access, index, first, &part, 1);
     if (!err)
-        err = largest_in_chunk(&part, access->state.start, largest);
+        err = largest_in_chunk(access, &part, largest);
     mem_free(part.iov_base);
     return err;
 }

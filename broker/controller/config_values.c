@@ -51,6 +51,23 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
     return KE_NONE;
 }
 
+static bool check_tag_keys(struct str key, struct str value, struct buf *why)
+{
+    char *text = mem_copy_str(str_empty(value) ? STR("") : value);
+    struct map seen = {0};
+    struct str item;
+    bool repeats = false;
+
+    for (const char *at = text; !repeats && list_next(&at, &item);)
+        repeats = map_put_str(&seen, item, text) != NULL;
+    if (repeats)
+        buf_printf(why, "%.*s must not contain duplicate tag keys.", STR_ARG(key));
+
+    map_free(&seen);
+    mem_free(text);
+    return !repeats;
+}
+
 static int16_t check_group_config(const struct config *config, struct str key, struct str value,
                                   struct buf *why)
 {
@@ -75,6 +92,8 @@ static int16_t check_group_config(const struct config *config, struct str key, s
                   {"streams.assignment.interval.ms", "group.streams.min.assignment.interval.ms",
                    "group.streams.max.assignment.interval.ms"},
                   {"streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
+                  {"streams.num.warmup.replicas", NULL, "group.streams.max.warmup.replicas"},
+                  {"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", NULL},
                   {"share.record.lock.duration.ms", "group.share.min.record.lock.duration.ms",
                    "group.share.max.record.lock.duration.ms"},
                   {"share.delivery.count.limit", "group.share.min.delivery.count.limit",
@@ -90,6 +109,8 @@ static int16_t check_group_config(const struct config *config, struct str key, s
         buf_printf(why, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
         return KE_INVALID_CONFIG;
     }
+    if (str_is(key, "streams.rack.aware.assignment.tags") && !check_tag_keys(key, value, why))
+        return KE_INVALID_CONFIG;
     char text[64];
     snprintf(text, sizeof text, "%.*s", STR_ARG(value));
     int64_t number = strtoll(text, NULL, 10);
@@ -104,9 +125,11 @@ static int16_t check_group_config(const struct config *config, struct str key, s
     for (size_t i = 0; i < countof(limits); i++) {
         if (!str_is(key, limits[i].name))
             continue;
-        const char *broken = limits[i].min && number < config_int(config, limits[i].min) ? limits[i].min
-                             : number > config_int(config, limits[i].max)                ? limits[i].max
-                                                                                         : NULL;
+        const char *broken = NULL;
+        if (limits[i].min && number < config_int(config, limits[i].min))
+            broken = limits[i].min;
+        else if (limits[i].max && number > config_int(config, limits[i].max))
+            broken = limits[i].max;
         if (!broken)
             continue;
         buf_printf(why, "%s: %lld is outside the limit set by %s, which is %lld", limits[i].name,

@@ -11,6 +11,9 @@
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/validation.h"
+#include "broker/metadata/copy_lag.h"
+
+#include <stdlib.h>
 
 static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
@@ -60,8 +63,10 @@ static int16_t check_exists(const struct controller *controller, int32_t type, s
 void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
                            struct str value)
 {
-    const struct topic_option *topic = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
-    if (topic && option_is_inert(&topic->option) && value.size >= 0) /* Each broker logs its own. */
+    const struct topic_option *owned = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
+    if (type == RESOURCE_GROUP)
+        owned = group_option(key);
+    if (owned && option_is_inert(&owned->option) && value.size >= 0) /* Each broker logs its own. */
         log_event(controller->logger, LOG_INFO, "config", "config is accepted but has no effect in Cairn",
                   "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
     if (type == RESOURCE_GROUP && str_is(key, "errors.deadletterqueue.topic.name") && value.size > 0 &&
@@ -334,6 +339,48 @@ static int16_t check_guards(const struct controller *controller, const struct al
     return err ? KE_INVALID_REQUEST : KE_NONE;
 }
 
+/* The default that a broker would have for a topic config. The controller takes its own file for the
+ * broker's. */
+static int64_t topic_default_after(const struct controller *controller, const struct alteration *asked,
+                                   const struct topic_option *option)
+{
+    char number[NUMBER_TEXT], text[NUMBER_TEXT];
+    struct str value = own_after(controller, RESOURCE_BROKER, asked->name, option->broker_name,
+                                 asked->changes, asked->count);
+    if (value.size < 0 && !str_empty(asked->name))
+        value = str_of(image_config(controller->image, RESOURCE_BROKER, STR(""), option->broker_name));
+    if (value.size < 0)
+        value = str_of(config_topic_default(controller->settings.config, option, number));
+
+    text_join(text, sizeof text, value, "");
+    return strtoll(text, NULL, 10);
+}
+
+static bool sets_key(const struct alteration *asked, const char *key)
+{
+    for (int32_t i = 0; i < asked->count; i++)
+        if (str_is(asked->changes[i].key, key))
+            return true;
+    return false;
+}
+
+/* Only a change of one of its configs is refused, so that a lag in the file cannot block all others. */
+static int16_t check_copy_lag(const struct controller *controller, const struct alteration *asked,
+                              const struct copy_lag_keys *of_topics, struct buf *why)
+{
+    const struct topic_option *lag = topic_option(str_of(of_topics->lag));
+    const struct topic_option *local = topic_option(str_of(of_topics->local));
+    const struct topic_option *total = topic_option(str_of(of_topics->total));
+    struct copy_lag_keys keys = {lag->broker_name, local->broker_name, total->broker_name};
+    if (!sets_key(asked, keys.lag) && !sets_key(asked, keys.local) && !sets_key(asked, keys.total))
+        return KE_NONE;
+
+    struct copy_lag_values values = {.lag = topic_default_after(controller, asked, lag),
+                                     .local = topic_default_after(controller, asked, local),
+                                     .total = topic_default_after(controller, asked, total)};
+    return copy_lag_check(&keys, &values, why) ? KE_NONE : KE_INVALID_REQUEST;
+}
+
 /* A Kafka broker validates its configs before it forwards them, so authorization comes late. */
 static int16_t check_broker(const struct controller *controller, const struct alteration *asked,
                             struct arena *arena, struct buf *why)
@@ -347,6 +394,8 @@ static int16_t check_broker(const struct controller *controller, const struct al
         error = resolve_values(controller, asked, arena, why);
     if (!error)
         error = check_values(controller, asked, why);
+    for (size_t i = 0; !error && i < countof(copy_lag_topic_keys); i++)
+        error = check_copy_lag(controller, asked, &copy_lag_topic_keys[i], why);
     if (!error)
         error = check_door(controller, asked->name, asked->changes, asked->count, why);
     if (!error)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/controller/backups.h"
+#include "broker/metadata/copy_lag.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/bugs.h"
@@ -71,6 +72,16 @@ static void check_retention(const struct controller *controller, const struct to
                    local_key, total_key);
 }
 
+static void check_lag(const struct controller *controller, const struct topic_configs *configs,
+                      const struct copy_lag_keys *keys, struct buf *why)
+{
+    struct copy_lag_values values = {.lag = number_of(controller, configs, keys->lag),
+                                     .local = number_of(controller, configs, keys->local),
+                                     .total = number_of(controller, configs, keys->total)};
+    if (!why->size)
+        copy_lag_check(keys, &values, why);
+}
+
 int16_t controller_check_tiering(const struct controller *controller, const struct topic_configs *configs,
                                  struct buf *why)
 {
@@ -95,13 +106,16 @@ int16_t controller_check_tiering(const struct controller *controller, const stru
     } else if (controller_supports_level(controller, CAIRN_TIERS, why)) {
         check_retention(controller, configs, "local.retention.bytes", why);
         check_retention(controller, configs, "local.retention.ms", why);
+        for (size_t i = 0; i < countof(copy_lag_topic_keys); i++)
+            check_lag(controller, configs, &copy_lag_topic_keys[i], why);
     }
     return why->size ? KE_INVALID_CONFIG : KE_NONE;
 }
 
 static void log_unused(const struct controller *controller, const struct topic_configs *configs)
 {
-    static const char *const keys[] = {"local.retention.bytes", "local.retention.ms"};
+    static const char *const keys[] = {"local.retention.bytes", "local.retention.ms", "remote.copy.lag.bytes",
+                                       "remote.copy.lag.ms"};
     for (size_t i = 0; i < countof(keys); i++)
         if (configs->get(configs, keys[i]).size >= 0 && number_of(controller, configs, keys[i]) != AS_TOTAL)
             log_event(controller->logger, LOG_INFO, "config",

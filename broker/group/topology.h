@@ -33,6 +33,7 @@ enum streams_status {
     STREAMS_MISSING_INTERNAL_TOPICS,
     STREAMS_SHUTDOWN_APPLICATION,
     STREAMS_ASSIGNMENT_DELAYED,
+    STREAMS_MISSING_CLIENT_TAGS,
 };
 
 /* As it stands in the log: its parts sorted by id. Heartbeats have a type of this very layout. */

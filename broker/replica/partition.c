@@ -317,6 +317,15 @@ static int64_t jitter_of(const struct partition *partition)
     return (int64_t)(prng_next(&prng) >> 1);
 }
 
+static void take_record_max(struct partition *partition)
+{
+    int32_t most = (int32_t)topic_setting_int(partition->replicas->settings, str_of(partition->topic),
+                                              "max.decompressed.message.bytes");
+    if (most > partition->record_max) /* A compaction that the old limit has stopped need not wait. */
+        partition->compact_ms = 0;
+    partition->record_max = most;
+}
+
 void partition_configure(struct partition *partition)
 {
     const struct settings *settings = partition->replicas->settings;
@@ -325,6 +334,7 @@ void partition_configure(struct partition *partition)
     mirrored_take_phase(partition);
     partition->registry_managed = topic_is_registry_managed(settings->image, topic);
     partition->max_message_bytes = (int32_t)topic_setting_int(settings, topic, "max.message.bytes");
+    take_record_max(partition);
     partition->keys_required = topic_setting_has(settings, topic, "cleanup.policy", "compact");
     partition->validation = topic_validation(settings, topic);
     partition->append_time =
@@ -360,6 +370,7 @@ void partition_configure(struct partition *partition)
         config->max_compaction_lag_ms = topic_setting_int(settings, topic, "max.compaction.lag.ms");
         config->min_dirty_ratio = topic_setting_double(settings, topic, "min.cleanable.dirty.ratio");
         config->compact = partition->keys_required;
+        config->record_max = partition->record_max;
         int64_t jitter_ms = topic_setting_int(settings, topic, "segment.jitter.ms");
         if (jitter_ms > 0 &&
             config->segment_ms > 0) /* The same for a partition each time, and different for each. */

@@ -140,6 +140,7 @@ struct partition {
     struct isr isr;              /* Of a leader; its watermark holds for followers too. */
     bool configured;             /* The settings in force are here, and the log has its own: */
     int32_t max_message_bytes;
+    int32_t record_max; /* max.decompressed.message.bytes */
     bool keys_required, append_time, durable;
     uint8_t validation;                     /* See metadata/validation.h; 0: schema ids are not validated. */
     bool registry_managed;                  /* schema.registry.managed: clients may not write. */

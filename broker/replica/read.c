@@ -345,6 +345,8 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         look_for_damage(partition, found->offset);
     if (err)
         found->offset = -1;
+    if (err == ERR_RECORD_SIZE)
+        return KE_INVALID_RECORD;
     return err ? KE_KAFKA_STORAGE_ERROR : KE_NONE;
 }
 

@@ -14,7 +14,10 @@ void review_begin(struct review *review, const struct partition *partition, cons
     review->size_max = partition->max_message_bytes;
     review->validation = 0;
     review->repacked = (struct buf){0};
-    *rules = (struct record_rules){partition->keys_required, INT64_MIN, INT64_MAX, NULL, NULL};
+    *rules = (struct record_rules){.keys_required = partition->keys_required,
+                                   .min_timestamp = INT64_MIN,
+                                   .max_timestamp = INT64_MAX,
+                                   .record_max = partition->record_max};
     if (partition->append_time)
         return;
     if (partition->before_max_ms < wall_ms)

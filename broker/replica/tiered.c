@@ -88,6 +88,8 @@ void tiered_configure(struct partition *partition)
     struct tiered *tier = partition->tier;
     tier->copies = !topic_setting_bool(partition->replicas->settings, str_of(partition->topic),
                                        "remote.log.copy.disable");
+    tier->lag = topic_copy_lag(partition->replicas->settings, str_of(partition->topic));
+    tier->held_until_ms = tier->held_until_size = 0;
     if (partition->log) {
         struct plog_config *config = &partition->log->config;
         tier->retention_ms = config->remove ? config->retention_ms : -1;

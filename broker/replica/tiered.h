@@ -15,17 +15,20 @@
 #ifndef BROKER_REPLICA_TIERED_H
 #define BROKER_REPLICA_TIERED_H
 
+#include "broker/metadata/copy_lag.h"
 #include "broker/replica/partition.h"
 #include "common/tier_state.h"
 
 struct tier_work;
 
 struct tiered {
-    struct tier_state state;               /* Committed. */
-    bool copies;                           /* Not remote.log.copy.disable. */
-    int64_t retention_ms, retention_bytes; /* Of both tiers; -1: none. */
-    int64_t wanted_start;                  /* Of a leader, until the metadata has it. */
-    _Atomic bool behind;                   /* Of a leader: see above. */
+    struct tier_state state;                /* Committed. */
+    bool copies;                            /* Not remote.log.copy.disable. */
+    struct copy_lag lag;                    /* See tier/lag.h. */
+    int64_t held_until_ms, held_until_size; /* When the lag lets the next upload go; 0: it holds none back. */
+    int64_t retention_ms, retention_bytes;  /* Of both tiers; -1: none. */
+    int64_t wanted_start;                   /* Of a leader, until the metadata has it. */
+    _Atomic bool behind;                    /* Of a leader: see above. */
     int64_t resume_at; /* A follower waits for a log that begins at this offset or later; 0: it does not. */
     int32_t leader_epoch;           /* The leader epoch that resume_at belongs to. */
     bool searching;                 /* ListOffsets waits for a search in the store. */

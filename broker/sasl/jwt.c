@@ -253,6 +253,8 @@ static enum err check_audience(const json_t *claims, const struct jwt_rules *rul
 {
     const json_t *audience = member(claims, "aud");
     bool matches = !audience && !rules->audiences;
+    if (rules->any_audience)
+        return OK;
     for (size_t i = 0; i < value_count(audience); i++) {
         const char *name = string_at(audience, i), *expected = rules->audiences;
         if (!name)

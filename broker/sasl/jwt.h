@@ -34,6 +34,7 @@ struct jwt_rules {
     int64_t clock_skew_ms;
     const char *issuer;         /* Signed tokens. NULL: any. */
     const char *audiences;      /* Signed tokens; separated by commas. NULL: a token must have none. */
+    bool any_audience;          /* Signed tokens: the claim is not looked at. */
     const char *required_scope; /* Unsecured tokens; separated by spaces. May be NULL. */
 };
 

@@ -5,6 +5,7 @@
  *     oauth_client.c     logs in, with a token from a token endpoint
  *     oauth_unsecured.c  writes unsecured tokens
  *     oauth_settings.c   reads configs and JAAS options
+ *     oauth_unverified.c decides what holds without an expected issuer or audience
  *     oauth_cache.c      keeps keys and tokens fresh
  *     strimzi.h          Strimzi's validator
  *     oauth_message.c, jwt.c, jwt_keys.c   the formats
@@ -53,6 +54,17 @@ bool oauth_config_is_local(struct str key, struct str value, bool for_strimzi);
 #define OAUTH_LOCAL_ONLY                                                                                 \
     "the URLs and files of OAUTHBEARER, and its unsecured tokens, cannot be dynamic configs; set it in " \
     "server.properties"
+
+/* ---- oauth_unverified.c ---- */
+
+struct jwt_rules;
+
+/*
+ * Applies sasl.oauthbearer.allow.unverified.* where `rules` have no issuer or no audiences, and logs a
+ * warning for each. ERR_INVALID: such a config is false.
+ */
+NODISCARD enum err oauth_review_unverified(const struct sasl_provider_args *args, struct arena *arena,
+                                           struct jwt_rules *rules, struct buf *why);
 
 /* ---- oauth_unsecured.c ---- */
 

@@ -210,8 +210,9 @@ static void log_unused(const struct sasl_provider_args *args, struct str name, e
 
 void strimzi_options_log_unused(const struct sasl_provider_args *args, const struct map *options)
 {
-    static const char *const kafkas[] = {OAUTH_JWKS_URL, "sasl.oauthbearer.expected.issuer",
-                                         "sasl.oauthbearer.expected.audience"};
+    static const char *const kafkas[] = {
+        OAUTH_JWKS_URL, "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience",
+        "sasl.oauthbearer.allow.unverified.issuer", "sasl.oauthbearer.allow.unverified.audience"};
     struct str name;
     const char *value;
 

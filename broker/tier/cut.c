@@ -1,6 +1,7 @@
 /* cut.c - the time of the cut, by the checkpoints alone; see cut.h. */
 #include "broker/tier/cut.h"
 
+#include "broker/metadata/copy_lag.h"
 #include "broker/metadata/mirrors.h"
 #include "common/bugs.h"
 
@@ -185,9 +186,13 @@ const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *t
     if (mirrored_is_read_only(&mirrored))
         return "was mirrored from another cluster";
 
-    bool has_stopped = image_is_tiered(cut->settings.image, topic) &&
-                       topic_setting_bool(&cut->settings, str_of(topic->name), "remote.log.copy.disable");
-    return has_stopped ? "has remote.log.copy.disable=true" : NULL;
+    if (!image_is_tiered(cut->settings.image, topic))
+        return NULL;
+    if (topic_setting_bool(&cut->settings, str_of(topic->name), "remote.log.copy.disable"))
+        return "has remote.log.copy.disable=true";
+    if (copy_lag_delays(topic_copy_lag(&cut->settings, str_of(topic->name))))
+        return "delays its uploads by remote.copy.lag.ms and remote.copy.lag.bytes";
+    return NULL;
 }
 
 static bool has_caught_up(const struct cut_partition *known)

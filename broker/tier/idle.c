@@ -7,6 +7,8 @@
  */
 #include "broker/tier/work.h"
 
+#include "broker/tier/lag.h"
+
 static bool has_open_work(const struct tier_work *work)
 {
     const struct tiered *tier = work->partition->tier;
@@ -92,7 +94,7 @@ static bool leader_is_idle(struct tier_work *work, const struct partition_figure
         work->waiting_ms = now;
         return true;
     }
-    return !tier->copies ||
+    return !tier->copies || lag_still_holds(work->partition, figures->size) ||
            (!figures->copy_lag_segments && now - work->waiting_ms < work_upload_wait_ms(work));
 }
 

@@ -76,9 +76,10 @@ static void on_searched(struct job *job)
         return;
     struct partition *partition = replicas_find(tiers->replicas, search->key.id, search->key.index);
     tier_slot_return(&tiers->search_slots, search->slot);
-    tiers_count_for(tiers, partition, TIER_FETCH, search->err, 0);
-    if (!tier_is_loss(search->err))
-        tiers_note_result(tiers, search->err, &search->access.why);
+    enum err of_store = search->err == ERR_RECORD_SIZE ? OK : search->err;
+    tiers_count_for(tiers, partition, TIER_FETCH, of_store, 0);
+    if (!tier_is_loss(of_store))
+        tiers_note_result(tiers, of_store, &search->access.why);
     search->step = SEARCH_DONE;
     search->until_ms = env_now(tiers->runtime->env) + (search->err ? ERROR_MS : RESULT_MS);
     if (partition && partition->tier)
@@ -95,7 +96,8 @@ static bool is_outdated(const struct search *search, const struct partition *par
     bool final = search->found.offset >= 0 && search->timestamp != OFFSET_MAX_TIMESTAMP;
     if (search->step != SEARCH_DONE)
         return false;
-    if (env_now(search->tiers->runtime->env) >= search->until_ms)
+    if (env_now(search->tiers->runtime->env) >= search->until_ms ||
+        search->access.record_max != partition->record_max)
         return true;
     if (search->err)
         return false;
@@ -134,6 +136,7 @@ static struct search *find_or_add(struct tiers *tiers, const struct partition *p
                               .begun_ms = env_now(tiers->runtime->env)};
     tier_access_init(&search->access, tiers->store, &place, &partition->tier->state);
     search->access.walk.get_list = tier_get_list;
+    search->access.record_max = partition->record_max;
     list_push(&tiers->searches, &search->link);
     start_queued(tiers);
     return search;
@@ -152,6 +155,8 @@ bool search_time(void *owner, struct partition *partition, int64_t timestamp, st
             broker_setting_int(&tiers->view->settings, "remote.list.offsets.request.timeout.ms");
         return !partition->tier->searching;
     }
+    if (search && search->err == ERR_RECORD_SIZE)
+        *error = KE_INVALID_RECORD;
     if (search && !search->err) {
         *found = search->found;
         *error = KE_NONE;

@@ -2,6 +2,7 @@
 #include "broker/tier/task.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/tier/lag.h"
 #include "common/bugs.h"
 
 enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
@@ -269,9 +270,9 @@ static bool plan_upload(struct tier_work *work, struct task *task)
         work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     }
     /* Without its producers the log does not know which transactions are open. */
-    if (!partition->tier->copies || !is_upload_due(work, upload->base, upload->limit) ||
-        tiered_lacks_producers(partition) || !may_use_quota(work) ||
-        partition_cold_wait_ms(partition, upload->base, 0))
+    if (!partition->tier->copies || lag_holds_back(partition, upload->base) ||
+        !is_upload_due(work, upload->base, upload->limit) || tiered_lacks_producers(partition) ||
+        !may_use_quota(work) || partition_cold_wait_ms(partition, upload->base, 0))
         return false;
     work->has_turn = false;
     list_unlink(&work->in_quota);

@@ -117,6 +117,13 @@ static bool is_wanted(const struct describing *d, struct str name)
     return d->keys.count == 0 || map_get_str(&d->keys, name);
 }
 
+/* Kafka describes its internal configs of topics and groups only where they are set. */
+static bool is_internal(const struct topic_option *option)
+{
+    return option_is_inert(&option->option) || strcmp(option->name, "streams.acceptable.recovery.lag") == 0 ||
+           strcmp(option->name, "streams.task.offset.interval.ms") == 0;
+}
+
 /* Topics and groups: settings of their own, whose defaults are the broker's. */
 static void describe_owned(struct describing *d, const struct describe_configs_request_resource *resource,
                            const struct topic_option *options, size_t option_count,
@@ -129,11 +136,12 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
         const struct topic_option *option = &options[i];
         if (!is_wanted(d, str_of(option->name)))
             continue;
+        const char *own =
+            image_config(api->view->image, resource->resource_type, resource->resource_name, option->name);
+        if (!own && is_internal(option))
+            continue;
         begin(d, &option->option, &result->configs.items[result->configs.count++]);
-        add_synonym(
-            d, option->name,
-            image_config(api->view->image, resource->resource_type, resource->resource_name, option->name),
-            source);
+        add_synonym(d, option->name, own, source);
         if (option->broker_name)
             add_broker_values(d, option->broker_name);
         else if (resource->resource_type == RESOURCE_GROUP)
