@@ -177,7 +177,7 @@ const struct command commands[] = {
     {"export", cli_export,
      "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
      "[--override KEY=VALUE]...",
-     "Export a stopped node, whose server.properties is FILE, into NEW_DIR for Apache Kafka 4.3; its files\n"
+     "Export a stopped node, whose server.properties is FILE, into NEW_DIR for Apache Kafka; its files\n"
      "      stay unchanged; in a cluster, first run it on each controller with --plan and without --to"},
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
      "Generate keys, certificates and config files for testing TLS and SASL"},

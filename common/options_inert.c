@@ -83,7 +83,7 @@ const struct option inert_options[] = {
     INERT("add.partitions.to.txn.retry.backoff.ms", INT, "20", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
     INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
     INERT("group.share.assignors", LIST, "simple", "Share groups always use the built-in assignor."),
-    INERT("group.streams.topology.description.plugin.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("group.streams.topology.description.plugin.class", CLASS, NULL, "Cairn cannot load Java classes. The group coordinator keeps topology descriptions in memory."),
 
     /* Kafka does not document these, but files for tests have them. */
     INERT("controller.performance.sample.period.ms", LONG, "60000", "Applies only to Kafka's controller performance logging."),

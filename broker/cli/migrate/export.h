@@ -1,5 +1,5 @@
 /*
- * export.h - `cairn export`: one stopped Cairn node becomes a node of Apache Kafka 4.3 in new directories.
+ * export.h - `cairn export`: one stopped Cairn node becomes a node of Apache Kafka in new directories.
  *
  * It is an import in the other direction. Locks, plan files, the copy and the report are those of import.h,
  * with its invariants; these files supply what differs:

@@ -11,7 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Broker configs that Cairn knows and Kafka 4.3 does not read: Cairn's own, and those of other releases. */
+enum { LEVEL_LAST_OF_4_3 = 30 };
+
+/* Broker configs that Cairn knows and Kafka 4.4 does not read: Cairn's own, and those of other releases. */
 static const char *const not_in_kafka[] = {
     "admin.listeners",
     "admin.session.timeout.ms",
@@ -31,10 +33,6 @@ static const char *const not_in_kafka[] = {
     "controller.quorum.formation.wait.ms",
     "create.topics",
     "eligible.leader.replicas.enable",
-    "group.consumer.assignor.offload.enable",
-    "group.share.assignor.offload.enable",
-    "group.share.dlq.manager.class.name",
-    "group.streams.assignor.offload.enable",
     "inter.broker.protocol.version",
     "leader.imbalance.per.broker.percentage",
     "log.format",
@@ -50,6 +48,26 @@ static const char *const not_in_kafka[] = {
     "schema.registry.allowed.hosts",
     "schema.registry.listeners",
     "schema.registry.max.connections",
+};
+
+/* Configs of brokers, topics and groups that came with Kafka 4.4. A prefix such as "group." is left off. */
+static const char *const since_4_4[] = {
+    "assignor.offload.enable",
+    "group.share.dlq.manager.class.name",
+    "group.streams.assignors",
+    "group.streams.max.warmup.replicas",
+    "group.streams.min.task.offset.interval.ms",
+    "group.streams.topology.description.plugin.class",
+    "max.decompressed.message.bytes",
+    "remote.copy.lag.bytes",
+    "remote.copy.lag.ms",
+    "sasl.oauthbearer.allow.unverified.audience",
+    "sasl.oauthbearer.allow.unverified.issuer",
+    "streams.acceptable.recovery.lag",
+    "streams.assignor.name",
+    "streams.num.warmup.replicas",
+    "streams.rack.aware.assignment.tags",
+    "streams.task.offset.interval.ms",
 };
 
 struct minimum {
@@ -72,6 +90,8 @@ static const struct minimum broker_minimums[] = {
     {"group.coordinator.cached.buffer.max.bytes", 524288},
     {"group.coordinator.threads", 1},
     {"group.share.initialize.retry.interval.ms", 1},
+    {"group.streams.max.warmup.replicas", 0},
+    {"group.streams.num.warmup.replicas", 0},
     {"kafka.metrics.polling.interval.secs", 1},
     {"log.dir.failure.timeout.ms", 1},
     {"log.flush.offset.checkpoint.interval.ms", 0},
@@ -123,7 +143,7 @@ static const char *key_fault(const char *key)
 {
     for (size_t i = 0; i < countof(not_in_kafka); i++)
         if (strcmp(key, not_in_kafka[i]) == 0)
-            return "Kafka 4.3 has no such config";
+            return "Kafka has no such config";
     /* No topic is tiered, or the export is refused. Kafka would check these all the same. */
     if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
         return "it has no effect without tiered storage";
@@ -134,15 +154,35 @@ static const char *key_fault(const char *key)
     return NULL;
 }
 
-const char *export_config_fault(int32_t type, const char *key, struct str *value)
+bool export_is_for_4_4(const struct image *image)
 {
-    char text[NUMBER_TEXT], *end;
+    return image_feature(image, "metadata.version") > LEVEL_LAST_OF_4_3;
+}
+
+const char *export_release(const struct image *image)
+{
+    return export_is_for_4_4(image) ? "4.4" : "4.3";
+}
+
+static const char *fault_in_4_3(const char *key)
+{
     if (strncmp(key, "errors.deadletterqueue.", strlen("errors.deadletterqueue.")) == 0)
         return "Kafka 4.3 has no dead-letter topics";
+    for (size_t i = 0; i < countof(since_4_4); i++)
+        if (text_ends_with(key, since_4_4[i]))
+            return "Kafka 4.3 has no such config";
+    return NULL;
+}
+
+const char *export_config_fault(const struct image *image, int32_t type, const char *key, struct str *value)
+{
+    char text[NUMBER_TEXT], *end;
+    if (!export_is_for_4_4(image) && fault_in_4_3(key))
+        return fault_in_4_3(key);
     if (type == RESOURCE_TOPIC && is_validation_config(str_of(key)))
-        return "Kafka 4.3 does not validate schema ids, so it accepts any record";
+        return "Kafka does not validate schema ids, so it accepts any record";
     if (type == RESOURCE_TOPIC && strcmp(key, REGISTRY_MANAGED) == 0)
-        return "Kafka 4.3 has no schema registry. The topic keeps its records, and Confluent's registry can "
+        return "Kafka has no schema registry. The topic keeps its records, and Confluent's registry can "
                "serve them";
     if (strcmp(key, BACKUP_ENABLE) == 0)
         return "Kafka has no backup";

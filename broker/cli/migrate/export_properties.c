@@ -63,7 +63,7 @@ static void take_values(struct export_properties *properties, const struct map *
     for (size_t at = 0; map_next_key(values, &at, &name, &text);) {
         const char *key = arena_str(&properties->arena, name).data;
         struct str value = str_of(text), reference = reference_of(properties, key);
-        const char *fault = export_config_fault(RESOURCE_BROKER, key, &value);
+        const char *fault = export_config_fault(properties->state->image, RESOURCE_BROKER, key, &value);
         if (strncmp(key, LISTENER_PREFIX "admin.", strlen(LISTENER_PREFIX "admin.")) == 0 &&
             config_given(properties->config, "admin.listeners"))
             fault = "it belongs to admin.listeners";
@@ -132,6 +132,20 @@ static void check_groups(struct export_properties *properties)
         for (size_t j = 0; j < countof(names); j++)
             check_group_limits(properties, kinds[i], names[j]);
     }
+}
+
+static void check_streams_of_4_4(struct export_properties *properties)
+{
+    static const char interval[] = "group.streams.task.offset.interval.ms";
+    static const char min_interval[] = "group.streams.min.task.offset.interval.ms";
+    static const char warmups[] = "group.streams.num.warmup.replicas";
+    static const char max_warmups[] = "group.streams.max.warmup.replicas";
+    const struct config *config = properties->config;
+
+    if (config_int(config, interval) < config_int(config, min_interval))
+        adjust(properties, min_interval, config_int(config, interval), interval);
+    if (config_int(config, warmups) > config_int(config, max_warmups))
+        adjust(properties, max_warmups, config_int(config, warmups), warmups);
 }
 
 /* The second of each pair must not be below the first. */
@@ -298,6 +312,8 @@ void export_properties_build(struct export_properties *properties)
     take_values(properties, &config->unknown);
     take_providers(properties);
     check_groups(properties);
+    if (export_is_for_4_4(properties->state->image))
+        check_streams_of_4_4(properties);
     check_pairs(properties);
     check_cleaner(properties);
     set_listeners(properties, roles);
@@ -333,7 +349,8 @@ void export_properties_print(const struct export_properties *properties, struct 
 {
     struct str key;
     const char *value;
-    buf_printf(out, "# For Apache Kafka 4.3, written by `cairn export`.\n");
+    buf_printf(out, "# For Apache Kafka %s, written by `cairn export`.\n",
+               export_release(properties->state->image));
     for (size_t at = 0; map_next_key(&properties->lines, &at, &key, &value);) {
         put_escaped(out, key, true);
         buf_put_u8(out, '=');

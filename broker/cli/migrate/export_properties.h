@@ -1,5 +1,5 @@
 /*
- * export_properties.h - the server.properties with which Apache Kafka 4.3 behaves as this Cairn node did.
+ * export_properties.h - the server.properties with which Apache Kafka behaves as this Cairn node did.
  *
  * Cairn has defaults where Kafka requires a value, and accepts spellings that Kafka rejects, so the file is
  * written from the parsed configs and not copied. A reference to a config provider stays a reference: its

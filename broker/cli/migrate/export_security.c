@@ -6,7 +6,9 @@
  */
 #include "broker/cli/migrate/export_properties.h"
 
+#include "broker/cli/migrate/export_configs.h"
 #include "broker/sasl/jaas.h"
+#include "broker/sasl/oauth.h"
 #include "broker/sasl/providers.h"
 #include "broker/shell/keystore.h"
 #include "broker/shell/lookup.h"
@@ -108,6 +110,34 @@ static int login_mechanism(struct export_properties *properties, const char *lis
     return -1;
 }
 
+/* Kafka 4.4 does not start without an expected issuer and audience, unless it is told to accept any. */
+static void set_unverified(struct export_properties *properties, const char *listener)
+{
+    const struct sasl_setup setup = {
+        .config = properties->config, .listener = listener, .mechanism = SASL_OAUTHBEARER};
+    if (!oauth_class_is(sasl_config(&setup, "sasl.server.callback.handler.class"),
+                        "OAuthBearerValidatorCallbackHandler"))
+        return;
+
+    if (!sasl_config(&setup, "sasl.oauthbearer.expected.issuer") &&
+        !sasl_config(&setup, "sasl.oauthbearer.allow.unverified.issuer")) {
+        const char *key = listener_key(properties, listener, "sasl.oauthbearer.allow.unverified.issuer");
+        export_property_set(properties, key, "true");
+        findings_differ(properties->findings,
+                        "%s becomes true: the listener has no expected issuer, and accepts any in Cairn too",
+                        key);
+    }
+
+    /* Cairn then accepts only tokens without an audience, for which Kafka 4.4 has no config. */
+    if (!sasl_config(&setup, "sasl.oauthbearer.expected.audience") &&
+        !sasl_config(&setup, "sasl.oauthbearer.allow.unverified.audience"))
+        findings_refuse(properties->findings,
+                        "listener %s has no expected audience, without which Kafka 4.4 does not start. Set "
+                        "sasl.oauthbearer.expected.audience with --override, or "
+                        "sasl.oauthbearer.allow.unverified.audience=true to accept tokens for any service",
+                        listener);
+}
+
 static void set_sasl(struct export_properties *properties, const char *listener, bool accepts)
 {
     const char *enabled =
@@ -130,6 +160,8 @@ static void set_sasl(struct export_properties *properties, const char *listener,
         buf_printf(&list, "%s%s", list.size ? "," : "", sasl_names[mechanism]);
         set_jaas(properties, &(struct use){listener, (enum sasl_mechanism)mechanism, mechanism == login});
     }
+    if (is_enabled[SASL_OAUTHBEARER] && export_is_for_4_4(properties->state->image))
+        set_unverified(properties, listener);
     buf_put_u8(&list, 0);
     if (accepts)
         export_property_set(properties, listener_key(properties, listener, "sasl.enabled.mechanisms"),

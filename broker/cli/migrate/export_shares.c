@@ -1,6 +1,7 @@
 /* export_shares.c - see export_shares.h. */
 #include "broker/cli/migrate/export_shares.h"
 
+#include "broker/cli/migrate/export_configs.h"
 #include "broker/share/ledger.h"
 #include "broker/shell/shell.h"
 #include "messages.h"
@@ -93,7 +94,8 @@ static void review_state(const struct image *image, const struct ledger *state, 
             findings_refuse(
                 findings,
                 "offset %lld of %s-%d waits for the dead-letter topic of share group %s, and Kafka "
-                "4.3 would never archive it. Start Cairn and run a consumer of that group until the "
+                "continues that only from 4.4 on, with share.version 2. Start Cairn and run a consumer of "
+                "that group until the "
                 "record is written, or reset the group's offsets",
                 (long long)state->batches.items[i].first, topic->name, state->partition, state->group);
             return;
@@ -105,6 +107,9 @@ void export_shares_review(const struct image *image, const char *dir, struct fin
     segment_bases bases = {0};
     struct map states = {0};
     struct ledger *state;
+    if (export_is_for_4_4(image) && image_feature(image, "share.version") >= 2)
+        return;
+
     enum err err = shell_disk.ops->list(&shell_disk, dir, add_segment, &bases);
     if (bases.count)
         qsort(bases.items, bases.count, sizeof *bases.items, compare_bases);

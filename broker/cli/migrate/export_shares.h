@@ -2,7 +2,7 @@
  * export_shares.h - finds share group records that still wait for their dead-letter topic.
  *
  * WHY. Kafka 4.3 loads the state ARCHIVING but never ends it, so such a share partition would stop once its
- * limit of in-flight records is reached.
+ * limit of in-flight records is reached. Kafka 4.4 with share.version 2 continues it.
  */
 #ifndef BROKER_CLI_MIGRATE_EXPORT_SHARES_H
 #define BROKER_CLI_MIGRATE_EXPORT_SHARES_H

@@ -131,21 +131,23 @@ static void put_feature(struct writer *writer, struct str name, int32_t level)
 {
     static const struct {
         const char *name;
-        int32_t level;
-    } highest[] = {{"eligible.leader.replicas.version", 1},
-                   {"group.version", 1},
-                   {"share.version", 2},
-                   {"streams.version", 1},
-                   {"transaction.version", 2}};
+        int32_t in_4_3, in_4_4;
+    } highest[] = {{"eligible.leader.replicas.version", 1, 1},
+                   {"group.version", 1, 1},
+                   {"share.version", 1, 2},
+                   {"streams.version", 1, 1},
+                   {"transaction.version", 2, 2}};
+    bool is_for_4_4 = export_is_for_4_4(writer->image);
     if (str_is(name, "metadata.version") || str_is(name, "kraft.version") || str_is(name, CAIRN_FEATURE))
         return;
     for (size_t i = 0; i < countof(highest); i++)
-        if (str_is(name, highest[i].name) && level <= highest[i].level) {
+        if (str_is(name, highest[i].name) && level <= (is_for_4_4 ? highest[i].in_4_4 : highest[i].in_4_3)) {
             put_level(writer, name, level);
             return;
         }
-    findings_refuse(writer->findings, "Kafka 4.3 does not have level %d of the feature %.*s; lower it first",
-                    level, STR_ARG(name));
+    findings_refuse(writer->findings, "Kafka %s does not have level %d of the feature %.*s; lower it first%s",
+                    export_release(writer->image), level, STR_ARG(name),
+                    is_for_4_4 ? "" : ", or raise metadata.version to export to Kafka 4.4");
 }
 
 static void put_broker(struct writer *writer, const struct meta_broker *broker)
@@ -281,7 +283,7 @@ static void put_config(struct writer *writer, const struct meta_record *from, co
 {
     struct str name = from->config.name, key = from->config.key, value = from->config.value;
     const char *key_text = arena_str(&writer->arena, key).data;
-    const char *fault = export_config_fault(from->config.type, key_text, &value);
+    const char *fault = export_config_fault(writer->image, from->config.type, key_text, &value);
     const char *whose =
         name.size > 0 ? arena_printf(&writer->arena, "%s %.*s", kind, STR_ARG(name)).data : "all brokers";
     if (from->config.type == RESOURCE_BROKER && dynamic_is_mark(key))
@@ -362,7 +364,7 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_SCRAM: put_credential(writer, record); return;
     case RESOURCE_MIRROR:
         if (str_is(record->config.key, MIRROR_KEY_ID))
-            findings_differ(writer->findings, "mirror %.*s is not carried: Kafka 4.3 has no mirrors",
+            findings_differ(writer->findings, "mirror %.*s is not carried: Kafka has no mirrors",
                             STR_ARG(record->config.name));
         return;
     /* Of use to Cairn's nodes only. Kafka's controllers register by themselves. */
@@ -389,13 +391,25 @@ static void put_resource(struct writer *writer, const struct meta_record *record
 
 /* ---- ACLs and tokens ---- */
 
-/* Kafka compares hosts as text. An address is therefore written as Java prints it, and a subnet never fits.
- */
+/* In Kafka a subnet that it cannot parse matches nothing, so unusual spellings are replaced. */
+static struct str subnet_of(struct writer *writer, struct str host)
+{
+    const char *text = arena_str(&writer->arena, host).data, *slash = strchr(text, '/');
+    struct str address = {text, (int32_t)(slash - text)};
+
+    if (strspn(text, "0123456789abcdefABCDEF:") < (size_t)address.size)
+        address = address_spell(address, arena_alloc(&writer->arena, ADDRESS_TEXT));
+    return arena_printf(&writer->arena, "%.*s/%ld", STR_ARG(address), strtol(slash + 1, NULL, 10));
+}
+
+/* Kafka compares addresses as text, so one is written as Java prints it. A subnet never fits in Kafka 4.3. */
 static struct str acl_host(struct writer *writer, const struct acl *acl)
 {
     struct str address = address_spell(acl->host, arena_alloc(&writer->arena, ADDRESS_TEXT));
     if (acl->host.size <= 0 || !memchr(acl->host.data, '/', (size_t)acl->host.size))
         return address.size > 0 && memchr(acl->host.data, ':', (size_t)acl->host.size) ? address : acl->host;
+    if (export_is_for_4_4(writer->image))
+        return subnet_of(writer, acl->host);
     const char *what = arena_printf(&writer->arena, "%.*s to %s on %s %.*s from %.*s",
                                     STR_ARG(acl->principal), acl_operation_name(acl->operation),
                                     acl_resource_name(acl->resource), STR_ARG(acl->name), STR_ARG(acl->host))
@@ -404,7 +418,7 @@ static struct str acl_host(struct writer *writer, const struct acl *acl)
         findings_refuse(
             writer->findings,
             "the ACL that denies %s would deny nothing: Kafka 4.3 has no subnets in ACLs. Replace it "
-            "with ACLs for single addresses first",
+            "with ACLs for single addresses first, or raise metadata.version to export to Kafka 4.4",
             what);
     else
         findings_differ(writer->findings,
@@ -489,7 +503,7 @@ void export_snapshot(const struct export_state *state, const char *listener, int
                             .now_ms = now_ms,
                             .out = out};
     if (writer.level < LEVEL_FIRST || writer.level > LEVEL_LAST)
-        findings_refuse(findings, "Kafka 4.3 does not have level %d of metadata.version", writer.level);
+        findings_refuse(findings, "Kafka 4.4 does not have level %d of metadata.version", writer.level);
     put_control(&writer, CONTROL_HEADER, &snapshot_header_record_message,
                 &(struct snapshot_header_record){.last_contained_log_timestamp = now_ms});
     if (export_quorum_is_dynamic(state))

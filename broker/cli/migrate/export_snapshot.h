@@ -1,5 +1,5 @@
 /*
- * export_snapshot.h - Cairn's metadata as a snapshot of Apache Kafka 4.3 (KIP-630).
+ * export_snapshot.h - Cairn's metadata as a snapshot of Apache Kafka (KIP-630).
  *
  * The snapshot describes a cluster whose brokers are all fenced, so no partition has a leader. Kafka elects
  * them from the ISR and the eligible leader replicas as the brokers register. Cairn's metadata does not say

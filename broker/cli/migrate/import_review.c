@@ -7,7 +7,7 @@
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
 
-enum { METADATA_KAFKA_4_0 = 22 };
+enum { METADATA_KAFKA_4_0 = 22, METADATA_KAFKA_SUBNETS = 32 };
 
 struct review {
     struct image *image;
@@ -299,6 +299,7 @@ static void review_subnet(struct review *review, struct acl acl)
 static void review_acls(struct review *review, const struct map *acls)
 {
     const struct acl *acl;
+    bool had_subnets = image_feature(review->image, "metadata.version") >= METADATA_KAFKA_SUBNETS;
     for (size_t at = 0; map_next(acls, &at, &acl);) {
         const char *fault = acl_fault(acl);
         if (fault)
@@ -308,11 +309,11 @@ static void review_acls(struct review *review, const struct map *acls)
                 "Kafka with kafka-acls",
                 STR_ARG(acl->principal), STR_ARG(acl->host), acl_resource_name(acl->resource),
                 STR_ARG(acl->name), fault);
-        else if (!has_subnet(acl) || acl->permission == ACL_DENY)
+        else if (had_subnets || !has_subnet(acl) || acl->permission == ACL_DENY)
             add_acl(review, acl);
     }
     for (size_t at = 0; map_next(acls, &at, &acl);)
-        if (has_subnet(acl) && !acl_fault(acl))
+        if (!had_subnets && has_subnet(acl) && !acl_fault(acl))
             review_subnet(review, *acl);
 }
 
