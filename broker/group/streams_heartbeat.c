@@ -3,6 +3,7 @@
 #include "broker/group/streams_description.h"
 #include "broker/group/streams_offsets.h"
 #include "broker/group/streams_static.h"
+#include "broker/group/streams_tags.h"
 
 /* Whoever waits for others, or for topics that are being made, is asked to come back so soon. */
 enum { SOON_MS = 500 };
@@ -338,7 +339,7 @@ static void tell_status(const struct streams_member *member, struct arena *arena
 {
     const struct streams *streams = member->group->streams;
     int32_t own = streams_info(member)->topology_epoch, epoch = streams_topology(streams)->epoch;
-    wire_array(arena, &response->status, streams_group_heartbeat_response_status, 4);
+    wire_array(arena, &response->status, streams_group_heartbeat_response_status, 5);
     response->status.count = 0;
     if (own < epoch)
         add_status(response, STREAMS_STALE_TOPOLOGY,
@@ -382,6 +383,7 @@ static int32_t choose_interval(const struct streams_member *member, bool joins)
 
 static answer *tell(const struct streams_member *member, struct request *request)
 {
+    const struct settings *settings = coordinators_of(member->group->groups)->settings;
     const struct streams *streams = member->group->streams;
     const beat *body = request->body;
     struct arena *arena = &request->arena;
@@ -390,8 +392,10 @@ static answer *tell(const struct streams_member *member, struct request *request
     response->member_id = str_of(member->id);
     response->member_epoch = member->epoch;
     response->heartbeat_interval_ms = choose_interval(member, joins);
-    response->task_offset_interval_ms = TASK_OFFSET_INTERVAL_MS;
-    response->acceptable_recovery_lag = ACCEPTABLE_RECOVERY_LAG;
+    response->task_offset_interval_ms =
+        (int32_t)group_setting_int(settings, body->group_id, "streams.task.offset.interval.ms");
+    response->acceptable_recovery_lag =
+        group_setting_int(settings, body->group_id, "streams.acceptable.recovery.lag");
     response->topology_description_required = request->version >= 1 && description_request(member);
     if (joins || !member->confirmed) {
         const topology_value *topology = streams_topology(streams);
@@ -403,6 +407,10 @@ static answer *tell(const struct streams_member *member, struct request *request
         tell_endpoints(member->group, arena, response);
     response->endpoint_information_epoch = streams->endpoint_epoch;
     tell_status(member, arena, response);
+    /* Clients of version 0 do not know this status. */
+    const char *missing_tags = request->version >= 1 ? streams_missing_tags(member, arena) : NULL;
+    if (missing_tags)
+        add_status(response, STREAMS_MISSING_CLIENT_TAGS, missing_tags);
     return response;
 }
 

@@ -10,9 +10,6 @@
 
 #include "broker/group/streams.h"
 
-/* Kafka's defaults, for which it has no public configs. Heartbeat responses carry them. */
-enum { TASK_OFFSET_INTERVAL_MS = 60000, ACCEPTABLE_RECOVERY_LAG = 10000 };
-
 /* A list that the heartbeat leaves out stays as it was. */
 void task_offsets_store(struct streams_member *member, const struct streams_group_heartbeat_request *beat);
 

@@ -25,6 +25,17 @@ def start(cluster):
     cluster.wait_ready()
 
 
+def start_at(cluster, release):
+    """One node, with the feature levels of that release of Kafka."""
+    node = cluster.nodes[1]
+    command = node.configure()
+    subprocess.run([CAIRN, "kafka-storage", "format", "-c", config_of(node), "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-r", release],
+                   check=True, stdout=subprocess.DEVNULL, timeout=GUARD_S)
+    node.launch(command)
+    cluster.wait_ready()
+    return cluster
+
+
 def run_export(*arguments, status=0, environment=()):
     done = subprocess.run([CAIRN, "export", *map(str, arguments)], capture_output=True, text=True, timeout=GUARD_S,
                           env={**os.environ, **dict(environment)})

@@ -93,6 +93,15 @@ def test_a_lag_must_not_exceed_the_local_retention(cluster, unit):
     assert done.returncode and f"log.{lag}: Value must not exceed log.{local} (effective value: 5)" in done.stderr
 
 
+def test_a_topic_that_is_backed_up_does_not_wait(cluster):
+    cluster.tiered("backed-up", remote_copy_lag_ms=HOUR_MS, **KEPT)
+    cluster.fill("backed-up")
+    assert uploaded(cluster, "backed-up") == 0
+
+    cluster.configure("backed-up", remote_backup_enable="true")
+    cluster.wait_uploaded("backed-up")
+
+
 def test_a_delayed_topic_does_not_hold_back_the_cut_of_a_restore(clusters, tmp_path):
     cluster = clusters(nodes=1, **settings(tmp_path / "store"))
     node = cluster.nodes[1]

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from clients import kcat, lines_of
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, Cluster, wait_for
-from exporting import SECURED, Contents, checksums, config_of, export_all, kafka_configs, log_files, properties_of, run_export, start, target_of
+from exporting import SECURED, Contents, checksums, config_of, export_all, kafka_configs, log_files, properties_of, run_export, start, start_at, target_of
 from test_sasl import PLAIN, SCRAM
 from test_tls import Certificates
 from test_tokens import STANDARD
@@ -53,8 +53,8 @@ def marker_of(node, directory="data"):
 
 @pytest.fixture(scope="module")
 def original():
-    """A stopped node that tests copy."""
-    cluster = Cluster(1, authorizer_class_name=STANDARD, super_users="User:ANONYMOUS").start()
+    """A stopped node that tests copy. Its export is for Kafka 4.3; test_export_44.py has what differs for 4.4."""
+    cluster = start_at(Cluster(1, authorizer_class_name=STANDARD, super_users="User:ANONYMOUS"), "4.3")
     cluster.create("t", segment_bytes=300, compression_type="none")
     kcat(cluster, "-P", "-t", "t", "-X", "acks=all", "-X", "batch.num.messages=1", text="".join("%d\n" % i for i in range(10)))
     cluster.cairn("config", "set", "log.scrub.on.read=all", "log.retention.ms=86400000", "--all-brokers")

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 from clients import delete_records, kcat
 from cluster import CAIRN, GUARD_S, wait_for
-from exporting import config_of, export_all, target_of
+from exporting import config_of, export_all, start_at, target_of
 from share_client import EXCEEDED, RELEASE, ShareConsumer, check_dead_letter_records, dead_letters, headers, set_group
 from test_tokens import STANDARD
 
@@ -162,8 +162,10 @@ def test_the_next_leader_writes_what_a_crashed_one_could_not(start):
     assert dead_letters(cluster, "dlq.g", 3) == copies([0, 1]) + copies([2], deliveries=2, message=EXCEEDED)
 
 
-def test_export_waits_for_the_records_and_leaves_out_the_configs(start):
-    cluster = start(errors_deadletterqueue_topic_name_prefix="dlq")
+def test_export_for_kafka_4_3_waits_for_the_records_and_leaves_out_the_configs(clusters):
+    cluster = start_at(clusters(1, start=False, offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1,
+                                errors_deadletterqueue_topic_name_prefix="dlq"), "4.3")
+    set_level(cluster, 2)
     node = cluster.nodes[1]
     cluster.create("t")
     write(cluster, 1)
@@ -173,7 +175,7 @@ def test_export_waits_for_the_records_and_leaves_out_the_configs(start):
     node.stop()
     refusal = subprocess.run([CAIRN, "export", config_of(node), "--to", target_of(node)], capture_output=True, text=True, timeout=GUARD_S)
     said = " ".join((refusal.stdout + refusal.stderr).split())
-    assert refusal.returncode == 1 and "offset 0 of t-0 waits for the dead-letter topic" in said
+    assert refusal.returncode == 1 and "level 2 of the feature share.version" in said and "offset 0 of t-0 waits for the dead-letter topic" in said
 
     cluster.start()
     set_level(cluster, 1)

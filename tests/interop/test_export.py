@@ -6,7 +6,7 @@ import pytest
 from clients import kcat, lines_of
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 from exporting import SECURED, Contents, config_of, export_all, properties_of, run_export, start, target_of
-from jvm import FLAGS, class_path
+from jvm import BUILT, FLAGS, class_path
 from only_long import ONLY_LONG
 from test_sasl import guarded  # noqa: F401
 from test_tokens import Person
@@ -15,10 +15,10 @@ from transcript import RECORD
 pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="needs no referee")]
 
 
-def start_kafka(cluster, brokers=None):
+def start_kafka(cluster, brokers=None, path=None):
     """On the same addresses, and with nothing but the file that the export wrote."""
     for node in cluster.nodes.values():
-        node.launch(["java", *FLAGS, "-cp", class_path(hosted=False), "kafka.Kafka", os.path.join(target_of(node), "server.properties")])
+        node.launch(["java", *FLAGS, "-cp", path or class_path(hosted=False), "kafka.Kafka", os.path.join(target_of(node), "server.properties")])
     for node in brokers or cluster.nodes.values():
         wait_for(node.answers, "Kafka's node %d" % node.id)
     cluster.cairn("ready", "--wait", GUARD_S, "--brokers", len(brokers or cluster.nodes))
@@ -80,9 +80,9 @@ def test_three_nodes_with_two_disks_of_which_one_was_killed(clusters, tmp_path):
     assert sorted(row["node"] for row in cluster.quorum() if row["role"] != "observer") == [1, 2, 3]
 
 
-@pytest.mark.parametrize("release", ["3.6", "4.3"])
-def test_a_controller_apart_and_a_broker_that_were_killed(clusters, release):
-    """Below 3.9 the voters are in the file, and the records have older versions."""
+@pytest.mark.parametrize("release, kafka", [("3.6", "jars"), ("4.3", "kafka43"), ("4.3", "jars"), ("4.4", "jars")])
+def test_a_controller_apart_and_a_broker_that_were_killed(clusters, release, kafka):
+    """Below 3.9 the voters are in the file, and the records have older versions. `kafka` is the folder of its jars."""
     cluster = clusters(nodes=2, start=False, default_replication_factor=1, controller_listener_names="QUORUM")
     broker, controller = cluster.nodes.values()
     cluster.settings["controller.quorum.voters"] = "2@%s:%d" % (controller.host, CONTROLLER_PORT)
@@ -99,7 +99,7 @@ def test_a_controller_apart_and_a_broker_that_were_killed(clusters, release):
     broker.kill()
     export_all(cluster, controllers=[controller])
     assert ("controller.quorum.voters" in properties_of(target_of(broker))) == (release == "3.6")
-    start_kafka(cluster, brokers=[broker])
+    start_kafka(cluster, brokers=[broker], path=os.path.join(BUILT, kafka, "*"))
     kcat(cluster, "-P", "-t", "t", "-X", "acks=all", text="c\n")
     assert lines_of(cluster, "t", "%o %s") == ["0 a", "1 b", "2 c"]
     assert "FinalizedVersionLevel: " + release in cluster.cairn("kafka-features", "describe")
