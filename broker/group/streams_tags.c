@@ -30,7 +30,7 @@ const char *streams_missing_tags(const struct streams_member *member, struct are
         detail = arena_printf(arena,
                               "Missing required client tags for rack-aware standby assignment: [%.*s]. "
                               "Configure them via 'client.tag.<tagKey>' in your Streams config.",
-                              BUF_ARG(missing))
+                              (int)missing.size, (const char *)missing.data)
                      .data;
     buf_free(&missing);
     map_free(&own);
