@@ -45,6 +45,13 @@ static void note_loss(struct backup_work *work, struct backup_failure *failure)
     backup_forget_failure(failure);
 }
 
+/* A put may fail with the same errors, which say nothing about the objects that are there. */
+static bool has_found_loss(const struct backup_task *task)
+{
+    bool is_upload = task->kind == BACKUP_LOG || task->kind == BACKUP_BASE;
+    return tier_is_loss(task->err) && (!is_upload || task->access.suspect.sequence);
+}
+
 static void take_error(struct backup_work *work, const struct backup_task *task)
 {
     bool is_upload = task->kind == BACKUP_LOG || task->kind == BACKUP_BASE;
@@ -63,7 +70,7 @@ static void take_error(struct backup_work *work, const struct backup_task *task)
     work->has_garbage |= is_upload;
     if (task->kind == BACKUP_BASE && tier_is_loss(task->err))
         backup_drop_draft(work);
-    else if (tier_is_loss(task->err) && !task->upload.local_fault)
+    else if (has_found_loss(task) && !task->upload.local_fault)
         note_loss(work, failure);
     else
         failure->losses = 0;
@@ -181,7 +188,7 @@ static void count_result(struct tiers *tiers, const struct partition *partition,
     if (is_upload || task->err || task->sweep.removed)
         tiers_count_for(tiers, partition, is_upload ? TIER_COPY : TIER_DELETE, task->err,
                         task->upload.next.head.size);
-    if (!task->upload.local_fault && !tier_is_loss(task->err))
+    if (!task->upload.local_fault && !has_found_loss(task))
         tiers_note_result(tiers, task->err, &task->access.why);
 }
 
