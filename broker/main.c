@@ -169,6 +169,12 @@ const struct command commands[] = {
      "[--override KEY=VALUE]...",
      "Import a stopped Apache Kafka node, whose server.properties is FILE, into NEW_DIR; Kafka's files stay\n"
      "      unchanged; in a cluster, first run it on each controller with --plan and without --to"},
+    {"backup status", cli_backup_status, "",
+     "Show the age of the newest restorable point, what holds it back, and the topics that are not backed\n"
+     "      up; exits with status 1 unless the backup is current"},
+    {"backup verify", cli_backup_verify, "FILE [--from GENERATION] [--override KEY=VALUE]...",
+     "Download and check all that a restore would need, from the remote store that a node's\n"
+     "      server.properties FILE names; exits with status 1 unless all of it was read and is intact"},
     {"restore", cli_restore,
      "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--allow-weaker-security] "
      "[--override KEY=VALUE]...",
@@ -202,6 +208,7 @@ static const struct {
      "it does not connect to a cluster; use --host to give the brokers' host names"},
     {"import", "--bootstrap-server --command-config",
      "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
+    {"backup verify", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"restore", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"export", "--bootstrap-server --command-config", "it reads the files of a stopped node"},
     {"completion", "-o", "it prints a script"},

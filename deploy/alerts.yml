@@ -157,6 +157,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B to upload. Check the store, the copy quota and open transactions."
 
+      - alert: CairnBackupBehind
+        # A broker that is cut off has an old point in its metadata, so one broker with a current point is enough.
+        expr: >-
+          max by (namespace, strimzi_io_cluster) (cairn_backup_state{job="kafka", state=~"behind|not_examined"}) > 0
+          unless max by (namespace, strimzi_io_cluster) (cairn_backup_state{job="kafka", state="current"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The newest restorable point is older than three upload intervals. Run cairn backup status.
+
+      - alert: CairnBackupNotRestorable
+        expr: max by (namespace, strimzi_io_cluster) (cairn_backup_state{job="kafka", state=~"not_in_force|no_point"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup is switched on, but is not in force or has no restorable point. Run cairn backup status.
+
       - alert: CairnMirrorFailed
         expr: sum by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_failed_partitions{job="kafka"}) > 0
         for: 1m

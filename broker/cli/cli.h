@@ -34,6 +34,8 @@ int cli_explain(const char *word);
 /* Why a command does not take one of the options that all others have; NULL: it does. */
 const char *cli_refusal(const struct command *command, const char *option);
 
+int cli_backup_status(const struct args *args);
+int cli_backup_verify(const struct args *args);
 int cli_certs_dev(const struct args *args);
 int cli_completion(const struct args *args);
 int cli_dev(const struct args *args);

@@ -355,7 +355,8 @@ static const struct describe_node_response *ask_health(struct doctor *doctor, co
     void *body = wire_new(&doctor->arena, describe_node_response);
     if (patient->level >= CAIRN_HTTP_API &&
         client_ask(doctor->client, patient->broker->broker_id, API_DESCRIBE_NODE, 0,
-                   &(struct describe_node_request){.include_health = true}, &doctor->arena, &body))
+                   &(struct describe_node_request){.include_health = true, .include_backup = true},
+                   &doctor->arena, &body))
         return NULL;
     return body;
 }
@@ -371,6 +372,7 @@ static void check_machines(struct doctor *doctor)
         diagnose_node(&doctor->diagnosis, patient->broker->broker_id, ask_health(doctor, patient));
         check_disks(doctor, patient->broker->broker_id);
     }
+    diagnose_backup(&doctor->diagnosis);
 
     for (int32_t i = 0; doctor->diagnosis.txns.any_open && i < doctor->patient_count; i++) {
         int32_t id = doctor->patients[i].broker->broker_id;

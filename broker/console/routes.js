@@ -1,6 +1,7 @@
 // The sections of the console: their place in the menu, and the page that a path leads to.
 import { session } from "./lib/session.js";
 import { aclsPage } from "./pages/acls.js";
+import { backupPage } from "./pages/backup.js";
 import { balancerPage } from "./pages/balancer.js";
 import { brokerPage } from "./pages/broker.js";
 import { brokersPage } from "./pages/brokers.js";
@@ -46,6 +47,7 @@ const FULL = [
     { path: "reassignments", label: "Reassignments", icon: "reassignments", page: reassignmentsPage },
     { path: "mirrors", label: "Mirrors", icon: "mirrors", page: mirrorsPage },
     { path: "tiered-storage", label: "Tiered storage", icon: "tiers", page: tiersPage },
+    { path: "backup", label: "Backup", icon: "backup", page: backupPage },
     { heading: "Security", path: "acls", label: "ACLs", icon: "acls", page: aclsPage },
     { path: "users", label: "Users", icon: "users", page: usersPage },
     { path: "quotas", label: "Quotas", icon: "quotas", page: quotasPage },

@@ -28,6 +28,7 @@ void diagnosis_free(struct diagnosis *diagnosis)
     vec_free(&diagnosis->notes);
     vec_free(&diagnosis->unchecked);
     vec_free(&diagnosis->brokers);
+    vec_free(&diagnosis->nodes);
     vec_free(&diagnosis->unregistered);
     vec_free(&diagnosis->without_authorizer);
     map_free(&diagnosis->txns.loaded);
@@ -425,7 +426,8 @@ void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
     if (!str_empty(response->store_problem))
         diagnosis_add(
             diagnosis, TEXT(diagnosis, "broker %d cannot use the remote store", broker),
-            "Tiered topics keep their local segments, so its disks fill up. Consumers of older records wait.",
+            "A restore would lack its newest records. Tiered topics keep their local segments, so its disks "
+            "fill up, and consumers of their older records wait.",
             arena_str(&diagnosis->arena, response->store_problem));
     diagnose_stuck_tiers(diagnosis, broker, response);
     for (int32_t i = 0; i < response->results.count; i++) {

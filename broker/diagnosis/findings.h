@@ -55,6 +55,7 @@ struct diagnosis { /* All zero at first. */
     bool has_authorizer;             /* Some broker has one. */
     VEC(int32_t) without_authorizer; /* Brokers that have not been reported for it yet. */
     struct diagnosed_txns txns;
+    VEC(const struct describe_node_response *) nodes;  /* Those of diagnose_node(); borrowed. */
     const struct describe_balancer_response *balancer; /* NULL: there is none, or its status is not known. */
 
     /* For diagnose_partition_totals(). */
@@ -119,6 +120,7 @@ void diagnose_txns(struct diagnosis *diagnosis, int32_t broker, const struct des
                    int64_t elapsed_ms);
 void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                        const struct describe_log_dirs_response *response);
+void diagnose_backup(struct diagnosis *diagnosis); /* After all calls of diagnose_node(). */
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror);
 
 /* ---- findings_balancer.c ---- */

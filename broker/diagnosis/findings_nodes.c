@@ -85,6 +85,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
                               diagnosis_error_of(node));
         return;
     }
+    vec_push(&diagnosis->nodes, node);
     if (node->certificate_is_due)
         diagnose_certificate(diagnosis, broker,
                              ((double)node->certificate_end_ms - (double)node->now_ms) / DAY_MS);

@@ -1,4 +1,4 @@
-/* findings_tiers.c - tiered partitions that are stuck or have lost a remote segment; see findings.h. */
+/* findings_tiers.c - partitions that are stuck with the store, or have lost a segment; see findings.h. */
 #include "broker/diagnosis/findings.h"
 
 #include "protocol/tier_stuck.h"
@@ -6,9 +6,12 @@
 static const struct {
     const char *text, *meaning;
 } kinds[STUCK_KINDS] = {
-    [STUCK_UPLOAD] = {"uploads to the remote store are stuck",
-                      "Local segments stay until they are uploaded or expire, so the disks fill up."},
-    [STUCK_RETENTION] = {"retention in the remote store is stuck", "Expired records stay in the store."},
+    [STUCK_UPLOAD] =
+        {"uploads to the remote store are stuck",
+         "A restore would lack the newest records. A tiered partition keeps its local segments until "
+         "they are uploaded or expire, so the disks fill up."},
+    [STUCK_RETENTION] = {"retention in the remote store is stuck",
+                         "Expired and deleted records stay in the store."},
     [STUCK_RESUME] = {"a replica cannot load its state from the remote store",
                       "Until it can, it may neither catch up as a follower nor accept records as a leader."},
     [STUCK_LOST] = {"a remote segment is missing or damaged",

@@ -5,6 +5,7 @@
 #include "broker/http/consoles.h"
 #include "broker/http/failovers.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/http/node_backup.h"
 #include "broker/http/node_health.h"
 #include "broker/http/samples.h"
 #include "broker/replica/ownership.h"
@@ -292,4 +293,8 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
         describe_failovers(admin->report, arena, response);
     if (request->include_tiers && (response->has_store || tiers_lack_store(admin->tiers)))
         describe_tiers(admin, arena, response);
+    if (request->include_backup) {
+        node_backup_describe(admin, arena, &response->backup);
+        backup_facts_list_excluded(&admin->view->settings, arena, &response->backup);
+    }
 }

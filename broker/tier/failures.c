@@ -7,6 +7,8 @@
  *     (none) --a download fails--> SUSPECT --TASK_SUSPECT keeps failing--> LOST
  *     SUSPECT, LOST --TASK_SUSPECT reads it, or the log start offset passes it--> (none)
  */
+#include "broker/tier/backup_work.h"
+#include "broker/tier/stuck.h"
 #include "broker/tier/task.h"
 
 enum { LOSS_ATTEMPTS = 2, LOSS_MS = 1000, RESUME_LOSS_MS = 5000 };
@@ -152,6 +154,36 @@ const char *work_why_stuck(const struct tier_work *work, enum tier_stuck what)
     }
 }
 
+const char *tiers_why_stuck(const struct partition *partition, enum tier_stuck what)
+{
+    if (partition->tier)
+        return work_why_stuck(partition->tier->work, what);
+
+    bool applies = partition->backup && (what == STUCK_UPLOAD || what == STUCK_RETENTION);
+    return applies ? backup_why_stuck(partition, what == STUCK_UPLOAD) : NULL;
+}
+
+static int64_t stuck_offset(const struct partition *partition, enum tier_stuck what)
+{
+    if (!partition->tier)
+        return backup_end(&partition->backup->state);
+    return what == STUCK_LOST ? partition->tier->work->suspect.segment.end : partition->tier->state.head.end;
+}
+
+static void count_if_stuck(const struct partition *partition, struct arena *arena,
+                           struct describe_log_dirs_response_stuck_tier *row)
+{
+    enum tier_stuck what = (enum tier_stuck)row->kind;
+    const char *why = tiers_why_stuck(partition, what);
+    if (!why || row->partitions++ > 0)
+        return;
+
+    row->topic = arena_str(arena, str_of(partition->topic));
+    row->partition = partition->index;
+    row->offset = stuck_offset(partition, what);
+    row->error = arena_str(arena, str_of(why));
+}
+
 void tiers_describe_stuck(const struct tiers *tiers, struct arena *arena,
                           struct describe_log_dirs_response *response)
 {
@@ -159,18 +191,10 @@ void tiers_describe_stuck(const struct tiers *tiers, struct arena *arena,
     response->stuck_tiers.count = 0;
     for (enum tier_stuck what = 0; what < STUCK_KINDS; what++) {
         struct describe_log_dirs_response_stuck_tier row = {.kind = (int8_t)what};
-        list_each(&tiers->all, link) {
-            const struct tier_work *work = container_of(link, struct tier_work, in_all);
-            const char *why = work_why_stuck(work, what);
-            if (!why || row.partitions++ > 0)
-                continue;
-
-            row.topic = arena_str(arena, str_of(work->partition->topic));
-            row.partition = work->partition->index;
-            row.offset =
-                what == STUCK_LOST ? work->suspect.segment.end : work->partition->tier->state.head.end;
-            row.error = arena_str(arena, str_of(why));
-        }
+        list_each(&tiers->all, link)
+            count_if_stuck(container_of(link, struct tier_work, in_all)->partition, arena, &row);
+        list_each(&tiers->backups.all, link)
+            count_if_stuck(container_of(link, struct backup_work, in_all)->partition, arena, &row);
         if (row.partitions)
             response->stuck_tiers.items[response->stuck_tiers.count++] = row;
     }

@@ -1,4 +1,5 @@
 /* figures.c - what the metrics report of tiered storage; see tiers.h. */
+#include "broker/tier/stuck.h"
 #include "broker/tier/work.h"
 
 static void add_request(struct tier_counts *counts, enum err err, int64_t bytes)
@@ -24,8 +25,8 @@ void tier_figures_add(struct tier_figures *sum, const struct partition *partitio
 {
     const struct tiered *tier = partition->tier;
     for (enum tier_stuck what = 0; what < STUCK_KINDS; what++)
-        sum->stuck[what] += work_why_stuck(tier->work, what) != NULL;
-    if (partition->role != PARTITION_LEADER || !partition->log)
+        sum->stuck[what] += tiers_why_stuck(partition, what) != NULL;
+    if (!tier || partition->role != PARTITION_LEADER || !partition->log)
         return;
     if (tier->copies) {
         struct partition_figures local = partition_figures(partition);

@@ -180,7 +180,10 @@ void probe_begin(struct tiers *tiers)
 
 bool tiers_lack_store(const struct tiers *tiers)
 {
-    return !tiers->store && !list_empty(&tiers->all);
+    if (tiers->store || !tiers->runtime->roles.broker)
+        return false;
+    return !list_empty(&tiers->all) || !list_empty(&tiers->backups.all) ||
+           broker_setting_bool(&tiers->view->settings, BACKUP_ENABLE);
 }
 
 int64_t tiers_unreadable_count(const struct tiers *tiers)
@@ -193,6 +196,10 @@ int64_t tiers_unreadable_count(const struct tiers *tiers)
 
 const char *tiers_problem(const struct tiers *tiers)
 {
+    if (tiers_lack_store(tiers) && list_empty(&tiers->all))
+        return "this broker has a backup to upload and no remote store. Set "
+               "remote.log.storage.system.enable=true and the cluster's remote.log.storage.url, then restart "
+               "it";
     if (tiers_lack_store(tiers))
         return "this broker has tiered partitions and no remote store. Set "
                "remote.log.storage.system.enable=true "

@@ -173,6 +173,7 @@ export const VIEWS = {
     "reassignments": ["reassignments"],
     "mirrors": ["mirrors"],
     "tiered-storage": ["tiered-storage"],
+    "backup": ["backup"],
     "acls": ["acls"],
     "create-acl": ["acls", page => click(page, "Create ACL")],
     "users": ["users"],

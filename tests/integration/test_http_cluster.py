@@ -264,7 +264,7 @@ def test_a_principal_sees_only_its_groups_and_topics(shared: Cluster) -> None:
         commit(shared, group, orders=[4, 6], secret=[0])
     join_classic(shared, "busy", orders=[0], secret=[0])
     alice = user(shared, "alice", 2)
-    for path in "overview", "brokers/1", "brokers/9", "quorum", "mirrors", "tiered-storage", "doctor", "events", "failovers":
+    for path in "overview", "brokers/1", "brokers/9", "quorum", "mirrors", "tiered-storage", "backup", "doctor", "events", "failovers":
         assert alice.error("GET", "/v1/" + path) == (403, "CLUSTER_AUTHORIZATION_FAILED")
     assert [(row["id"], row["state"], row["version"], row["listeners"], row["leaders"]) for row in alice.get("/v1/brokers")["brokers"]] == [
         (number, "up", None, [], None) for number in (1, 2, 3)]

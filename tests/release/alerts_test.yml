@@ -374,6 +374,46 @@ tests:
             exp_annotations:
               summary: "bad cannot upload to the remote store, and keeps its segments on disk. Run cairn doctor."
 
+  - name: CairnBackupBehind
+    interval: 1m
+    input_series:
+      - series: cairn_backup_state{job="kafka", namespace="bad", instance="1", state="behind"}
+        values: 1 1 1 0+0x10
+      - series: cairn_backup_state{job="kafka", namespace="bad", instance="1", state="not_examined"}
+        values: 0 0 0 1+0x10
+      - series: cairn_backup_state{job="kafka", namespace="bad", instance="1", state="current"}
+        values: 0+0x13
+      - series: cairn_backup_state{job="kafka", namespace="good", instance="cut-off", state="not_examined"}
+        values: 1+0x13
+      - series: cairn_backup_state{job="kafka", namespace="good", instance="2", state="current"}
+        values: 1+0x13
+      - series: cairn_backup_state{job="kafka", namespace="none", instance="1", state="off"}
+        values: 1+0x13
+    alert_rule_test:
+      - {alertname: CairnBackupBehind, eval_time: 4m, exp_alerts: []}
+      - alertname: CairnBackupBehind
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: bad}
+            exp_annotations:
+              summary: The newest restorable point is older than three upload intervals. Run cairn backup status.
+
+  - name: CairnBackupNotRestorable
+    interval: 1m
+    input_series:
+      - series: cairn_backup_state{job="kafka", namespace="bad", state="not_in_force"}
+        values: 1+0x35
+      - series: cairn_backup_state{job="kafka", namespace="new", state="no_point"}
+        values: 1+0x20 0+0x14
+    alert_rule_test:
+      - {alertname: CairnBackupNotRestorable, eval_time: 29m, exp_alerts: []}
+      - alertname: CairnBackupNotRestorable
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: bad}
+            exp_annotations:
+              summary: The backup is switched on, but is not in force or has no restorable point. Run cairn backup status.
+
   - name: CairnRemoteUploadLagging
     interval: 1m
     input_series:

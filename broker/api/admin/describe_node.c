@@ -17,6 +17,24 @@ static void filter_health(const struct admin_api *api, struct request *request,
     response->open_txns.count = kept;
 }
 
+static void hide_topic(struct request *request, struct str *topic)
+{
+    if (!str_empty(*topic) && !may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, *topic))
+        *topic = STR("");
+}
+
+static void filter_backup(struct request *request, struct describe_node_response_backup *backup)
+{
+    hide_topic(request, &backup->limit_topic);
+    hide_topic(request, &backup->stuck_topic);
+
+    int32_t kept = 0;
+    for (int32_t i = 0; i < backup->excluded_topics.count; i++)
+        if (may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, backup->excluded_topics.items[i].name))
+            backup->excluded_topics.items[kept++] = backup->excluded_topics.items[i];
+    backup->excluded_topics.count = kept;
+}
+
 void handle_describe_node(struct admin_api *api, struct request *request)
 {
     struct describe_node_response *response = wire_new(&request->arena, describe_node_response);
@@ -28,5 +46,6 @@ void handle_describe_node(struct admin_api *api, struct request *request)
     response->tiered_topics.count = kept;
     if (response->has_health)
         filter_health(api, request, response);
+    filter_backup(request, &response->backup);
     request_reply(request, response);
 }

@@ -67,6 +67,7 @@ struct restore {
     struct import node; /* Its configs, directories and findings. */
     struct store *store;
     int64_t now_ms;
+    bool only_verifies; /* It is part of `cairn backup verify`. */
     struct voters_record *voters;
     VEC(int32_t) brokers;     /* Of --brokers. */
     char plans[64];           /* The prefix of the plans for these voters. */

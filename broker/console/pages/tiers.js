@@ -4,7 +4,7 @@ import { bytes, sum, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { brokerLink, cairnCommand, topicLink, unreachableNotice } from "../ui/kafka.js";
 import { pagedTable, table } from "../ui/table.js";
-import { card, empty, loaded, pageHead, stats, status } from "../ui/widgets.js";
+import { card, empty, link, loaded, pageHead, stats, status } from "../ui/widgets.js";
 
 /** @typedef {Api.TieredStorage["brokers"][number]} TieringBroker */
 
@@ -14,7 +14,8 @@ function topicTable(topics) {
         label: "Tiered topics",
         rows: topics,
         key: topic => topic.name,
-        none: !topics.length && empty("No topic is tiered", null, cairnCommand("config", "set", "remote.storage.enable=true", "--topic", "TOPIC")),
+        none: !topics.length && empty("No topic is tiered", ["Topics that are only backed up are under ", link(["backup"], "Backup"), ". To tier a topic:"],
+            cairnCommand("config", "set", "remote.storage.enable=true", "--topic", "TOPIC")),
         columns: [
             { title: "Topic", kind: "name", cell: topic => topicLink(topic.name) },
             { title: "Local", kind: "number", cell: topic => bytes(topic.localBytes) },
@@ -53,7 +54,7 @@ export function tiersPage() {
         pageHead({ title: "Tiered storage" }),
         loaded(watch("GET /v1/tiered-storage"), ({ enabled, topics, brokers, unreachable }) => [
             unreachableNotice(unreachable),
-            enabled ? [
+            enabled || brokers.some(broker => broker.problem) ? [
                 stats(
                     { label: "Tiered topics", value: whole(topics.length) },
                     { label: "Remote", value: bytes(sum(topics, topic => topic.remoteBytes)) },

@@ -255,6 +255,7 @@ static void finish(struct report *report)
     metrics_of_clients(report->admin, &report->out[0]);
     metrics_of_mirrors(report->admin, &report->out[0]);
     metrics_of_tiers(report->admin, &report->out[0]);
+    metrics_of_backup(report->admin, &report->out[0]);
     metrics_of_dlq(report->admin, &report->out[0]);
     tell_sums(report);
     for (size_t i = 0; i < countof(columns); i++)

@@ -1,15 +1,18 @@
 /*
  * metrics_tiers.c - Kafka's metrics of tiered storage; see admin.h.
  *
- * Only tiered topics have series of their own. The series without a topic is the broker's total.
+ * Only tiered topics have series of their own. The series without a topic is the broker's total. A topic
+ * that is backed up has one only while it is stuck, as a backup usually has all topics.
  */
 #include "broker/http/metrics/metrics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
+#include "broker/tier/stuck.h"
 
 struct values {
     struct tier_counts counts[TIER_OPERATIONS];
     struct tier_figures figures;
+    bool is_backup;
 };
 
 #define NAME(name) "kafka_server_brokertopicmetrics_" name
@@ -57,7 +60,8 @@ static void put(const struct metric *metric, const struct values *values, const 
 {
     int64_t value;
     memcpy(&value, (const char *)values + metric->place, sizeof value);
-    metric_put(out, metric->name, labels, value);
+    if (value || !values->is_backup)
+        metric_put(out, metric->name, labels, value);
 }
 
 static void read_counts(struct values *values, const struct tier_counts *counts)
@@ -71,12 +75,15 @@ static void collect(const struct admin *admin, struct arena *arena, struct map *
     const struct partition *partition;
     read_counts(total, admin->tiers->counts);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
-        if (!partition->tier)
+        if (!partition->tier && !tiers_why_stuck(partition, STUCK_UPLOAD) &&
+            !tiers_why_stuck(partition, STUCK_RETENTION))
             continue;
         struct values *values = map_get_str(topics, str_of(partition->topic));
         if (!values) {
             values = arena_zalloc(arena, sizeof *values);
-            read_counts(values, partition->traffic->remote);
+            values->is_backup = !partition->tier;
+            if (partition->tier)
+                read_counts(values, partition->traffic->remote);
             map_put_str(topics, str_of(partition->topic), values);
         }
         tier_figures_add(&values->figures, partition);

@@ -7,11 +7,17 @@
 #include <stdlib.h>
 
 const struct rest_route rest_cluster_routes[] = {
-    {"GET", "/v1/overview", rest_get_overview},   {"GET", "/v1/brokers", rest_get_brokers},
-    {"GET", "/v1/brokers/{id}", rest_get_broker}, {"GET", "/v1/quorum", rest_get_quorum},
-    {"GET", "/v1/mirrors", rest_get_mirrors},     {"GET", "/v1/tiered-storage", rest_get_tiered_storage},
-    {"GET", "/v1/doctor", rest_get_doctor},       {"GET", "/v1/events", rest_get_events},
-    {"GET", "/v1/failovers", rest_get_failovers}, {0},
+    {"GET", "/v1/overview", rest_get_overview},
+    {"GET", "/v1/brokers", rest_get_brokers},
+    {"GET", "/v1/brokers/{id}", rest_get_broker},
+    {"GET", "/v1/quorum", rest_get_quorum},
+    {"GET", "/v1/mirrors", rest_get_mirrors},
+    {"GET", "/v1/tiered-storage", rest_get_tiered_storage},
+    {"GET", "/v1/doctor", rest_get_doctor},
+    {"GET", "/v1/events", rest_get_events},
+    {"GET", "/v1/failovers", rest_get_failovers},
+    {"GET", "/v1/backup", rest_get_backup},
+    {0},
 };
 
 static int by_broker(const void *a, const void *b)

@@ -52,6 +52,6 @@ void rest_merge_mirrors(struct rest_call *call, struct rest_answers answers, str
 
 /* ---- the handlers ---- */
 rest_step rest_get_overview, rest_get_brokers, rest_get_broker, rest_get_quorum, rest_get_mirrors;
-rest_step rest_get_tiered_storage, rest_get_doctor, rest_get_events, rest_get_failovers;
+rest_step rest_get_tiered_storage, rest_get_doctor, rest_get_events, rest_get_failovers, rest_get_backup;
 
 #endif

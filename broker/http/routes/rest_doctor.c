@@ -213,11 +213,13 @@ static void check_machines(struct rest_call *call, struct examination *examinati
             hide_topics(call, &dirs->results.items[d]);
         diagnose_log_dirs(&examination->diagnosis, node->broker, dirs);
     }
+    diagnose_backup(&examination->diagnosis);
 }
 
 static struct rest_answers ask_health(struct rest_call *call)
 {
-    return rest_ask_all(call, API_DESCRIBE_NODE, 0, &(struct describe_node_request){.include_health = true});
+    return rest_ask_all(call, API_DESCRIBE_NODE, 0,
+                        &(struct describe_node_request){.include_health = true, .include_backup = true});
 }
 
 static void check_txns(struct rest_call *call)

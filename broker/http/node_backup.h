@@ -1,0 +1,16 @@
+/*
+ * node_backup.h - this broker's facts for broker/diagnosis/backup_status.h.
+ *
+ * THREAD: the control loop. It pauses no other.
+ */
+#ifndef BROKER_HTTP_NODE_BACKUP_H
+#define BROKER_HTTP_NODE_BACKUP_H
+
+#include "broker/diagnosis/backup_status.h"
+#include "broker/http/admin.h"
+
+/* Sets all but `excluded_topics`. */
+void node_backup_describe(const struct admin *admin, struct arena *arena,
+                          struct describe_node_response_backup *facts);
+
+#endif
