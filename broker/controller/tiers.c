@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/controller/backups.h"
+#include "broker/controller/encryption.h"
 #include "broker/metadata/copy_lag.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tier_claim.h"
@@ -309,5 +310,6 @@ void controller_update_tier(struct controller *controller, const struct update_t
             controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), swept->topic_id, STR_NULL);
     }
     controller_update_backups(controller, request);
+    controller_update_encryption(controller, request);
     response->metadata_end_offset = controller->image->next_offset;
 }

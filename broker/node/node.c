@@ -21,6 +21,7 @@
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
+#include "broker/tier/encryption.h"
 #include "broker/txn/txn.h"
 
 #include <stdio.h>
@@ -313,6 +314,8 @@ static enum err check_config(struct node *node, struct buf *why)
     enum err err = view_read_config(&node->view, why);
     if (!err)
         err = first_topics_check(node->runtime.config, why);
+    if (!err)
+        err = encryption_check_config(node->runtime.config, why);
     if (!err)
         err = security_open(&node->auth, why);
     return err ? err : peers_open(&node->peers, why);

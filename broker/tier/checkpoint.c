@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, HEADER_BYTES = 39, CRC_BYTES = 4 };
+enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, CRC_BYTES = 4 };
 /* Of objects that have or renew schemas, so that an older `cairn restore` stops instead of losing them. */
 enum { SCHEMAS_VERSION = 2 };
 /* Of a state that ends with sections, each an int8 and a text. It needs CAIRN_BACKUP. */
 enum { SECTIONS_VERSION = 3 };
-enum section { SECTION_BACKUPS = 1 };
+enum section { SECTION_BACKUPS = 1, SECTION_SHARES = 2 };
 
 static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal", ".schemas"};
 
@@ -152,6 +152,12 @@ static void put_backups(struct buf *out, const struct tier_checkpoint *checkpoin
     }
 }
 
+static void put_shares(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    for (size_t i = 0; i < checkpoint->shares.count; i++)
+        put_groups(out, &checkpoint->shares.items[i]);
+}
+
 static void put_section(struct buf *out, const struct tier_checkpoint *checkpoint, enum section section,
                         void (*put)(struct buf *out, const struct tier_checkpoint *checkpoint))
 {
@@ -164,7 +170,7 @@ static void put_section(struct buf *out, const struct tier_checkpoint *checkpoin
 
 static bool has_sections(const struct tier_checkpoint *checkpoint)
 {
-    return checkpoint->backups.count > 0;
+    return checkpoint->shares.count > 0 || checkpoint->backups.count > 0;
 }
 
 static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
@@ -183,6 +189,8 @@ static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
 
     if (checkpoint->backups.count)
         put_section(out, checkpoint, SECTION_BACKUPS, put_backups);
+    if (checkpoint->shares.count)
+        put_section(out, checkpoint, SECTION_SHARES, put_shares);
 }
 
 void checkpoint_put_schema_record(struct buf *out, struct str key, struct str value)
@@ -228,7 +236,7 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
     buf_put_u64(out, (uint64_t)checkpoint->stamp.metadata_offset);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.written_ms);
     buf_put_u64(out, (uint64_t)checkpoint->stamp.interval_ms);
-    verify(out->size - start == HEADER_BYTES);
+    verify(out->size - start == CHECKPOINT_HEADER_BYTES);
     if (version >= SCHEMAS_VERSION && checkpoint->kind < CHECKPOINT_RENEWAL)
         buf_put_u64(out, checkpoint->renews[CHECKPOINT_SCHEMAS]);
     if (checkpoint->kind == CHECKPOINT_METADATA)
@@ -244,8 +252,9 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
 
 bool checkpoint_same_content(const struct buf *a, const struct buf *b)
 {
-    return a->size == b->size && a->size >= HEADER_BYTES + CRC_BYTES &&
-           memcmp(a->data + HEADER_BYTES, b->data + HEADER_BYTES, a->size - HEADER_BYTES - CRC_BYTES) == 0;
+    return a->size == b->size && a->size >= CHECKPOINT_HEADER_BYTES + CRC_BYTES &&
+           memcmp(a->data + CHECKPOINT_HEADER_BYTES, b->data + CHECKPOINT_HEADER_BYTES,
+                  a->size - CHECKPOINT_HEADER_BYTES - CRC_BYTES) == 0;
 }
 
 /* ---- reading ---- */
@@ -346,6 +355,12 @@ static void take_backups(struct cursor *in, struct tier_checkpoint *checkpoint)
     }
 }
 
+static void take_shares(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    while (cursor_left(in) && !in->bad)
+        take_groups(in, vec_add(&checkpoint->shares));
+}
+
 static enum err take_sections(struct cursor *in, struct tier_checkpoint *checkpoint)
 {
     while (cursor_left(in) && !in->bad) {
@@ -357,6 +372,7 @@ static enum err take_sections(struct cursor *in, struct tier_checkpoint *checkpo
 
         switch (section) {
         case SECTION_BACKUPS: take_backups(&content, checkpoint); break;
+        case SECTION_SHARES: take_shares(&content, checkpoint); break;
         default: return ERR_UNSUPPORTED;
         }
         in->bad |= content.bad || cursor_left(&content);
@@ -391,10 +407,28 @@ static void take_renewal(struct cursor *in, uint16_t version, uint64_t *renews)
         renews[CHECKPOINT_SCHEMAS] = cursor_u64(in);
 }
 
+static void take_stamp(struct cursor *in, struct checkpoint_stamp *stamp)
+{
+    stamp->confirmed_ms = take_number(in, 0);
+    stamp->metadata_offset = take_number(in, 0);
+    stamp->written_ms = take_number(in, 0);
+    stamp->interval_ms = take_number(in, 0);
+}
+
+bool checkpoint_read_stamp(const struct buf *bytes, struct checkpoint_stamp *stamp)
+{
+    struct cursor in = cursor_of(bytes->data, bytes->size);
+    bool has_magic = cursor_u32(&in) == MAGIC;
+
+    cursor_take(&in, sizeof(uint16_t) + sizeof(uint8_t));
+    take_stamp(&in, stamp);
+    return has_magic && !in.bad;
+}
+
 enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint)
 {
     *checkpoint = (struct tier_checkpoint){0};
-    if (size < HEADER_BYTES + CRC_BYTES || get_be32(data) != MAGIC ||
+    if (size < CHECKPOINT_HEADER_BYTES + CRC_BYTES || get_be32(data) != MAGIC ||
         crc32c(0, data, size - CRC_BYTES) != get_be32(data + size - CRC_BYTES))
         return ERR_CORRUPT;
     struct cursor in = cursor_of(data + sizeof(uint32_t), size - sizeof(uint32_t) - CRC_BYTES);
@@ -406,10 +440,7 @@ enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpo
     if (!is_known)
         return ERR_UNSUPPORTED;
     checkpoint->kind = kind;
-    checkpoint->stamp.confirmed_ms = take_number(&in, 0);
-    checkpoint->stamp.metadata_offset = take_number(&in, 0);
-    checkpoint->stamp.written_ms = take_number(&in, 0);
-    checkpoint->stamp.interval_ms = take_number(&in, 0);
+    take_stamp(&in, &checkpoint->stamp);
     if (version >= SCHEMAS_VERSION && kind < CHECKPOINT_RENEWAL)
         checkpoint->renews[CHECKPOINT_SCHEMAS] = cursor_u64(&in);
     if (in.bad)
@@ -434,7 +465,10 @@ void checkpoint_free(struct tier_checkpoint *checkpoint)
 {
     for (size_t i = 0; i < checkpoint->groups.count; i++)
         vec_free(&checkpoint->groups.items[i].offsets);
+    for (size_t i = 0; i < checkpoint->shares.count; i++)
+        vec_free(&checkpoint->shares.items[i].offsets);
     vec_free(&checkpoint->groups);
+    vec_free(&checkpoint->shares);
     vec_free(&checkpoint->backups);
     vec_free(&checkpoint->partitions);
     vec_free(&checkpoint->topics);

@@ -2,6 +2,7 @@
 #include "broker/tier/checkpoint_writer.h"
 
 #include "broker/registry/snapshot.h"
+#include "broker/tier/encryption.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -13,6 +14,13 @@ enum { ROUNDS_RENEWED = 64 };
  */
 static const int kept[CHECKPOINT_KINDS] = {3, 12, 2, 2};
 enum { ROUNDS_THINNED = 256 };
+
+/*
+ * A slow copy of the store needs the objects of a round from before its start, so they stay for the delay
+ * after they were replaced. If the delay is longer than ROUNDS_DELAYED rounds, so many of them stay, evenly
+ * spaced. A restart begins the delay again, so DELAYED_MAX limits the objects of each kind.
+ */
+enum { ROUNDS_DELAYED = 64, ROUNDS_IN_INTERVAL = 4, DELAYED_MAX = 512 };
 
 struct listing {
     struct checkpoint_writer *writer;
@@ -71,6 +79,11 @@ bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64
     return !may_renew(writer, CHECKPOINT_METADATA) || writer->last_metadata_offset != metadata_offset;
 }
 
+bool checkpoint_writer_keeps_former_key(const struct checkpoint_writer *writer)
+{
+    return writer->encrypted_count < kept[CHECKPOINT_METADATA];
+}
+
 bool checkpoint_writer_wants_schemas(const struct checkpoint_writer *writer, struct schemas_revision revision)
 {
     return !may_renew(writer, CHECKPOINT_SCHEMAS) ||
@@ -79,14 +92,20 @@ bool checkpoint_writer_wants_schemas(const struct checkpoint_writer *writer, str
 }
 
 static enum err put_object(struct checkpoint_writer *writer, const struct checkpoint_round *round,
-                           enum checkpoint_kind kind, const struct buf *bytes)
+                           enum checkpoint_kind kind, struct buf *bytes)
 {
     const struct checkpoint_name name = {kind, writer->broker_id, writer->sequence, round->id};
     char key[STORE_KEY_MAX];
     checkpoint_key(writer->prefix, &name, key);
+
+    bool encrypts = kind == CHECKPOINT_METADATA && round->encryption_key;
+    if (encrypts)
+        encryption_apply(&encrypted_checkpoint, round->encryption_key, key, bytes);
     enum err err = checkpoint_put(writer->store, key, bytes, &writer->why);
     if (err)
         return err;
+
+    writer->encrypted_count += encrypts && checkpoint_writer_keeps_former_key(writer);
     vec_push(&writer->names, name);
     if (kind != CHECKPOINT_RENEWAL)
         writer->last[kind] = name;
@@ -123,13 +142,43 @@ static bool is_milestone(const struct checkpoint_writer *writer, size_t number)
     return true;
 }
 
-static enum err prune(struct checkpoint_writer *writer)
+/* Before the round's objects are written. */
+static void advance_delay(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    if (!writer->marks.count ||
+        round->now_ms - vec_last(&writer->marks).ms >= round->delay_ms / ROUNDS_DELAYED)
+        vec_push(&writer->marks, ((struct round_mark){writer->sequence, round->now_ms}));
+
+    while (writer->marks.count && round->now_ms - writer->marks.items[0].ms >= round->delay_ms) {
+        writer->expired_sequence = writer->marks.items[0].sequence;
+        vec_remove(&writer->marks, 0);
+    }
+}
+
+/* `successor` is the sequence of the next object of its kind. */
+static bool is_delayed(const struct checkpoint_writer *writer, const struct checkpoint_round *round,
+                       const struct checkpoint_name *name, int64_t successor)
+{
+    int64_t intervals = (round->delay_ms - 1) / (round->stamp.interval_ms > 0 ? round->stamp.interval_ms : 1);
+    int64_t spacing = intervals * ROUNDS_IN_INTERVAL / ROUNDS_DELAYED + 1;
+    int64_t next_kept_round = (name->sequence + spacing - 1) / spacing * spacing;
+
+    return successor > writer->expired_sequence && (spacing == 1 || next_kept_round < successor);
+}
+
+static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_round *round)
 {
     VEC(char *) keys = {0};
     int newer[CHECKPOINT_KINDS] = {0};
+    int delayed[CHECKPOINT_KINDS] = {0};
+    int64_t successors[CHECKPOINT_KINDS] = {0};
+
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
         const struct checkpoint_name *name = &writer->names.items[i];
-        if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] ||
+        bool is_needed =
+            is_delayed(writer, round, name, successors[name->kind]) && delayed[name->kind]++ < DELAYED_MAX;
+        successors[name->kind] = name->sequence;
+        if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] || is_needed ||
             is_current(writer, name) || is_milestone(writer, i))
             continue;
         vec_push(&keys, mem_alloc(STORE_KEY_MAX));
@@ -190,6 +239,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         renewal.renews[CHECKPOINT_SCHEMAS] = round->schemas_id;
     writer->why.size = 0;
     enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
+    advance_delay(writer, round);
     writer->sequence++;
     if (!err && round->schemas) /* First, so that no other object of the round is without them. */
         err = put_schemas(writer, round);
@@ -208,7 +258,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         err = put_encoded(writer, round, &renewal);
     round->is_written = !err;
     if (!err && round->prunes)
-        err = prune(writer);
+        err = prune(writer, round);
     writer->listed = !err; /* A request that failed may have taken effect. */
     return err;
 }
@@ -216,6 +266,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
 void checkpoint_writer_free(struct checkpoint_writer *writer)
 {
     vec_free(&writer->names);
+    vec_free(&writer->marks);
     buf_free(&writer->last_state);
     buf_free(&writer->why);
 }

@@ -1,11 +1,13 @@
 /* checkpoints.c - see checkpoints.h. */
 #include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
-#include "broker/metadata/mirrors.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
+#include "broker/tier/checkpoint_secrets.h"
+#include "broker/tier/checkpoint_shares.h"
 #include "broker/tier/cut.h"
+#include "broker/tier/encryption.h"
 #include "broker/tier/work.h"
 
 /* In one remote.log.upload.interval.ms: */
@@ -190,6 +192,8 @@ static void on_job_done(struct job *job)
     if (self->err) {
         complain(tiers);
         self->extra_ms = env_now(tiers->runtime->env) + RETRY_MS;
+    } else if (self->lacks_key) {
+        checkpoint_secrets_describe_lack(&self->problem);
     }
     if (self->phase == ROUND_OPENING && !self->err) {
         self->opened = true;
@@ -246,21 +250,39 @@ static void start_writing(struct tiers *tiers)
     add_topics(tiers, &state);
     add_partitions(tiers, &state);
     add_groups(tiers, &state);
+    checkpoint_add_shares(tiers->coordinators, image, &state);
     backups_add_entries(tiers, &state);
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
     round->prunes = fence_may_delete(tiers);
-    round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
+    round->now_ms = env_now(env);
+    round->delay_ms = backup_delete_delay_ms(&tiers->view->settings);
+    round->has_metadata = image_checkpoint_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
                           self->wants_extra || self->is_stopping;
+    checkpoint_secrets_prepare(tiers, round);
     if (self->asked_final)
         self->final = FINAL_WRITING;
-    if (round->has_metadata && checkpoint_writer_wants_image(&self->writer, image->next_offset))
+
+    bool replaces_key = round->encryption_key && checkpoint_writer_keeps_former_key(&self->writer);
+    if (replaces_key ||
+        (round->has_metadata && checkpoint_writer_wants_image(&self->writer, image->next_offset)))
         round->image = image_clone(image);
     start_job(tiers, ROUND_WRITING);
 }
 
 /* ---- rounds ---- */
+
+static bool try_pause_coordinators(const struct tiers *tiers)
+{
+    bool has_groups = coordinators_try_pause(tiers->coordinators, COORDINATOR_GROUP);
+    return coordinators_try_pause(tiers->coordinators, COORDINATOR_SHARE) && has_groups;
+}
+
+static bool wants_extra_round(const struct checkpoints *self)
+{
+    return (self->wants_extra || self->problem.size) && !self->lacks_key;
+}
 
 static void on_applied(struct timer *timer)
 {
@@ -272,8 +294,7 @@ static void on_applied(struct timer *timer)
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
     } else if (tiers->view->image->next_offset >= self->wanted_offset && schema_backup_is_ready(tiers)) {
-        if (!coordinators_try_pause(tiers->coordinators, COORDINATOR_GROUP) &&
-            loops_defer_timer(tiers->loops, ALL_LOOPS, timer))
+        if (!try_pause_coordinators(tiers) && loops_defer_timer(tiers->loops, ALL_LOOPS, timer))
             return;
         self->confirmed_ms = self->asked_ms;
         start_writing(tiers);
@@ -307,6 +328,7 @@ static void ask_controller(struct tiers *tiers)
     struct update_tier_request *request = wire_new(&arena, update_tier_request);
     request->broker_id = tiers->runtime->id;
     request->broker_epoch = tiers->replicas->broker_epoch;
+    request->encryption = (int8_t)encryption_choice_of(tiers->runtime->config);
     tiers->checkpoints.phase = ROUND_ASKING;
     channel_call(tiers->quorum, &(struct call){on_confirmed, tiers, API_UPDATE_TIER, 0, ASK_MS}, request);
     arena_free(&arena);
@@ -350,7 +372,7 @@ static bool is_round_due(const struct tiers *tiers)
 {
     const struct checkpoints *self = &tiers->checkpoints;
     int64_t now = env_now(tiers->runtime->env);
-    bool is_extra = self->is_stopping || ((self->wants_extra || self->problem.size) && now >= self->extra_ms);
+    bool is_extra = self->is_stopping || (wants_extra_round(self) && now >= self->extra_ms);
     return now >= self->due_ms || (is_extra && !has_restored_tail(tiers));
 }
 
@@ -403,7 +425,7 @@ bool checkpoints_require(struct tier_work *work)
     self->wants_extra |= !is_restorable && (work->partition->tier->wanted_local_start ||
                                             work->partition->role == PARTITION_LEADER);
 
-    bool is_wanted = self->wants_extra || self->problem.size;
+    bool is_wanted = wants_extra_round(self);
     if (is_wanted && self->phase == ROUND_IDLE && env_now(tiers->runtime->env) >= self->extra_ms)
         tick_now(tiers);
     return is_restorable;
@@ -438,7 +460,7 @@ enum final_checkpoint checkpoints_finish(struct tiers *tiers)
 
     if (!is_round_due(tiers))
         return FINAL_DONE;
-    if (!coordinators_try_pause(tiers->coordinators, COORDINATOR_GROUP))
+    if (!try_pause_coordinators(tiers))
         return FINAL_COLLECTING;
     timer_cancel(&tiers->runtime->timers, &self->applied);
     self->asked_final = true;

@@ -5,7 +5,7 @@
  * `cairn restore`, and has the controller store the result. So all brokers show the same, and the point ages
  * by itself if anything on that way fails.
  */
-#include "broker/metadata/mirrors.h"
+#include "broker/metadata/encryption.h"
 #include "broker/tier/cut.h"
 #include "broker/tier/work.h"
 
@@ -57,7 +57,7 @@ void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *st
     struct point_survey *survey = &tiers->backups.survey;
     const struct image *image = tiers->view->image;
     bool is_due = image_backup_since_ms(image) && !tiers->is_stopping && !tiers->runtime->closing &&
-                  (mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers));
+                  (image_checkpoint_broker(image) == tiers->runtime->id || fence_made_claim(tiers));
     if (!is_due || survey->is_reading)
         return;
 

@@ -1,6 +1,7 @@
 /* checkpoint.c - what `cairn restore` and a starting broker read from the store: checkpoints and plans. */
 #include "broker/cli/migrate/restore.h"
 #include "broker/cluster/restored.h"
+#include "broker/tier/encryption.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"
@@ -33,6 +34,42 @@ static void check_marker(const uint8_t *data, size_t size)
     disk_end();
 }
 
+/* Anything comes back as it was, and only with its key and name. The input itself opens with no key. */
+static void check_encryption(const struct encrypted_format *format, const struct buf *object)
+{
+    static const char key[] = "0123456789abcdef0123456789abcdef";
+    struct config config = {0};
+    struct checkpoint_stamp stamp;
+    struct buf copy = {0}, why = {0};
+    verify(config_set(&config, STR(ENCRYPTION_KEY), str_of(key), &why) == OK);
+    buf_put(&copy, object->data, object->size);
+
+    if (encryption_is_applied(format, &copy)) {
+        verify(!checkpoint_read_stamp(&copy, &stamp) || stamp.confirmed_ms >= 0);
+        verify(encryption_remove(format, &config, "input", &copy, &why) == ERR_INVALID);
+    }
+
+    if (copy.size >= format->header_size) {
+        encryption_apply(format, key, "name", &copy);
+        verify(encryption_is_applied(format, &copy));
+        verify(encryption_remove(format, NULL, "name", &copy, &why) == ERR_INVALID);
+        verify(encryption_remove(format, &config, "other", &copy, &why) == ERR_INVALID);
+
+        size_t changed =
+            get_be32(object->data + object->size - sizeof(uint32_t)) % (copy.size - sizeof(uint32_t));
+        copy.data[changed] ^= 1;
+        verify(encryption_remove(format, &config, "name", &copy, &why) == ERR_INVALID);
+        copy.data[changed] ^= 1;
+
+        verify(encryption_remove(format, &config, "name", &copy, &why) == OK);
+        verify(copy.size == object->size && memcmp(copy.data, object->data, copy.size) == 0);
+    }
+
+    buf_free(&copy);
+    buf_free(&why);
+    config_free(&config);
+}
+
 /* The input is an object without its checksum, a key, or a directory's marker. */
 void fuzz_checkpoint(const uint8_t *data, size_t size)
 {
@@ -44,6 +81,8 @@ void fuzz_checkpoint(const uint8_t *data, size_t size)
     check_marker(data, size);
     buf_put(&object, data, size);
     buf_put_u32(&object, crc32c(0, data, size));
+    check_encryption(&encrypted_checkpoint, &object);
+    check_encryption(&encrypted_plan, &object);
     if (checkpoint_decode(object.data, object.size, &first) == OK) {
         checkpoint_encode(&first, &once);
         verify(checkpoint_decode(once.data, once.size, &second) == OK);

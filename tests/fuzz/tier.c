@@ -1,5 +1,6 @@
 /* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
 #include "storage/tier.h"
+#include "broker/metadata/backups.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
@@ -77,19 +78,54 @@ void fuzz_tier_index(const uint8_t *data, size_t size)
     buf_free(&bytes);
 }
 
+static void check_same_and_free(struct buf *first, struct buf *second)
+{
+    verify(first->size == second->size && memcmp(first->data, second->data, first->size) == 0);
+    buf_free(first);
+    buf_free(second);
+}
+
+static void check_backup_state(struct str text)
+{
+    struct backup_state state;
+    struct buf first = {0}, second = {0};
+    if (!backup_state_parse(text, &state))
+        return;
+
+    verify(backup_size(&state) >= 0 && backup_end(&state) >= 0 && backup_stable_end(&state) >= 0);
+    backup_state_print(&state, &first);
+    verify(backup_state_parse((struct str){(char *)first.data, (int32_t)first.size}, &state));
+    backup_state_print(&state, &second);
+    check_same_and_free(&first, &second);
+}
+
+static void check_restore_point(struct str text)
+{
+    struct restore_point point;
+    struct buf first = {0}, second = {0};
+    if (!restore_point_parse(text, &point))
+        return;
+
+    verify(point.limit < CUT_LIMITS && point.index >= 0 && point.cut_ms >= 0);
+    restore_point_print(&point, &first);
+    verify(restore_point_parse((struct str){(char *)first.data, (int32_t)first.size}, &point));
+    restore_point_print(&point, &second);
+    check_same_and_free(&first, &second);
+}
+
 void fuzz_tier_state(const uint8_t *data, size_t size)
 {
     struct tier_state state;
     struct buf first = {0}, second = {0};
+    check_backup_state((struct str){(const char *)data, (int32_t)size});
+    check_restore_point((struct str){(const char *)data, (int32_t)size});
     if (!tier_state_parse((struct str){(const char *)data, (int32_t)size}, &state))
         return;
     verify(tier_segment_count(&state) >= 0 && tier_size(&state) >= 0);
     tier_state_print(&state, &first);
     verify(tier_state_parse((struct str){(char *)first.data, (int32_t)first.size}, &state));
     tier_state_print(&state, &second);
-    verify(first.size == second.size && memcmp(first.data, second.data, first.size) == 0);
-    buf_free(&first);
-    buf_free(&second);
+    check_same_and_free(&first, &second);
 }
 
 void fuzz_tier_claim(const uint8_t *data, size_t size)

@@ -32,6 +32,7 @@ struct sim_store {
     struct store_client clients[MACHINES_MAX + 1];
     VEC(struct object) objects; /* By key. */
     VEC(struct store_change) late;
+    VEC(struct store_change) checkpoints; /* Each put of one, without its bytes, by the time of the call. */
     struct timer tick;
     int64_t spent_us;
     bool dead;
@@ -71,6 +72,20 @@ const struct buf *store_peek(const struct world *world, const char *key)
     return found ? &self->objects.items[at].bytes : NULL;
 }
 
+bool store_had_successor(const struct world *world, const char *key, const char *after, int64_t at_us)
+{
+    const struct sim_store *self = world->store;
+    size_t folder_size = (size_t)(strrchr(key, '/') + 1 - key);
+
+    for (size_t i = self->checkpoints.count; i-- > 0;) {
+        const char *other = self->checkpoints.items[i].object.key;
+        if (self->checkpoints.items[i].at_us <= at_us && strncmp(other, key, folder_size) == 0 &&
+            strcmp(other, after) > 0 && strcmp(other, key) != 0 && text_ends_with(other, strrchr(key, '.')))
+            return true;
+    }
+    return false;
+}
+
 static void object_free(struct object *object)
 {
     mem_free(object->key);
@@ -105,6 +120,11 @@ static void submit_change(struct store_client *client, enum err err, const char 
     if (fate > 1 || (err && self->dead))
         return;
     struct store_change change = {{mem_copy_text(key, strlen(key)), {0}}, !bytes, client->machine->number, 0};
+    if (bytes && strstr(key, "/checkpoints/"))
+        vec_push(&self->checkpoints, ((struct store_change){.object.key = mem_copy_str(str_of(key)),
+                                                            .at_us = self->world->now_us}));
+    if (!bytes)
+        tier_check_delayed(self->world, key, client->machine);
     if (bytes)
         buf_put(&change.object.bytes, bytes->data, bytes->size);
     change.at_us = self->world->now_us + draw(self, SLOW_US);
@@ -288,7 +308,10 @@ void store_end(struct world *world)
         object_free(&self->objects.items[i]);
     for (size_t i = 0; i < self->late.count; i++)
         object_free(&self->late.items[i].object);
+    for (size_t i = 0; i < self->checkpoints.count; i++)
+        object_free(&self->checkpoints.items[i].object);
     vec_free(&self->objects);
+    vec_free(&self->checkpoints);
     vec_free(&self->late);
     mem_free(self);
 }

@@ -27,6 +27,9 @@ bool store_is_settled(const struct world *world);    /* No failed call is still 
 /* ---- for the checkers, without faults ---- */
 
 struct store *store_direct(const struct world *world);
+/* Had a node begun to put another checkpoint with this ending, from `after` on in its folder, by this time?
+ */
+bool store_had_successor(const struct world *world, const char *key, const char *after, int64_t at_us);
 const struct buf *store_peek(const struct world *world, const char *key); /* NULL: no such object. */
 
 #endif

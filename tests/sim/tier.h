@@ -48,6 +48,8 @@ void tier_expect_sweep(struct world *world); /* From now on that also needs a st
 /* ---- tier_pruning.c ---- */
 
 void tier_check_pruned(const struct world *world, const char *key, int machine); /* Before it is removed. */
+/* When the machine asks for that. */
+void tier_check_delayed(const struct world *world, const char *key, const struct machine *machine);
 
 /* ---- tier_ending.c ---- */
 

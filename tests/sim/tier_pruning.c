@@ -1,4 +1,6 @@
-/* tier_pruning.c - O6: checkpoints and claims leave the store only for newer ones; see tier.h. */
+/* tier_pruning.c - O6: checkpoints and claims leave the store only for newer ones, and in time; see tier.h.
+ */
+#include "tests/sim/broker.h"
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
 
@@ -52,4 +54,27 @@ void tier_check_pruned(const struct world *world, const char *key, int machine)
             world_fail(world, "O6", "n%d deletes %s, and the store has %d newer ones instead of %d", machine,
                        key, count, kind->kept);
     }
+}
+
+/* With a delay of up to so many upload intervals, every checkpoint stays for it. */
+enum { INTERVALS_UNTHINNED = 16 };
+
+void tier_check_delayed(const struct world *world, const char *key, const struct machine *machine)
+{
+    const struct node *node = broker_node(machine);
+    char after[STORE_KEY_MAX];
+    if (!node || !strstr(key, "/checkpoints/") || !store_peek(world, key))
+        return;
+
+    int64_t delay_ms = backup_delete_delay_ms(&node->view.settings);
+    int64_t interval_ms = broker_setting_int(&node->view.settings, "remote.log.upload.interval.ms");
+    if (delay_ms > INTERVALS_UNTHINNED * interval_ms)
+        return;
+
+    /* A node's clock counts whole milliseconds. */
+    int64_t latest_us = world->now_us - (delay_ms - 1) * 1000;
+    text_join(after, sizeof after, (struct str){key, (int32_t)(strrchr(key, '-') - key)}, "");
+    if (!store_had_successor(world, key, after, latest_us))
+        world_fail(world, "O6", "n%d deletes %s less than %lld ms after it was replaced", machine->number,
+                   key, (long long)delay_ms);
 }

@@ -7,6 +7,7 @@
 #include "broker/server/settings.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/store.h"
+#include "broker/tier/encryption.h"
 
 #include <netdb.h>
 #include <signal.h>
@@ -136,6 +137,8 @@ bool restore_open_store(struct restore *restore)
     struct import *node = &restore->node;
     struct buf why = {0};
     enum err err = read_configs(node, &why);
+    if (!err)
+        err = encryption_check_config(&node->config, &why);
     if (!err)
         err = shell_store_open(&node->config, &restore->store, &why);
     if (err == ERR_MISSING && !why.size)

@@ -5,6 +5,7 @@
  *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
  *   restore_cut.c      the cut and each partition's segments (broker/tier/cut.h)
  *   restore_groups.c   the group offsets
+ *   restore_shares.c   the share groups
  *   restore_missing.c  what the store lacks, in words
  *   restore_schemas.c  the schema registry
  *   restore_image.c    the new cluster's metadata
@@ -39,6 +40,7 @@ struct restore_source {             /* One generation of one cluster. */
     uint64_t generation;
     struct checkpoint_set set;
     struct findings findings; /* Damaged objects, as differences. */
+    struct buf key_problem;   /* With set.lacks_key. */
     int32_t other_copies;     /* Of the chosen one: its cluster's generations that it does not continue. */
 };
 
@@ -96,7 +98,9 @@ bool restore_voters_are_stopped(struct restore *restore);
 
 /* ---- restore_source.c ---- */
 bool restore_source_list(struct restore *restore, source_list *sources); /* It sets only their names. */
-bool restore_source_load(struct restore *restore, struct restore_source *source); /* Its name is set. */
+/* Its name is set. If no key opens its metadata, that is no refusal yet: see set.lacks_key. */
+bool restore_source_load(struct restore *restore, struct restore_source *source);
+bool restore_source_refuse_key(struct restore *restore, const struct restore_source *source); /* false. */
 bool restore_source_choose(struct restore *restore, struct restore_source *source);
 /* Do cluster.id and --from allow it? */
 bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation);

@@ -1,5 +1,6 @@
 /* restore_cut.c - the result of the cut (broker/tier/cut.h) goes into the plan; see restore.h. */
 #include "broker/cli/migrate/restore.h"
+#include "broker/cli/migrate/restore_shares.h"
 
 static void add_run(struct restore_plan *plan, const struct topic *topic, int32_t index,
                     struct tier_state run)
@@ -89,5 +90,9 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
             add_partition(draft, topic, i);
         }
     restore_image_set(draft->image, RESOURCE_BACKUP, "", BACKUP_KEY_POINT, NULL);
-    return restore_groups_choose(restore, draft);
+    if (!restore_groups_choose(restore, draft))
+        return false;
+
+    restore_shares_choose(draft);
+    return true;
 }

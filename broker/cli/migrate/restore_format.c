@@ -4,6 +4,7 @@
 #include "common/cursor.h"
 
 enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, CRC_BYTES = 4 };
+/* Version 5 is an encrypted one: see broker/tier/encryption.h. */
 enum { PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, PLAN_VERSION_SCHEMAS = 3, PLAN_VERSION_BACKUPS = 4 };
 
 void restore_plan_free(struct restore_plan *plan)

@@ -36,6 +36,11 @@ static bool read_generation(struct restore *restore, struct restore_source *foun
     bool may_be_source = found->generation == plan->source_generation ||
                          restore_source_is_wanted(restore, found->cluster, found->generation);
 
+    /* Without its metadata, nothing shows whether it descends from the plan or from the source. */
+    bool is_named = found->generation == plan->generation || found->generation == plan->source_generation;
+    if (good && found->set.lacks_key && !is_named && found->set.newest_ms > plan->made_ms)
+        good = restore_source_refuse_key(restore, found);
+
     if (good && restore_source_continues(found, plan->generation))
         note_own(restore, found, history);
     else if (good && may_be_source && restore_source_continues(found, plan->source_generation))

@@ -12,6 +12,7 @@
  */
 #define _GNU_SOURCE
 #include "broker/cli/migrate/restore.h"
+#include "broker/tier/encryption.h"
 #include "common/siphash.h"
 
 #include <stdio.h>
@@ -115,6 +116,20 @@ static bool put_note(struct restore *restore, const char *ending)
     return good;
 }
 
+static bool put_plan(struct restore *restore)
+{
+    const char *name = key_of(restore, restore->round, "plan");
+    const char *key = encryption_key_of(&restore->node.config);
+    struct buf bytes = {0};
+    buf_put(&bytes, restore->plan.bytes.data, restore->plan.bytes.size);
+    if (key)
+        encryption_apply(&encrypted_plan, key, name, &bytes);
+
+    bool good = put_object(restore, name, &bytes);
+    buf_free(&bytes);
+    return good;
+}
+
 bool restore_plan_mark_used(struct restore *restore)
 {
     return put_note(restore, "used");
@@ -129,6 +144,8 @@ static bool read_plan(struct restore *restore, const struct rounds *rounds)
     restore->joined = true;
     enum err err = checkpoint_get(restore->store, &(struct store_object){key, rounds->plan_size},
                                   &restore->plan.bytes, &why);
+    if (!err && encryption_is_applied(&encrypted_plan, &restore->plan.bytes))
+        err = encryption_remove(&encrypted_plan, &restore->node.config, key, &restore->plan.bytes, &why);
     if (!err && (err = restore_plan_decode(&restore->plan)))
         buf_printf(&why, "the plan %s is %s; delete that object and restore every node again", key,
                    err == ERR_UNSUPPORTED ? "of a later version of Cairn" : "damaged");
@@ -173,6 +190,20 @@ void restore_draft_free(struct restore_draft *draft)
     *draft = (struct restore_draft){0};
 }
 
+/* The plan has the same credentials as its source's metadata. */
+static bool can_protect(struct restore *restore, const struct checkpoint_set *source)
+{
+    bool needs_key = source->is_encrypted || image_requires_encryption(source->metadata->image);
+    if (!needs_key || encryption_choice_of(&restore->node.config) != ENCRYPTION_NO_KEY)
+        return true;
+
+    findings_refuse(
+        &restore->node.findings,
+        "the cluster encrypts its checkpoints, and this node has no key for the plan. Set " ENCRYPTION_KEY
+        ", or set it to none to allow clear text");
+    return false;
+}
+
 static bool make_plan(struct restore *restore)
 {
     struct restore_source source = {0};
@@ -180,7 +211,8 @@ static bool make_plan(struct restore *restore)
     restore_plan_free(&restore->plan);
     restore->joined = false;
 
-    bool good = restore_draft_make(restore, &source, &draft) && restore_image_make(restore, &draft);
+    bool good = restore_draft_make(restore, &source, &draft) && can_protect(restore, &source.set) &&
+                restore_image_make(restore, &draft);
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
@@ -205,7 +237,7 @@ static bool publish_plan(struct restore *restore)
         if (rounds.latest >= restore->round)
             return read_plan(restore, &rounds);
         if (rounds.claimed < restore->round)
-            return put_object(restore, key_of(restore, restore->round, "plan"), &restore->plan.bytes);
+            return put_plan(restore);
         if (!finish_request(restore, restore->store->ops->remove(restore->store, &claim, 1, &why), &why))
             return false;
         usleep((useconds_t)(random_number() % CLAIM_PAUSE_MS) * 1000);

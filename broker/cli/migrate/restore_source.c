@@ -1,5 +1,6 @@
 /* restore_source.c - the clusters in the store, and their checkpoints; see restore.h. */
 #include "broker/cli/migrate/restore.h"
+#include "broker/tier/encryption.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +12,28 @@ enum { GENERATION_DIGITS = 16, HEX = 16 };
 void restore_source_free(struct restore_source *source)
 {
     checkpoint_set_free(&source->set);
+    buf_free(&source->key_problem);
     findings_free(&source->findings);
     source->findings = (struct findings){0};
+}
+
+/* A broker that has left the cluster does not replace its checkpoints. */
+static void note_clear_text(struct restore_source *source, const char *prefix)
+{
+    for (size_t i = 0; i < source->set.checkpoints.count; i++) {
+        const struct loaded_checkpoint *loaded = &source->set.checkpoints.items[i];
+        if (loaded->name.kind == CHECKPOINT_METADATA && !loaded->is_encrypted)
+            findings_differ(&source->findings, "the newest metadata checkpoint in %s%d/ is not encrypted",
+                            prefix, loaded->name.broker_id);
+    }
+}
+
+bool restore_source_refuse_key(struct restore *restore, const struct restore_source *source)
+{
+    findings_refuse(&restore->node.findings, "cannot read generation %016llx of %s: %.*s",
+                    (unsigned long long)source->generation, restore->store->url,
+                    BUF_ARG(source->key_problem));
+    return false;
 }
 
 bool restore_source_load(struct restore *restore, struct restore_source *source)
@@ -22,7 +43,14 @@ bool restore_source_load(struct restore *restore, struct restore_source *source)
     restore_source_free(source);
     checkpoint_prefix(source->cluster, source->generation, prefix);
 
-    enum err err = checkpoint_set_load(&source->set, restore->store, prefix, LOAD_ALL, &why);
+    enum err err = checkpoint_set_decrypt(&source->set, restore->store, prefix, &restore->node.config, &why);
+    if (source->set.lacks_key) {
+        source->key_problem = why;
+        return true;
+    }
+
+    if (encryption_key_of(&restore->node.config))
+        note_clear_text(source, prefix);
     for (size_t i = 0; i < source->set.damaged.count; i++)
         findings_differ(&source->findings,
                         RESTORE_MISSING "checkpoint %s is damaged, so earlier ones are used",
@@ -153,6 +181,30 @@ static bool replaces(const struct restore *restore, const struct restore_source 
             source->set.newest_ms - other->set.newest_ms > source->set.metadata->stamp.interval_ms);
 }
 
+/* A generation that no key opens may be the right one, unless another has replaced it. */
+static bool check_key(struct restore *restore, const source_list *sources,
+                      const struct restore_source *source)
+{
+    if (!source->set.lacks_key)
+        return true;
+
+    for (const struct restore_source *other = sources->items; other < sources->items + sources->count;
+         other++)
+        if (other->set.metadata && restored_ms(other, source) >= source->set.newest_ms &&
+            has_whole_backup(restore, other))
+            return true;
+
+    restore_source_refuse_key(restore, source);
+    if (sources->count > 1 && !arg_text(restore->node.args, "--from", NULL))
+        findings_refuse(&restore->node.findings, "to restore another generation, name it with --from");
+    return false;
+}
+
+static const char *describe_unread(const struct restore_source *source)
+{
+    return source->set.lacks_key ? "encrypted with another key" : "no intact metadata checkpoint";
+}
+
 static bool is_candidate(const struct restore *restore, const source_list *sources,
                          const struct restore_source *source)
 {
@@ -212,7 +264,7 @@ static void note_others(const source_list *sources, struct restore_source *chose
             continue;
         findings_differ(&chosen->findings, "the store also has generation %016llx of cluster %s (%s%s)",
                         (unsigned long long)other->generation, other->cluster,
-                        other->set.metadata ? "last checkpoint " : "no intact metadata checkpoint",
+                        other->set.metadata ? "last checkpoint " : describe_unread(other),
                         other->set.metadata ? restore_time_print(other->set.newest_ms, time) : "");
     }
 }
@@ -260,6 +312,8 @@ bool restore_source_choose(struct restore *restore, struct restore_source *sourc
     for (size_t i = 0; good && i < sources.count; i++)
         if (restore_source_is_wanted(restore, sources.items[i].cluster, sources.items[i].generation))
             good = restore_source_load(restore, &sources.items[i]);
+    for (size_t i = 0; good && i < sources.count; i++)
+        good = check_key(restore, &sources, &sources.items[i]);
     for (size_t i = 0; good && i < sources.count; i++)
         if (is_candidate(restore, &sources, &sources.items[i])) {
             chosen = &sources.items[i];

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE
 #include "broker/cli/migrate/restore.h"
+#include "broker/cli/migrate/restore_shares.h"
 #include "broker/cluster/restored.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/shell/shell.h"
@@ -293,6 +294,51 @@ static enum err append_batch(const struct restore_plan *plan, struct batch_write
     return err;
 }
 
+struct record_appender {
+    const struct restore_plan *plan;
+    struct plog *log;
+    struct batch_writer batch;
+    enum err err;
+};
+
+static void append_record(void *context, const struct buf *key, const struct buf *value)
+{
+    struct record_appender *self = context;
+    if (self->err)
+        return;
+
+    batch_add(&self->batch, &(struct record_data){.timestamp = self->plan->made_ms,
+                                                  .key = {key->data, (int32_t)key->size},
+                                                  .value = {value->data, (int32_t)value->size}});
+    if (self->batch.records.size >= BATCH_BYTES)
+        self->err = append_batch(self->plan, &self->batch, self->log);
+}
+
+static enum err finish_records(struct record_appender *self)
+{
+    if (!self->err && self->batch.count > 0)
+        self->err = append_batch(self->plan, &self->batch, self->log);
+
+    buf_free(&self->batch.records);
+    return self->err;
+}
+
+static bool write_shares(struct restore *restore, struct target *target,
+                         const struct checkpoint_groups *shares)
+{
+    const struct restore_plan *plan = &restore->plan;
+    struct local_log local = {.target = target,
+                              .topic = image_topic(plan->metadata.image, STR(SHARE_STATE_TOPIC)),
+                              .index = shares->index};
+    bool good = open_log(restore, &local);
+    if (!good || !local.log)
+        return good;
+
+    struct record_appender appender = {.plan = plan, .log = local.log};
+    restore_shares_put_states(plan, shares, (struct share_records){append_record, &appender});
+    return close_log(restore, &local, finish_records(&appender));
+}
+
 static bool write_groups(struct restore *restore, struct target *target,
                          const struct checkpoint_groups *groups)
 {
@@ -312,7 +358,10 @@ static bool write_groups(struct restore *restore, struct target *target,
         err = append_batch(plan, &batch, local.log);
     }
     buf_free(&batch.records);
-    return close_log(restore, &local, err);
+
+    struct record_appender appender = {.plan = plan, .log = local.log, .err = err};
+    restore_shares_put_groups(plan, groups->index, (struct share_records){append_record, &appender});
+    return close_log(restore, &local, finish_records(&appender));
 }
 
 static bool write_schemas(struct restore *restore, struct target *target)
@@ -364,6 +413,8 @@ static bool write_logs(struct restore *restore, struct target *targets)
             write_tail(restore, &targets[i % count], &locals->partitions.items[i], count_entries(locals, i));
     for (size_t i = 0; good && i < locals->groups.count; i++)
         good = write_groups(restore, &targets[i % count], &locals->groups.items[i]);
+    for (size_t i = 0; good && i < locals->shares.count; i++)
+        good = write_shares(restore, &targets[i % count], &locals->shares.items[i]);
     if (good && restore->plan.schemas.kind == CHECKPOINT_SCHEMAS)
         good = write_schemas(restore, &targets[0]);
     for (size_t i = 0; good && i < count; i++)

@@ -1,0 +1,262 @@
+/* restore_shares.c - see restore_shares.h. */
+#include "broker/cli/migrate/restore_shares.h"
+
+#include "broker/metadata/levels.h"
+#include "broker/share/ledger.h"
+
+#include <stdlib.h>
+
+enum { GROUP_EPOCH = 1 }; /* Of the restored groups and of their states. */
+
+/* ---- the choice ---- */
+
+struct shares_version { /* One partition of __share_group_state in one checkpoint. */
+    const struct checkpoint_groups *shares;
+    int64_t written_ms;
+};
+
+typedef VEC(struct shares_version) version_list;
+
+static int compare_versions(const void *a, const void *b)
+{
+    const struct shares_version *first = a;
+    const struct shares_version *second = b;
+    if (first->shares->leader_epoch != second->shares->leader_epoch)
+        return first->shares->leader_epoch > second->shares->leader_epoch ? -1 : 1;
+    return (first->written_ms < second->written_ms) - (first->written_ms > second->written_ms);
+}
+
+/* The newest first. */
+static version_list list_versions(const struct checkpoint_set *set, int32_t index)
+{
+    version_list versions = {0};
+
+    for (size_t c = 0; c < set->checkpoints.count; c++) {
+        const struct tier_checkpoint *state = &set->checkpoints.items[c].content;
+        for (size_t i = 0; i < state->shares.count; i++)
+            if (state->shares.items[i].index == index)
+                vec_push(&versions,
+                         ((struct shares_version){&state->shares.items[i], state->stamp.written_ms}));
+    }
+
+    if (versions.count)
+        qsort(versions.items, versions.count, sizeof *versions.items, compare_versions);
+    return versions;
+}
+
+static size_t key_of(const struct checkpoint_offset *offset, uint8_t key[SHARE_KEY_MAX])
+{
+    return share_map_key((struct share_id){offset->group, offset->topic_id, offset->index}, key);
+}
+
+/*
+ * Each start offset becomes the lowest since the last checkpoint before the cut, so a group that began or was
+ * reset after the cut skips nothing either. A negative one means that the group had not read yet.
+ */
+static void lower_to_cut(const version_list *versions, int64_t cut_ms, struct checkpoint_groups *out)
+{
+    uint8_t key[SHARE_KEY_MAX];
+    struct map chosen = {0};
+    for (size_t i = 0; i < out->offsets.count; i++)
+        map_put(&chosen, key, key_of(&out->offsets.items[i], key), &out->offsets.items[i]);
+
+    for (size_t v = 1; v < versions->count && versions->items[v - 1].written_ms >= cut_ms; v++) {
+        const struct checkpoint_groups *earlier = versions->items[v].shares;
+        for (size_t i = 0; i < earlier->offsets.count; i++) {
+            int64_t start = earlier->offsets.items[i].offset;
+            struct checkpoint_offset *offset = map_get(&chosen, key, key_of(&earlier->offsets.items[i], key));
+            if (offset && start >= 0 && start < offset->offset)
+                offset->offset = start;
+        }
+    }
+    map_free(&chosen);
+}
+
+/* `taken` has the ids of the restored consumer groups. */
+static void add_offsets(struct restore_draft *draft, const struct checkpoint_groups *newest,
+                        const struct map *taken, struct checkpoint_groups *out)
+{
+    const struct image *image = draft->cut.settings.image;
+
+    for (size_t i = 0; i < newest->offsets.count; i++) {
+        struct checkpoint_offset offset = newest->offsets.items[i];
+        const struct topic *topic = image_topic_by_id(image, offset.topic_id);
+        if (!topic_partition(topic, offset.index))
+            continue;
+        if (map_get_str(taken, offset.group)) {
+            findings_differ(&draft->findings,
+                            "share group %.*s has no start offset in %s-%d, as a consumer group had its id",
+                            STR_ARG(offset.group), topic->name, offset.index);
+            continue;
+        }
+
+        const struct cut_partition *known = cut_partition_of(&draft->cut, offset.topic_id, offset.index);
+        int64_t end = known ? known->end : 0;
+        offset.offset = offset.offset < end ? offset.offset : end;
+        vec_push(&out->offsets, offset);
+    }
+}
+
+static struct map list_consumer_groups(struct tier_checkpoint *locals)
+{
+    struct map ids = {0};
+
+    for (size_t g = 0; g < locals->groups.count; g++)
+        for (size_t i = 0; i < locals->groups.items[g].offsets.count; i++)
+            map_put_str(&ids, locals->groups.items[g].offsets.items[i].group, locals);
+    return ids;
+}
+
+static void add_coordinator(struct tier_checkpoint *locals, int32_t index)
+{
+    for (size_t i = 0; i < locals->groups.count; i++)
+        if (locals->groups.items[i].index == index)
+            return;
+    vec_add(&locals->groups)->index = index;
+}
+
+void restore_shares_choose(struct restore_draft *draft)
+{
+    const struct image *image = draft->cut.settings.image;
+    const struct topic *states = image_topic(image, STR(SHARE_STATE_TOPIC));
+    const struct topic *groups = image_topic(image, STR(OFFSETS_TOPIC));
+    struct tier_checkpoint *locals = &draft->plan.locals;
+    int32_t lacking = 0;
+    if (!states || !groups || !groups->partition_count)
+        return;
+
+    struct map taken = list_consumer_groups(locals);
+    for (int32_t index = 0; index < states->partition_count; index++) {
+        version_list versions = list_versions(&draft->source->set, index);
+        struct checkpoint_groups out = {.index = index};
+        lacking += !versions.count;
+        if (versions.count)
+            add_offsets(draft, versions.items[0].shares, &taken, &out);
+        lower_to_cut(&versions, draft->plan.cut_ms, &out);
+
+        for (size_t i = 0; i < out.offsets.count; i++)
+            add_coordinator(locals,
+                            coordinator_partition(out.offsets.items[i].group, groups->partition_count));
+        if (out.offsets.count)
+            vec_push(&locals->shares, out);
+        vec_free(&versions);
+    }
+    map_free(&taken);
+
+    if (image_feature(image, CAIRN_FEATURE) < CAIRN_BACKUP)
+        findings_differ(&draft->findings, "share groups are not restored: that needs cairn.version %d",
+                        CAIRN_BACKUP);
+    else if (lacking)
+        findings_differ(&draft->findings,
+                        "%d of the %d partitions of " SHARE_STATE_TOPIC
+                        " are in no checkpoint, so share groups may lack start offsets",
+                        lacking, states->partition_count);
+}
+
+/* ---- the records ---- */
+
+struct typed {
+    const struct wire_message *type;
+    const void *content;
+};
+
+static void put_record(struct share_records to, struct typed key, struct typed value)
+{
+    struct buf key_bytes = {0};
+    struct buf value_bytes = {0};
+    buf_put_u16(&key_bytes, (uint16_t)key.type->max_version);
+    wire_encode(key.type, key.type->max_version, key.content, &key_bytes, NULL);
+    buf_put_u16(&value_bytes, 0);
+    wire_encode(value.type, 0, value.content, &value_bytes, NULL);
+
+    to.put(to.context, &key_bytes, &value_bytes);
+    buf_free(&key_bytes);
+    buf_free(&value_bytes);
+}
+
+void restore_shares_put_states(const struct restore_plan *plan, const struct checkpoint_groups *shares,
+                               struct share_records to)
+{
+    for (size_t i = 0; i < shares->offsets.count; i++) {
+        const struct checkpoint_offset *offset = &shares->offsets.items[i];
+        const struct share_snapshot_key key = {offset->group, offset->topic_id, offset->index};
+        const struct share_snapshot_value value = {.state_epoch = GROUP_EPOCH,
+                                                   .leader_epoch = -1,
+                                                   .start_offset = offset->offset < 0 ? -1 : offset->offset,
+                                                   .delivery_complete_count = offset->offset < 0 ? -1 : 0,
+                                                   .create_timestamp = plan->made_ms,
+                                                   .write_timestamp = plan->made_ms};
+        put_record(to, (struct typed){&share_snapshot_key_message, &key},
+                   (struct typed){&share_snapshot_value_message, &value});
+    }
+}
+
+static int compare_offsets(const void *a, const void *b)
+{
+    const struct checkpoint_offset *first = a;
+    const struct checkpoint_offset *second = b;
+    int order = first->group.size - second->group.size;
+
+    if (!order)
+        order = memcmp(first->group.data, second->group.data, (size_t)first->group.size);
+    if (!order)
+        order = memcmp(&first->topic_id, &second->topic_id, sizeof first->topic_id);
+    return order ? order : first->index - second->index;
+}
+
+/* The offsets are all that one group has, sorted. */
+static void put_group(const struct image *image, const struct checkpoint_offset *offsets, size_t count,
+                      struct share_records to)
+{
+    struct share_group_state_partition_metadata_value value = {0};
+    struct arena arena = {0};
+    int32_t *indexes = arena_alloc(&arena, count * sizeof *indexes);
+    int32_t topics = 0;
+    value.initialized_topics.items = arena_zalloc(&arena, count * sizeof *value.initialized_topics.items);
+
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !uuid_eq(offsets[i].topic_id, offsets[i - 1].topic_id)) {
+            const struct topic *topic = image_topic_by_id(image, offsets[i].topic_id);
+            value.initialized_topics.items[topics].topic_id = offsets[i].topic_id;
+            value.initialized_topics.items[topics].topic_name = str_of(topic ? topic->name : "");
+            value.initialized_topics.items[topics++].partitions.items = &indexes[i];
+        }
+        indexes[i] = offsets[i].index;
+        value.initialized_topics.items[topics - 1].partitions.count++;
+    }
+    value.initialized_topics.count = topics;
+
+    put_record(
+        to,
+        (struct typed){&share_group_metadata_key_message, &(struct share_group_metadata_key){offsets->group}},
+        (struct typed){&share_group_metadata_value_message,
+                       &(struct share_group_metadata_value){.epoch = GROUP_EPOCH}});
+    put_record(to,
+               (struct typed){&share_group_state_partition_metadata_key_message,
+                              &(struct share_group_state_partition_metadata_key){offsets->group}},
+               (struct typed){&share_group_state_partition_metadata_value_message, &value});
+    arena_free(&arena);
+}
+
+void restore_shares_put_groups(const struct restore_plan *plan, int32_t index, struct share_records to)
+{
+    const struct image *image = plan->metadata.image;
+    int32_t partition_count = image_topic(image, STR(OFFSETS_TOPIC))->partition_count;
+    VEC(struct checkpoint_offset) own = {0};
+
+    for (size_t s = 0; s < plan->locals.shares.count; s++) {
+        const struct checkpoint_groups *shares = &plan->locals.shares.items[s];
+        for (size_t i = 0; i < shares->offsets.count; i++)
+            if (coordinator_partition(shares->offsets.items[i].group, partition_count) == index)
+                vec_push(&own, shares->offsets.items[i]);
+    }
+    if (own.count)
+        qsort(own.items, own.count, sizeof *own.items, compare_offsets);
+
+    for (size_t first = 0, next = 0; first < own.count; first = next) {
+        while (next < own.count && str_eq(own.items[next].group, own.items[first].group))
+            next++;
+        put_group(image, &own.items[first], next - first, to);
+    }
+    vec_free(&own);
+}

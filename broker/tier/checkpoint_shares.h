@@ -1,0 +1,13 @@
+/* checkpoint_shares.h - share groups' start offsets in a broker's state checkpoint. */
+#ifndef BROKER_TIER_CHECKPOINT_SHARES_H
+#define BROKER_TIER_CHECKPOINT_SHARES_H
+
+#include "broker/tier/checkpoint.h"
+
+struct coordinators;
+
+/* On the control loop, with the share coordinators paused. It adds nothing before CAIRN_BACKUP. */
+void checkpoint_add_shares(const struct coordinators *coordinators, const struct image *image,
+                           struct tier_checkpoint *state);
+
+#endif

@@ -1,0 +1,67 @@
+"""Share groups after `cairn restore`."""
+import confluent_kafka
+import pytest
+from backup_tools import backup_settings, lose_and_restore, produce, wait_for_backup
+from cluster import GUARD_S
+from share_client import ACCEPT, ShareConsumer, set_group
+
+
+def start(clusters, store, nodes=1, interval_ms=200):
+    cluster = clusters(nodes, **backup_settings(store, interval_ms, share_coordinator_state_topic_num_partitions=3))
+    cluster.create("jobs")
+    produce(cluster, "jobs", [("k", str(number)) for number in range(10)])
+    return cluster
+
+
+def accept(cluster, topic, count, group="g"):
+    """Returns the offsets."""
+    consumer = ShareConsumer(cluster, topic, group=group)
+    offsets = consumer.acquire(count)
+    consumer.acknowledge(dict.fromkeys(offsets, ACCEPT))
+    consumer.close()
+    return offsets
+
+
+def start_offsets(cluster, group="g"):
+    lines = cluster.cairn("kafka-share-groups", "--describe", "--offsets", "--group", group).splitlines()
+    return {words[1]: words[3] for words in map(str.split, lines) if words and words[0] == group}
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_share_consumers_resume_at_their_start_offsets(clusters, tmp_path, nodes):
+    cluster = start(clusters, tmp_path, nodes)
+    cluster.create("scratch", remote_backup_enable="false")
+    produce(cluster, "scratch", [("k", "v")] * 3)
+    for group, topic, count in ("g", "jobs", 4), ("g", "scratch", 2), ("other", "jobs", 7):
+        set_group(cluster, group, share_auto_offset_reset="earliest")
+        accept(cluster, topic, count, group)
+    wait_for_backup(cluster)
+    wait_for_backup(cluster)
+
+    assert not [note for note in lose_and_restore(cluster)["differences"] if "share" in note]
+
+    assert sorted(cluster.cairn("kafka-share-groups", "--list").split()) == ["g", "other"]
+    assert (start_offsets(cluster), start_offsets(cluster, "other")) == ({"jobs": "4", "scratch": "0"}, {"jobs": "7"})
+    assert accept(cluster, "jobs", 6) == [4, 5, 6, 7, 8, 9]
+    assert accept(cluster, "jobs", 3, "other") == [7, 8, 9]
+    assert start_offsets(cluster)["jobs"] == "10"
+
+
+def test_records_that_were_accepted_after_the_cut_are_delivered_again(clusters, tmp_path):
+    cluster = start(clusters, tmp_path)
+    cluster.create("results")
+    set_group(cluster, share_auto_offset_reset="earliest")
+    accept(cluster, "jobs", 4)
+    wait_for_backup(cluster)
+    wait_for_backup(cluster)
+
+    producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "open", "log_level": 0})
+    producer.init_transactions(GUARD_S)
+    producer.begin_transaction()
+    producer.produce("results", "holds the cut")
+    assert producer.flush(GUARD_S) == 0
+    assert accept(cluster, "jobs", 3) == [4, 5, 6]
+    assert cluster.nodes[1].stop() == 0
+
+    lose_and_restore(cluster)
+    assert accept(cluster, "jobs", 6) == [4, 5, 6, 7, 8, 9]
