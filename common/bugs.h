@@ -203,12 +203,13 @@ enum bug {
     BUG_DISK_OVERFILLED, /* B4 with only,balancer: moves start whether or not their target has room. */
 
     /* The backup. */
-    BUG_COMPACTION_UNHELD, /* With only,backup: compaction does not wait for the upload, and nothing notices.
-                            */
-    BUG_BASE_TOO_NEW,      /* With only,backup: a restore takes a base that is newer than its cut. */
-    BUG_PURGE_UNHELD,      /* With only,backup: DeleteRecords does not wait for the upload. */
-    BUG_OFFSETS_UNCUT,     /* With only,backup: offsets that transactions committed after the cut return. */
-    BUG_BASE_SWEPT,        /* With only,backup: the older base is deleted without waiting for the cut. */
+    BUG_COMPACTION_UNHELD, /* V3 with only,backup,compaction: compaction may overtake the uploads. */
+    BUG_BASE_TOO_NEW,      /* V3 with only,backup,compaction: a restore takes a base from after its cut. */
+    BUG_COMMIT_UNCUT,      /* V4 with only,backup,transactions: commits after the cut stay in a backup. */
+    BUG_OFFSETS_UNCUT,     /* V5 with only,backup,transactions: offsets of commits after the cut return. */
+    BUG_START_TOO_NEW,     /* V6 with only,backup,delete-records: deletions after the cut are restored. */
+    BUG_PURGE_UNHELD,      /* V7 with only,backup,delete-records: DeleteRecords waits for no upload. */
+    BUG_BASE_SWEPT,        /* V9 with only,backup,compaction: the older base is deleted at once. */
 };
 
 #ifndef BUG

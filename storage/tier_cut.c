@@ -1,6 +1,7 @@
 /* tier_cut.c - see tier_cut.h. */
 #include "storage/tier_cut.h"
 
+#include "common/bugs.h"
 #include "storage/tier_batches.h"
 
 enum { UNFLUSHED_FILES_MAX = 64 };
@@ -279,6 +280,8 @@ static bool must_abort(struct copying *self, const struct record_batch *batch, s
 {
     bool is_undecided =
         (batch->attributes & BATCH_CONTROL) && map_remove_int(&self->undecided, batch->producer_id);
+    if (has_bug(BUG_COMMIT_UNCUT) && self->tail->is_backup)
+        return false;
     return is_late_commit(batch, is_undecided ? INT64_MIN : self->tail->cut_ms, marker);
 }
 

@@ -7,6 +7,8 @@
  */
 #include "broker/tier/cut.h"
 
+#include "common/bugs.h"
+
 struct lost_part { /* No state with this base is complete if it goes beyond this offset. */
     int64_t taken_ms;
     int64_t offset;
@@ -34,7 +36,8 @@ static int64_t start_at_cut(const struct choosing *self, const struct backup_opt
 
     for (size_t i = 0; i < self->known->entries.count; i++) {
         const struct backup_state *state = self->known->entries.items[i].state;
-        bool is_early = state->start_ms + cut_margin(self->cut) < option->cut_ms;
+        bool is_early =
+            state->start_ms + cut_margin(self->cut) < option->cut_ms || has_bug(BUG_START_TOO_NEW);
         if (is_early && state->start > start && state->start <= option->state->start)
             start = state->start;
     }

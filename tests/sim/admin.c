@@ -63,7 +63,7 @@ static void *create(struct admin *admin, struct arena *arena)
         topic->configs.items[3].value = STR("compact,delete");
     topic->configs.items[4].name = STR("remote.storage.enable");
     topic->configs.items[4].value = STR("true");
-    topic->configs.count -= !plan->tier.seed || plan->tier.enabled_later;
+    topic->configs.count -= !plan->tier.is_tiered || plan->tier.enabled_later;
     return request;
 }
 

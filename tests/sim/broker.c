@@ -133,6 +133,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
     tier_plan_settings(&plan->tier, out);
+    backup_plan_settings(machine->number, plan, out);
     if (plan->trim)
         buf_printf(out,
                    "log.retention.bytes=%lld\nlog.retention.ms=%lld\nlog.retention.check.interval.ms=500\n",

@@ -2,6 +2,7 @@
 #include "tests/sim/brokers.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/backup.h"
 #include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/deletions.h"
@@ -158,6 +159,7 @@ static void note_record(struct world *world, const struct record *record)
     balancer_truth_on_metadata(world, &change);
     deletions_on_metadata(world, &change);
     tier_note(world, &change);
+    backup_note_metadata(world, &change);
     image_apply(brokers->image, &change);
     arena_free(&arena);
 }

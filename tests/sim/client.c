@@ -131,7 +131,7 @@ const struct role *client_role(const struct machine *machine)
         return mirror_role(machine);
     if (plan_has(plan, WITH_UNCLEAN_ELECTIONS) && client == plan->producers)
         return &unclean_role;
-    if (plan->tier.seed && client == plan->producers + plan->readers)
+    if (plan->tier.is_tiered && client == plan->producers + plan->readers)
         return &tier_client_role;
     if (plan_has(plan, WITH_SCHEMAS) && machine->number > client_last_member(machine->world) + plan->takers)
         return &schema_client_role;

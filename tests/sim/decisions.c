@@ -2,6 +2,7 @@
 #include "tests/sim/decisions.h"
 
 #include "broker/cluster/replay.h"
+#include "tests/sim/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/replication.h"
@@ -74,6 +75,7 @@ static void check_epochs(const struct step *step)
     bool may_jump =
         mirrored.set && (!mirrored.promoted_epoch || next->leader_epoch == mirrored.promoted_epoch);
     may_jump |= tier_is_disabled(image, image_topic_by_id(image, next->topic_id)->name); /* So does that. */
+    may_jump |= backup_may_have_ended(step->decisions->world, image, next->topic_id);
     if (rise > 1 && may_jump && next->leader == old->leader)
         return;
     if (rise != 1 && (rise != 0 || next->leader != old->leader))

@@ -16,7 +16,8 @@
 struct sent_request {
     char topic[64];
     int32_t index;
-    int64_t offset;    /* Of DeleteRecords; -1 in a reassignment. */
+    int64_t offset; /* Of DeleteRecords; -1 in a reassignment. */
+    int64_t at_us;
     uint64_t left_out; /* A bit for each broker that a reassignment does not name. */
 };
 
@@ -53,6 +54,7 @@ static void allow_start(struct history *history, int64_t offset)
 static void note_request(struct world *world, struct str name, struct sent_request sent)
 {
     snprintf(sent.topic, sizeof sent.topic, "%.*s", STR_ARG(name));
+    sent.at_us = world->now_us;
     vec_push(&world->truth->deletions->requests, sent);
 
     const struct topic *topic = image_topic(brokers_image(world), name);
@@ -133,6 +135,15 @@ int64_t deletions_requested(const struct world *world, struct place place)
     return offset;
 }
 
+int64_t deletions_first_request_us(const struct world *world, const struct history *history)
+{
+    const struct sent_request *sent;
+    for (size_t at = 0; (sent = next_request(world, history->topic, history->place.index, &at));)
+        if (sent->offset > 0)
+            return sent->at_us;
+    return world->now_us;
+}
+
 int64_t deletions_start(const struct world *world, struct place place)
 {
     const struct history *history = find_history(world, place);
@@ -204,7 +215,7 @@ void deletions_watch(const struct machine *machine, const struct partition *part
         return;
 
     const struct source_topic *source = source_topic(world, str_of(history->topic));
-    if (source ? source->tiered : world->store && plan_has_topic(history->topic))
+    if (source ? source->tiered : world->plan.tier.is_tiered && plan_has_topic(history->topic))
         return;
 
     /* The share coordinator deletes the records that a later snapshot replaces. */

@@ -16,6 +16,8 @@
 int64_t deletions_start(const struct world *world, struct place place);
 /* The largest offset that any client has sent in DeleteRecords for a partition of this name, or 0. */
 int64_t deletions_requested(const struct world *world, struct place place);
+/* When a client first sent one; now, if none has. */
+int64_t deletions_first_request_us(const struct world *world, const struct history *history);
 /* The record is below deletions_start(), compaction may have removed it, or its topic may be deleted. */
 bool deletions_may_lack(const struct world *world, struct place place, int64_t offset);
 

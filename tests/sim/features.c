@@ -40,6 +40,7 @@ static const struct {
     [WITH_UNCLEAN_ELECTIONS] = {"unclean-elections", 25, 0},
     [WITH_SCHEMAS] = {"schemas", 25, 0},
     [WITH_BALANCER] = {"balancer", 25, 0},
+    [WITH_BACKUP] = {"backup", 25, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -89,6 +90,8 @@ uint32_t features_draw(struct prng *prng)
         drawn |= BIT(SCHEMAS);
     if (prng_below(&(struct prng){prng->state ^ 0xba794}, 100) < features[WITH_BALANCER].percent)
         drawn |= BIT(BALANCER);
+    if (prng_below(&(struct prng){prng->state ^ 0xbc4df4}, 100) < features[WITH_BACKUP].percent)
+        drawn |= BIT(BACKUP);
     for (int i = 0; i < WITH_SCHEMAS; i++)
         if (prng_below(prng, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);

@@ -38,6 +38,7 @@ enum sim_feature {
     WITH_UNCLEAN_ELECTIONS,
     WITH_SCHEMAS,
     WITH_BALANCER,
+    WITH_BACKUP,
     SIM_FEATURES,
 };
 

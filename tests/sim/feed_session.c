@@ -135,7 +135,7 @@ static void check_served(const struct feed_session *session, struct session_part
         return;
     }
 
-    bool may_be_slow = world->plan.cold_percent || world->store || world->plan.blocks;
+    bool may_be_slow = world->plan.cold_percent || world->plan.tier.is_tiered || world->plan.blocks;
     int64_t waited_us = world->now_us - partition->served_us;
     if (++partition->skipped > FEED_PARTITIONS_MAX && (!may_be_slow || waited_us > SLOW_READ_US))
         world_fail(world, "K2",

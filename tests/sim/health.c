@@ -2,6 +2,7 @@
  * health.c - is the cluster well? Once nothing goes wrong any more it must become so (P15), and then all
  * nodes must have the same metadata (R6) and all replicas the same bytes (P10).
  */
+#include "tests/sim/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
@@ -71,6 +72,8 @@ static bool metadata_is_equal(struct world *world, const struct node *leader, st
     uint64_t sum = sum_of(leader->view.image);
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct image *image = broker_node(&world->machines[i])->view.image;
+        if (image->next_offset != leader->view.image->next_offset && backup_only_point_follows(world, image))
+            continue;
         if (image->next_offset != leader->view.image->next_offset) {
             buf_printf(why, "n%d has metadata up to %lld of %lld", i, (long long)image->next_offset,
                        (long long)leader->view.image->next_offset);

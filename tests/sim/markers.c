@@ -141,6 +141,19 @@ static bool may_lack_decisions(const struct world *world)
     return false;
 }
 
+/* A transaction is named after its producer's previous decision. */
+int64_t markers_transaction_of(const struct world *world, int64_t producer_id)
+{
+    const struct markers *markers = world->truth->markers;
+    if (may_lack_decisions(world))
+        return -1;
+
+    for (size_t i = markers->decisions.count; i-- > 0;)
+        if (markers->decisions.items[i].outcome.producer_id == producer_id)
+            return 2 * (int64_t)i;
+    return 2 * producer_id + 1;
+}
+
 /* ---- T5: markers that are sent ---- */
 
 void markers_sent(const struct machine *machine, const struct write_txn_markers_request *request)

@@ -23,6 +23,10 @@ void markers_sent(const struct machine *machine, const struct write_txn_markers_
 void markers_watch(const struct world *world, const struct machine *machine); /* After each turn of a node. */
 void markers_restart(const struct world *world);                              /* A node's process is gone. */
 
+/* A number that the batches of one transaction share in all partitions, for one that has just been committed;
+ * -1: not known. */
+int64_t markers_transaction_of(const struct world *world, int64_t producer_id);
+
 enum lateness { /* Of a marker that is sent now, long after it was written. */
                 /* Before KIP-890 a producer's transactions share one epoch: nothing keeps it from ending a
                    later one. */

@@ -129,7 +129,8 @@ static void move(struct mirror_admin *admin, const struct source_topic *topic)
 static bool wants_tiers(const struct world *world, const struct source_topic *topic)
 {
     const struct image *image = brokers_image(world);
-    return world->store && topic->policy != SOURCE_COMPACTS && image_topic(image, str_of(topic->name)) &&
+    return world->plan.tier.is_tiered && topic->policy != SOURCE_COMPACTS &&
+           image_topic(image, str_of(topic->name)) &&
            !image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.storage.enable");
 }
 

@@ -391,6 +391,7 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->source_brokers)
         buf_printf(out, "; mirrors from %d brokers", plan->source_brokers);
     tier_plan_print(&plan->tier, out);
+    backup_plan_print(plan, out);
     balancer_plan_print(plan, out);
     if (plan->late_seed)
         buf_printf(out, "; late requests");

@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/prng.h"
+#include "tests/sim/backup_plan.h"
 #include "tests/sim/balancer_plan.h"
 #include "tests/sim/features.h"
 #include "tests/sim/tier_plan.h"
@@ -109,6 +110,7 @@ struct plan {
     int source_brokers; /* Of the cluster that is mirrored, the last machines; 0: there is none. */
 
     struct tier_plan tier;
+    struct backup_plan backup;
     struct balancer_plan balancer;
 
     int chaos_ms; /* How long things go wrong... */

@@ -312,7 +312,7 @@ void platter_restart(struct world *world, const struct machine *machine)
     /* In a turn that nobody saw it may have dropped all its records, as the leader's begin behind them. */
     for (size_t i = 0; machine->blown && i < platter->former.count; i++) {
         const char *topic = truth_topic(world, platter->former.items[i].place);
-        if (world->plan.trim || (world->store && topic && plan_has_topic(topic)) ||
+        if (world->plan.trim || (world->plan.tier.is_tiered && topic && plan_has_topic(topic)) ||
             (topic && (strcmp(topic, "__share_group_state") == 0 || mirror_own_epoch(world, topic))))
             platter->former.items[i].log = NULL;
         if (unclean_is_at(world, platter->former.items[i].place)) /* It may have truncated committed ones. */

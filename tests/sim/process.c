@@ -40,8 +40,7 @@ static int64_t now_ns(struct env *env)
 
 static int64_t machine_wall_ms(const struct machine *machine)
 {
-    const int64_t start_ms = 1800000000000;
-    return start_ms + machine->world->now_us / 1000 + machine->skew_ms;
+    return world_wall_ms(machine->world) + machine->skew_ms;
 }
 
 static int64_t wall_ms(struct env *env)

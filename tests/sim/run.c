@@ -1,6 +1,7 @@
 /* run.c - see run.h. */
 #include "tests/sim/run.h"
 
+#include "tests/sim/backup.h"
 #include "tests/sim/balancer.h"
 #include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
@@ -224,6 +225,7 @@ static void do_mischief(struct world *world)
         get_well(world);
     tier_ending(world, get_well);
     add_missing_rot(world);
+    backup_ending(world, get_well);
     truncation_run(world);
 }
 
@@ -259,6 +261,7 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
     world->quiet = true;
     balancer_ending(world, get_well);
     get_well(world);
+    backup_catch_up(world, get_well);
     if (unclean_ending(world))
         get_well(world);
     if (world->plan.controllers > 1 && !scenario && world_draw(world, 4) == 0) {

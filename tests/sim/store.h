@@ -13,7 +13,7 @@
 #include "common/store.h"
 #include "tests/sim/world.h"
 
-void store_begin(struct world *world); /* Both do nothing if the plan has no tiered topics. */
+void store_begin(struct world *world); /* Both do nothing if the plan has no store. */
 void store_end(struct world *world);
 struct store *store_of(const struct machine *machine); /* NULL: there is none. */
 

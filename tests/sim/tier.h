@@ -7,7 +7,8 @@
  * WHAT DIFFERS for the other checkers. A log's local start is not the partition's: see tier_start(). A leader
  * whose log does not continue the remote segments is no leader to them until it has begun anew after those.
  *
- * All of this does nothing in a seed without tiered storage.
+ * All of this does nothing in a seed without a store. With a store for the backup alone, only what is about
+ * the store itself applies.
  */
 #ifndef TESTS_SIM_TIER_H
 #define TESTS_SIM_TIER_H

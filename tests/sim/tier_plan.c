@@ -25,12 +25,9 @@ static void draw_retention(struct plan *plan, struct prng *prng)
     tier->local_ms = tier->local_bytes < 0 ? PICK(200, 2000) : PICK(-2, -2, 200, 2000);
 }
 
-void plan_add_tiers(struct plan *plan, struct prng *prng)
+static void draw_limits(struct plan *plan, struct prng *prng)
 {
     struct tier_plan *tier = &plan->tier;
-    draw_retention(plan, prng);
-    plan->readers++; /* The last one is that of tier_client.c. */
-    plan->clients++;
     plan->truncation_seed = 0;
     plan->chaos_ms = PICK(10000, 20000, 30000);
     tier->seed = prng_next(prng) | 1;
@@ -40,9 +37,10 @@ void plan_add_tiers(struct plan *plan, struct prng *prng)
     tier->cache_bytes = PICK(8192, 65536, 1 << 25);
     tier->reader_threads = PICK(1, 3, 10);
     tier->upload_ms = PICK(200, 1000, 3000);
-    tier->skips_uploaded = PICK(0, 0, 1);
-    tier->switches = plan->trim ? PICK(0, 1) : PICK(0, 0, 0, 1);
-    tier->enabled_later = tier->switches && PICK(0, 1);
+}
+
+static void draw_faults(struct tier_plan *tier, struct prng *prng)
+{
     tier->call_us = PICK(200, 2000, 20000);
     tier->error_percent = PICK(0, 2, 15);
     tier->slow_percent = PICK(0, 0, 1, 5);
@@ -50,18 +48,40 @@ void plan_add_tiers(struct plan *plan, struct prng *prng)
     tier->outage_percent = PICK(0, 0, 2);
 }
 
+void plan_add_tiers(struct plan *plan, struct prng *prng)
+{
+    struct tier_plan *tier = &plan->tier;
+    tier->is_tiered = true;
+    draw_retention(plan, prng);
+    plan->readers++; /* The last one is that of tier_client.c. */
+    plan->clients++;
+
+    draw_limits(plan, prng);
+    tier->skips_uploaded = PICK(0, 0, 1);
+    tier->switches = plan->trim ? PICK(0, 1) : PICK(0, 0, 0, 1);
+    tier->enabled_later = tier->switches && PICK(0, 1);
+    draw_faults(tier, prng);
+}
+
+void plan_add_store(struct plan *plan, struct prng *prng)
+{
+    plan->tier.local_bytes = plan->tier.local_ms = -2;
+    draw_limits(plan, prng);
+    draw_faults(&plan->tier, prng);
+}
+
 void tier_plan_print(const struct tier_plan *plan, struct buf *out)
 {
     if (!plan->seed)
         return;
-    buf_printf(
-        out,
-        "; tiered%s%s: segment=%d chunk=%d page=%d cache=%d upload=%d, locally %lld bytes and %lld ms; "
-        "the store has %d %% errors, %d %% slow calls, %d %% wrong bytes%s",
-        plan->enabled_later ? " later" : "", plan->switches ? ", on and off" : "", plan->segment_bytes,
-        plan->chunk_bytes, plan->page_segments, plan->cache_bytes, plan->upload_ms,
-        (long long)plan->local_bytes, (long long)plan->local_ms, plan->error_percent, plan->slow_percent,
-        plan->wrong_percent, plan->outage_percent ? " and outages" : "");
+    buf_printf(out,
+               "; %s%s%s: segment=%d chunk=%d page=%d cache=%d upload=%d, locally %lld bytes and %lld ms; "
+               "the store has %d %% errors, %d %% slow calls, %d %% wrong bytes%s",
+               plan->is_tiered ? "tiered" : "a store", plan->enabled_later ? " later" : "",
+               plan->switches ? ", on and off" : "", plan->segment_bytes, plan->chunk_bytes,
+               plan->page_segments, plan->cache_bytes, plan->upload_ms, (long long)plan->local_bytes,
+               (long long)plan->local_ms, plan->error_percent, plan->slow_percent, plan->wrong_percent,
+               plan->outage_percent ? " and outages" : "");
 }
 
 void tier_plan_settings(const struct tier_plan *plan, struct buf *out)

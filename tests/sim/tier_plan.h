@@ -9,7 +9,8 @@
 #define SEED_TIERED ((uint64_t)1 << 62)
 
 struct tier_plan {
-    uint64_t seed; /* Of the random stream of store.h; 0: nothing is tiered. */
+    uint64_t seed;  /* Of the random stream of store.h; 0: there is no store. */
+    bool is_tiered; /* The clients' topics are. Otherwise the store is only for the backup. */
     int segment_bytes, chunk_bytes, page_segments, cache_bytes, reader_threads, upload_ms;
     int64_t local_bytes, local_ms; /* local.retention.* */
     bool skips_uploaded;           /* follower.fetch.last.tiered.offset.enable */
@@ -23,6 +24,7 @@ struct tier_plan {
 struct plan;
 
 void plan_add_tiers(struct plan *plan, struct prng *prng);
+void plan_add_store(struct plan *plan, struct prng *prng); /* Without tiered topics. */
 void tier_plan_print(const struct tier_plan *plan, struct buf *out);
 void tier_plan_settings(const struct tier_plan *plan, struct buf *out); /* For a node's file. */
 

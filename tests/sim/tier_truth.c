@@ -2,6 +2,7 @@
 #include "broker/metadata/tiers.h"
 #include "broker/replica/tiered.h"
 #include "storage/tier.h"
+#include "tests/sim/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
@@ -74,7 +75,7 @@ static int64_t greater(int64_t a, int64_t b)
 
 int64_t tier_start(const struct world *world, struct place place, int64_t local_start)
 {
-    if (!world->store)
+    if (!world->plan.tier.is_tiered)
         return local_start;
     const struct remote_log *remote = remote_of(world, place);
     return greater(remote->state.start, remote->given_up);
@@ -92,7 +93,7 @@ void tier_note_loss(struct world *world, struct place place)
 
 bool tier_stands_in(const struct world *world, const struct history *history)
 {
-    return world->store && remote_of(world, history->place)->lost_end == history->end;
+    return world->plan.tier.is_tiered && remote_of(world, history->place)->lost_end == history->end;
 }
 
 static bool config_is(const struct image *image, const char *topic, const char *key, const char *value)
@@ -149,6 +150,7 @@ void tier_on_object_lost(const struct world *world, const char *key, int machine
         world_fail(world, "O2", "%s: n%d deletes %s, which the metadata refers to",
                    truth_name(world, remote->place), machine, key);
     tier_check_pruned(world, key, machine);
+    backup_check_removal(world, key, machine);
 }
 
 /* ---- O1: a new segment ---- */
@@ -274,13 +276,13 @@ void tier_note(struct world *world, const struct meta_record *record)
 {
     const struct image *image = brokers_image(world);
     char key[TIER_INDEX_KEY];
-    if (world->store && record->type == META_TOPIC_GONE)
+    if (world->plan.tier.is_tiered && record->type == META_TOPIC_GONE)
         for (int32_t i = 0; i < image_topic_by_id(image, record->topic.id)->partition_count; i++)
             give_up(world, remote_of(world, (struct place){record->topic.id, i}));
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER &&
         str_is(record->config.key, TIER_KEY_INHERITED))
         world_fail(world, "O2", "the cluster gives up its generation, though it has no copy");
-    if (world->store && record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC)
+    if (world->plan.tier.is_tiered && record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC)
         note_topic_config(world, record->config.name);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
@@ -363,9 +365,9 @@ static void watch_mirrored(const struct machine *machine, struct remote_log *rem
 bool tier_watch(struct world *world, const struct machine *machine, const struct partition *partition,
                 const struct history *history)
 {
-    if (world->store && history->mirrored)
+    if (world->plan.tier.is_tiered && history->mirrored)
         watch_mirrored(machine, remote_of(world, history->place), partition);
-    if (!world->store || !plan_has_topic(partition->topic))
+    if (!world->plan.tier.is_tiered || !plan_has_topic(partition->topic))
         return true;
     struct remote_log *remote = remote_of(world, history->place);
     bool serves = !partition->tier || !partition->tier->behind;
@@ -390,7 +392,7 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
 void tier_watch_unclean(const struct machine *machine, const struct partition *partition)
 {
     const struct world *world = machine->world;
-    if (!world->store || partition->role != PARTITION_LEADER)
+    if (!world->plan.tier.is_tiered || partition->role != PARTITION_LEADER)
         return;
 
     struct remote_log *remote = remote_of(world, (struct place){partition->topic_id, partition->index});
@@ -404,7 +406,8 @@ void tier_check_error(const struct world *world, struct place place, int64_t off
 {
     bool moved =
         error == KE_FENCED_LEADER_EPOCH || error == KE_UNKNOWN_LEADER_EPOCH || error == KE_UNKNOWN_TOPIC_ID;
-    if (!world->store || !error || moved || client_error_passes(error) || truth_is_deleted(world, place))
+    if (!world->plan.tier.is_tiered || !error || moved || client_error_passes(error) ||
+        truth_is_deleted(world, place))
         return;
     if (error != KE_OFFSET_OUT_OF_RANGE || offset >= tier_start(world, place, 0))
         world_fail(world, "O3", "a consumer gets %s at %lld of %s, which starts at %lld",
@@ -415,7 +418,7 @@ void tier_check_error(const struct world *world, struct place place, int64_t off
 void tier_check_read(const struct world *world, struct place place, const struct record_batch *batch,
                      int hidden)
 {
-    if (!world->store || batch->base_offset >= tier_remote_end(world, place) ||
+    if (!world->plan.tier.is_tiered || batch->base_offset >= tier_remote_end(world, place) ||
         truth_is_deleted(world, place))
         return;
     const struct committed *known = truth_batch(world, place, batch->base_offset);
@@ -472,15 +475,28 @@ static bool has_caught_up(const struct world *world, const struct meta_partition
 struct garbage_search {
     const struct tier_truth *truth;
     struct buf *why;
+    struct map backed_up; /* The keys that backups keep. */
 };
 
 static bool look_for_garbage(void *context, const struct store_object *object)
 {
     const struct garbage_search *search = context;
     if (!strstr(object->key, "/checkpoints/") && !strstr(object->key, "/claims/") &&
-        !map_get_str(&search->truth->referenced, str_of(object->key)))
+        !map_get_str(&search->truth->referenced, str_of(object->key)) &&
+        !map_get_str(&search->backed_up, str_of(object->key)))
         buf_printf(search->why, "nothing refers to %s, and it is not deleted", object->key);
     return !search->why->size;
+}
+
+static bool is_swept(const struct world *world, struct buf *why)
+{
+    struct store *store = store_direct(world);
+    struct garbage_search search = {.truth = world->truth->tier, .why = why};
+    backup_add_kept_keys(world, &search.backed_up);
+
+    enum err err = store->ops->list(store, "", "", look_for_garbage, &search, why);
+    map_free(&search.backed_up);
+    return !err && !why->size;
 }
 
 bool tier_is_well(struct world *world, struct buf *why)
@@ -497,10 +513,7 @@ bool tier_is_well(struct world *world, struct buf *why)
             if (!has_caught_up(world, &topic->partitions[i], why))
                 return false;
     }
-    struct store *store = store_direct(world);
-    struct garbage_search search = {world->truth->tier, why};
-    if (search.truth->expects_sweep &&
-        (store->ops->list(store, "", "", look_for_garbage, &search, why) || why->size))
+    if (world->truth->tier->expects_sweep && !is_swept(world, why))
         return false;
     for (size_t at = 0; map_next(&world->truth->tier->remotes, &at, &remote);)
         walk_list(world, remote);

@@ -3,6 +3,7 @@
 
 #include "broker/replica/tiered.h"
 #include "tests/sim/acks1.h"
+#include "tests/sim/backup.h"
 #include "tests/sim/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
@@ -58,6 +59,7 @@ void truth_init(struct world *world)
     deletions_begin(world);
     mirror_begin(world);
     tier_begin(world);
+    backup_truth_begin(world);
     balancer_truth_begin(world);
 }
 
@@ -103,6 +105,7 @@ void truth_free(struct world *world)
     markers_free(world);
     deletions_end(world);
     mirror_end(world);
+    backup_truth_end(world);
     tier_end(world);
     balancer_truth_end(world);
     shares_free(world);
@@ -213,6 +216,7 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     if (batch->attributes & BATCH_TRANSACTIONAL)
         late_on_txn_batch(world);
     ledger_note(world, history, batch);
+    backup_note_batch(world, history, batch);
     if (history == &world->truth->metadata)
         decisions_note(world, batch);
 }
@@ -353,6 +357,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     isr_check(&partition->isr);
     plog_check(partition->log);
     deletions_watch(machine, partition, history);
+    backup_watch(machine, partition, history);
     if (!tier_watch(world, machine, partition, history))
         return;
     if (leads)

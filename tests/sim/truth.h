@@ -122,6 +122,7 @@ struct truth {
     struct markers *markers;         /* See markers.h. */
     struct mirror_truth *mirror;     /* See mirror.h. */
     struct tier_truth *tier;         /* See tier.h. */
+    struct backup_truth *backup;     /* See backup.h; NULL: the seed lacks the feature. */
     struct schemas *schemas;         /* See schemas.h. */
     struct balancer_truth *balancer; /* See balancer.h; NULL: the seed lacks the feature. */
     struct spot rot;

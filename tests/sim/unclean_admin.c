@@ -52,7 +52,7 @@ static void create(struct unclean_client *self, struct arena *arena)
     topic->num_partitions = 1;
     topic->replication_factor = (int16_t)self->truth->replica_count;
     topic->configs.items = configs;
-    topic->configs.count = (int32_t)countof(configs) - !plan->tier.seed;
+    topic->configs.count = (int32_t)countof(configs) - !plan->tier.is_tiered;
 
     send_request(self, client_any_node(&self->client),
                  (struct call){.on_reply = on_created, .key = API_CREATE_TOPICS, .version = 7}, request);

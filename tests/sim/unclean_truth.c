@@ -393,7 +393,7 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     unclean_note_leader(machine, partition);
     if (partition->role == PARTITION_LEADER)
         watch_leader(machine, partition);
-    if (log->start_offset > 0 && !world->plan.trim && !world->store)
+    if (log->start_offset > 0 && !world->plan.trim && !world->plan.tier.is_tiered)
         world_fail(world, "U3", "the log of %s starts at %lld, and no record may be deleted", machine->host,
                    (long long)log->start_offset);
 

@@ -21,6 +21,8 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
     plan_add_source_groups(&world->plan, trial->seed);
     if ((trial->seed & SEED_TIERED) || plan_has(&world->plan, WITH_TIERS))
         plan_add_tiers(&world->plan, &world->prng);
+    if (plan_has(&world->plan, WITH_BACKUP))
+        plan_add_backup(&world->plan, &world->prng);
     plan_add_producers(&world->plan);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
@@ -69,6 +71,12 @@ bool world_chance(struct world *world, int per_mille)
 int64_t world_between(struct world *world, int64_t least, int64_t most)
 {
     return least + (int64_t)world_draw(world, (uint64_t)(most - least) + 1);
+}
+
+int64_t world_wall_ms(const struct world *world)
+{
+    const int64_t start_ms = 1800000000000;
+    return start_ms + world->now_us / 1000;
 }
 
 void world_note(struct world *world, uint64_t what)

@@ -17,6 +17,7 @@
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
  *   store.c    the object store                 tier*.c     tiered topics, and what must hold
+ *   backup*.c  the continuous backup, its restores, and what must hold
  *   balancer*.c  what makes the balancer move replicas, and what must hold
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
@@ -139,7 +140,7 @@ struct world {
     struct truth *truth;
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
-    struct sim_store *store;       /* See store.h; NULL: nothing is tiered. */
+    struct sim_store *store;       /* See store.h; NULL: nothing is tiered or backed up. */
     char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;
@@ -161,7 +162,8 @@ void world_run(struct world *world, int64_t until_us);
 uint64_t world_draw(struct world *world, uint64_t limit); /* 0 <= result < limit */
 bool world_chance(struct world *world, int per_mille);
 int64_t world_between(struct world *world, int64_t least, int64_t most);
-void world_note(struct world *world, uint64_t what);                             /* Goes into the hash. */
+int64_t world_wall_ms(const struct world *world);    /* Since 1970, by a clock without skew. */
+void world_note(struct world *world, uint64_t what); /* Goes into the hash. */
 void world_say(const struct world *world, const char *format, ...) PRINTF(2, 3); /* Into the trace. */
 /* A client or a checker has seen the feature take effect. */
 void world_exercise(struct world *world, enum sim_feature feature);

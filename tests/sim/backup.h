@@ -1,0 +1,129 @@
+/*
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V9).
+ *
+ *     backup_truth.c    when each batch was committed and each log start offset reached
+ *     backup_objects.c  the objects that the committed states list
+ *     backup_restore.c  the restore's cut on the store as it is, by the product's code
+ *     backup_records.c  what it has restored of one partition
+ *     backup_offsets.c  the group offsets that it has restored
+ *     backup_admin.c    switches the backup on and off
+ *     backup_ending.c   what a healed cluster has to achieve
+ *
+ * A restore takes no simulated time and changes nothing, so it runs at random moments of every such seed.
+ * Times are those of world_wall_ms(), from which no node's clock differs by more than plan.skew_ms.
+ *
+ * What other files call does nothing in a seed without the feature.
+ */
+#ifndef TESTS_SIM_BACKUP_H
+#define TESTS_SIM_BACKUP_H
+
+#include "broker/tier/cut.h"
+#include "tests/sim/truth.h"
+
+void backup_truth_begin(struct world *world);
+void backup_truth_end(struct world *world);
+/* The batch is the last one of the history. */
+void backup_note_batch(struct world *world, const struct history *history, const struct record_batch *batch);
+/* The record is committed, and brokers_image() does not have it yet. */
+void backup_note_metadata(struct world *world, const struct meta_record *record);
+void backup_watch(const struct machine *machine, const struct partition *partition,
+                  const struct history *history);
+
+/* The end of a topic's backup gives all its partitions one new leader epoch. */
+bool backup_may_have_ended(const struct world *world, const struct image *image, struct uuid topic_id);
+/* The metadata of a cluster with a backup never rests. Does the image lack nothing but restore points? */
+bool backup_only_point_follows(const struct world *world, const struct image *image);
+
+void backup_check_removal(const struct world *world, const char *key, int machine); /* Before it is done. */
+void backup_add_kept_keys(const struct world *world, struct map *keys);
+
+/* Waits until the backup has all that is committed, and restores it. */
+void backup_catch_up(struct world *world, void (*get_well)(struct world *world));
+void backup_ending(struct world *world, void (*get_well)(struct world *world));
+
+/* ---- among the files of the backup ---- */
+
+#define WHY_ARG(why) (int)(why).size, (const char *)(why).data /* For "%.*s". */
+
+struct noted_batch {
+    int64_t at_ms; /* When it was first seen committed. */
+    bool is_marker;
+    int64_t producer_id; /* -1 outside transactions. */
+    int64_t transaction; /* See markers_transaction_of(). */
+    size_t marker;       /* The index of the batch that ends its transaction; 0: none does yet. */
+};
+
+struct noted_start {
+    int64_t at_ms, offset;
+};
+
+struct noted_commit { /* A record of __consumer_offsets. */
+    size_t batch;
+    int64_t offset; /* -1: it deletes the offset. */
+    struct uuid topic_id;
+};
+
+struct noted_commits { /* Of one group in one partition, oldest first. */
+    char topic[64];
+    int32_t index;
+    VEC(struct noted_commit) all;
+};
+
+struct noted_log {
+    VEC(struct noted_batch) batches; /* One for each of its history's. */
+    VEC(size_t) open;                /* Those without a marker. */
+    VEC(struct noted_start) starts;  /* The highest log start offset of any replica, whenever it rose. */
+    struct map commits;              /* "GROUP TOPIC PARTITION" -> struct noted_commits */
+    int64_t restarted_ms;            /* When its backup last began again; 0: it never has. */
+};
+
+struct backup_truth {
+    struct world *world;
+    struct prng prng;
+    struct config config; /* Of the node that restores. */
+    struct map logs;      /* struct place -> struct noted_log */
+    struct map heads;     /* The key of each segment that has been the last one of a committed list. */
+    int64_t switched_ms;  /* When the metadata last changed which topics are uploaded, or deleted one. */
+    int64_t changed_end;  /* The metadata has only restore points from this offset on. */
+    struct timer restore, change;
+};
+
+struct noted_log *backup_log_of(const struct world *world, struct place place);
+void backup_note_heads(const struct world *world, struct place place, const struct backup_state *state);
+bool backup_has_deleted_replaced(const struct world *world, struct buf *why);
+void backup_admin_begin(struct world *world);
+
+enum restore_demand {
+    RESTORE_ANY,       /* It is as complete as it says. */
+    RESTORE_CAUGHT_UP, /* No partition is doubtful or uncovered. */
+};
+
+struct restoring {
+    struct world *world;
+    enum restore_demand demand;
+    struct cut cut;
+    struct map transactions; /* The number of a transaction -> struct restored_part of any partition */
+    struct arena arena;
+};
+
+struct restored_log {
+    struct restoring *restoring;
+    const struct topic *topic;
+    struct place place;
+    const struct cut_partition *known;
+    const struct history *history; /* NULL: the truth is not known, as of a mirror. */
+    const struct noted_log *noted;
+    bool is_promised; /* The cut has no reservations about this partition. */
+    int64_t start;
+    struct buf batches;
+};
+
+void backup_restore(struct world *world, enum restore_demand demand);
+void backup_check_records(const struct restored_log *log);
+/* By the rule of the cut: is the batch with this index outside transactions, or in one that stays committed?
+ */
+bool backup_batch_counts(const struct restored_log *log, size_t index);
+void backup_note_commits(struct noted_log *noted, const struct record_batch *batch);
+void backup_check_offsets(const struct restored_log *log);
+
+#endif

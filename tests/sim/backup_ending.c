@@ -1,0 +1,84 @@
+/* backup_ending.c - what the backup of a healed cluster has to achieve; see backup.h. */
+#include "tests/sim/backup.h"
+#include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
+
+enum { STEP_US = 200000, PATIENCE_US = 120000000 };
+
+/* Has the base caught up with the compaction and the deletions of the leader's log? */
+static bool follows_leader(const struct world *world, const struct topic *topic, int32_t index,
+                           struct buf *why)
+{
+    struct backup_state state = image_backup_state(brokers_image(world), str_of(topic->name), index);
+    int32_t leader = topic->partitions[index].leader;
+    const struct node *node = leader > 0 ? broker_node(&world->machines[leader]) : NULL;
+    const struct partition *partition = node ? replicas_find(&node->replicas, topic->id, index) : NULL;
+    if (!partition || !partition->log) {
+        buf_printf(why, "%s-%d has no leader", topic->name, index);
+        return false;
+    }
+
+    const struct plog *log = partition->log;
+    int64_t base_start =
+        tier_segment_count(&state.base.segments) ? state.base.segments.start : state.base.end;
+    bool is_compacted =
+        log->clean_offset <= log->start_offset || log->clean_offset <= state.base.clean_offset;
+    if (backup_end(&state) != log->end_offset || base_start < log->start_offset || !is_compacted)
+        buf_printf(
+            why,
+            "%s-%d is from %lld to %lld and compacted to %lld, and its backup from %lld to %lld and to %lld",
+            topic->name, index, (long long)log->start_offset, (long long)log->end_offset,
+            (long long)log->clean_offset, (long long)base_start, (long long)backup_end(&state),
+            (long long)state.base.clean_offset);
+    else if (backup_has_next(&state) || state.restarted_ms)
+        buf_printf(why, "%s-%d keeps an earlier base", topic->name, index);
+    return !why->size;
+}
+
+static bool has_caught_up(const struct world *world, int64_t wanted_ms, struct buf *why)
+{
+    const struct image *image = brokers_image(world);
+    struct restore_point point = image_restore_point(image);
+    const struct topic *topic;
+    if (world->truth->backup->switched_ms > wanted_ms)
+        wanted_ms = world->truth->backup->switched_ms;
+
+    if (point.cut_ms <= wanted_ms + world->plan.skew_ms || point.uncovered) {
+        topic = image_topic_by_id(image, point.topic_id);
+        buf_printf(why, "the restore point is %lld, with %lld partitions uncovered and the limit %d in %s-%d",
+                   (long long)point.cut_ms, (long long)point.uncovered, (int)point.limit,
+                   topic ? topic->name : "", point.index);
+        return false;
+    }
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count && image_is_backed_up(image, str_of(topic->name)); i++)
+            if (!follows_leader(world, topic, i, why))
+                return false;
+    return backup_has_deleted_replaced(world, why);
+}
+
+void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
+{
+    int64_t wanted_ms = world_wall_ms(world);
+    int64_t until_us = world->now_us + PATIENCE_US;
+    struct buf why = {0};
+    if (!world->truth->backup)
+        return;
+
+    world_say(world, "--- the backup has to catch up");
+    for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
+        if (world->now_us > until_us)
+            world_fail(world, "P15", "the backup does not catch up: %.*s", WHY_ARG(why));
+        world_run(world, world->now_us + STEP_US);
+    }
+
+    buf_free(&why);
+    backup_restore(world, RESTORE_CAUGHT_UP);
+    get_well(world);
+}
+
+void backup_ending(struct world *world, void (*get_well)(struct world *world))
+{
+    backup_catch_up(world, get_well);
+}

@@ -1,0 +1,275 @@
+/* backup_records.c - V1 to V4 and V6: a restored partition against the committed records; see backup.h. */
+#include "common/crc32c.h"
+#include "protocol/record_iter.h"
+#include "tests/sim/backup.h"
+#include "tests/sim/deletions.h"
+#include "tests/sim/keys.h"
+#include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
+
+struct restored_part { /* Of a transaction. */
+    const char *name;
+    int64_t offset;
+    bool is_committed;
+};
+
+struct comparing {
+    const struct restored_log *log;
+    const struct world *world;
+    const struct history *history;
+    int64_t cut_ms;
+    size_t index;     /* Of the committed batch that was found last. */
+    VEC(size_t) open; /* Restored batches with records, and no marker after them yet. */
+    bool *has_record; /* By offset. */
+};
+
+static bool next_batch(const struct restored_log *log, size_t *at, struct record_batch *batch)
+{
+    if (*at == log->batches.size)
+        return false;
+
+    if (batch_view(log->batches.data + *at, log->batches.size - *at, batch) || !batch_crc_ok(batch))
+        world_fail(log->restoring->world, "V1", "%s-%d is restored with a corrupt batch", log->topic->name,
+                   log->place.index);
+    *at += (size_t)batch->size;
+    return true;
+}
+
+bool backup_batch_counts(const struct restored_log *log, size_t index)
+{
+    const struct noted_batch *noted = &log->noted->batches.items[index];
+    const struct committed *marker = &log->history->batches.items[noted->marker];
+    if (noted->producer_id < 0)
+        return true;
+
+    return noted->marker && log->history->batches.items[index].fate == FATE_COMMITTED &&
+           marker->base < log->known->end && marker->max_timestamp < log->restoring->cut.cut_ms;
+}
+
+/* ---- V1: what is restored ---- */
+
+static void end_transaction(struct comparing *self, const struct record_batch *batch)
+{
+    struct txn_marker marker;
+    bool commits = txn_marker_read(batch, &marker) && marker.commit;
+
+    for (size_t i = self->open.count; i-- > 0;) {
+        size_t index = self->open.items[i];
+        const struct committed *known = &self->history->batches.items[index];
+        if (known->producer_id != batch->producer_id)
+            continue;
+
+        vec_remove(&self->open, i);
+        if (commits && known->fate != FATE_COMMITTED)
+            world_fail(self->world, "V1", "%s: a restore commits the batch at %lld, which was not",
+                       self->history->name, (long long)known->base);
+        if (self->log->is_promised && commits != backup_batch_counts(self->log, index))
+            world_fail(self->world, "V4", "%s: a restore %s the batch at %lld, against the rule of its cut",
+                       self->history->name, commits ? "commits" : "aborts", (long long)known->base);
+    }
+}
+
+static bool has_committed_records(struct comparing *self, const struct record_batch *batch)
+{
+    const struct committed *known = &self->history->batches.items[self->index];
+    struct record_iter iter;
+    struct record record;
+    if (known->crc == batch->crc) {
+        memset(self->has_record + known->base, true, (size_t)(known->next - known->base));
+        return true;
+    }
+
+    bool is_same = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX) == OK && self->history->compacted;
+    while (is_same && record_next(&iter, &record)) {
+        is_same = keys_at(self->history, record.offset).crc ==
+                  crc32c(0, record.rest.data, (size_t)record.rest.size);
+        self->has_record[record.offset] = true;
+    }
+    record_iter_free(&iter);
+    return is_same;
+}
+
+static bool is_committed(struct comparing *self, const struct record_batch *batch)
+{
+    const struct history *history = self->history;
+    while (self->index < history->batches.count &&
+           history->batches.items[self->index].base < batch->base_offset)
+        self->index++;
+    if (self->index == history->batches.count)
+        return false;
+
+    const struct committed *known = &history->batches.items[self->index];
+    const struct noted_batch *noted = &self->log->noted->batches.items[self->index];
+    if (known->base != batch->base_offset || known->next != batch_next_offset(batch) ||
+        known->epoch != batch->leader_epoch || noted->is_marker != ((batch->attributes & BATCH_CONTROL) != 0))
+        return false;
+    if (noted->is_marker)
+        return noted->producer_id == batch->producer_id;
+
+    if (noted->producer_id >= 0 && batch->count > 0 && known->next > self->log->start)
+        vec_push(&self->open, self->index);
+    return has_committed_records(self, batch);
+}
+
+static void check_batches(struct comparing *self)
+{
+    const struct restored_log *log = self->log;
+    struct record_batch batch;
+    int64_t next = 0;
+
+    for (size_t at = 0; next_batch(log, &at, &batch); next = batch_next_offset(&batch)) {
+        bool is_marker = batch.attributes & BATCH_CONTROL;
+        bool is_added = is_marker && (batch.base_offset >= log->known->end || !log->is_promised);
+        if (batch.base_offset < next || (!is_added && !is_committed(self, &batch)))
+            world_fail(self->world, "V1", "%s: the restored batch at %lld is not the committed one",
+                       self->history->name, (long long)batch.base_offset);
+        if (is_marker && batch.count > 0)
+            end_transaction(self, &batch);
+    }
+
+    if (self->open.count)
+        world_fail(self->world, "V4", "%s: a restore leaves the transaction at %lld open",
+                   self->history->name, (long long)self->history->batches.items[self->open.items[0]].base);
+}
+
+/* Its history forks, so a restore may have any one branch. */
+static void check_branch(const struct restored_log *log)
+{
+    const struct world *world = log->restoring->world;
+    const struct branch *last = NULL;
+    struct record_batch batch;
+
+    for (size_t at = 0; next_batch(log, &at, &batch);) {
+        const struct branch *branch = unclean_identify(world->truth->unclean, &batch, "a restore");
+        if (branch && last && !branch_has(branch, last) && branch_at(branch, last->batch.next - 1))
+            world_fail(world, "V1", "%s is restored with records of two histories before and after %lld",
+                       log->topic->name, (long long)last->batch.next);
+        last = branch ? branch : last;
+    }
+}
+
+/* ---- what is not restored ---- */
+
+/* A tiered partition's start is the one in its newest checkpoint, or follows the segments that have expired.
+ */
+static void check_start(const struct comparing *self)
+{
+    const struct restored_log *log = self->log;
+    int64_t deleted = log->known->is_backup ? 0 : deletions_start(self->world, log->place);
+    for (size_t i = 0; log->known->is_backup && i < log->noted->starts.count; i++)
+        if (log->noted->starts.items[i].at_ms < self->cut_ms)
+            deleted = log->noted->starts.items[i].offset;
+
+    /* While it was tiered, its start could be beyond that of any replica's log. */
+    if (log->start > deleted && log->start > tier_start(self->world, log->place, 0))
+        world_fail(self->world, "V6", "%s is restored from %lld on, and it started at %lld at the cut",
+                   self->history->name, (long long)log->start, (long long)deleted);
+}
+
+static void check_whole(const struct comparing *self, size_t index)
+{
+    struct restoring *restoring = self->log->restoring;
+    const struct noted_batch *noted = &self->log->noted->batches.items[index];
+    const struct committed *known = &self->history->batches.items[index];
+    struct restored_part part = {self->history->name, known->base, backup_batch_counts(self->log, index)};
+    int64_t since_ms = image_backup_since_ms(restoring->cut.settings.image);
+    if (noted->producer_id < 0 || noted->is_marker || known->fate == FATE_ABORTED || self->cut_ms <= since_ms)
+        return;
+
+    int64_t ended_ms = self->log->noted->batches.items[noted->marker].at_ms;
+    if (noted->marker && ended_ms + self->world->plan.skew_ms < self->cut_ms && !part.is_committed)
+        world_fail(self->world, "V2",
+                   "%s: the transaction at %lld was committed before the cut, and is aborted", part.name,
+                   (long long)part.offset);
+    if (noted->transaction < 0)
+        return;
+
+    const struct restored_part *other = map_get_int(&restoring->transactions, noted->transaction);
+    if (!other)
+        map_put_int(&restoring->transactions, noted->transaction,
+                    memcpy(arena_alloc(&restoring->arena, sizeof part), &part, sizeof part));
+    else if (other->is_committed != part.is_committed)
+        world_fail(self->world, "V4", "a restore %s a transaction at %lld of %s, and not at %lld of %s",
+                   part.is_committed ? "commits" : "aborts", (long long)part.offset, part.name,
+                   (long long)other->offset, other->name);
+}
+
+struct key_notes {      /* Of the records after some offset. */
+    bool is_superseded; /* One of them counts, and was committed before the cut. */
+    bool is_deleted;    /* The last one that counts is a tombstone that is not restored. */
+    bool has_later;     /* One of them counts. */
+};
+
+static void check_record(const struct comparing *self, struct key_notes *keys, size_t index, int64_t offset)
+{
+    struct keyed record = keys_at(self->history, offset);
+    struct key_notes *key = &keys[record.key];
+    bool is_early = self->log->noted->batches.items[index].at_ms < self->cut_ms;
+    bool is_restored = self->has_record[offset];
+
+    if (!is_restored && !key->is_superseded && !(record.is_tombstone && is_early))
+        world_fail(self->world, "V3",
+                   "%s: a restore lacks the record at %lld, the last of its key at the cut",
+                   self->history->name, (long long)offset);
+    if (is_restored && key->is_deleted && !record.is_tombstone)
+        world_fail(self->world, "V3", "%s: a restore has the record at %lld without its key's tombstone",
+                   self->history->name, (long long)offset);
+
+    key->is_deleted = !is_restored && (key->is_deleted || !key->has_later);
+    key->is_superseded |= is_early;
+    key->has_later = true;
+}
+
+static void check_missing(const struct comparing *self)
+{
+    const struct restored_log *log = self->log;
+    const struct history *history = self->history;
+    struct key_notes *keys = mem_zalloc((history->latest.count + 1) * sizeof *keys);
+    int64_t start = log->start;
+    if (!log->known->is_backup && deletions_start(self->world, log->place) > start)
+        start = deletions_start(self->world, log->place);
+
+    for (size_t i = history->batches.count; i-- > 0 && history->batches.items[i].next > start;) {
+        const struct committed *known = &history->batches.items[i];
+        const struct noted_batch *noted = &log->noted->batches.items[i];
+        bool is_beyond = known->next > log->known->end;
+        bool has_gap =
+            !is_beyond && !history->compacted && !noted->is_marker && !self->has_record[known->base];
+        if (has_gap || (is_beyond && noted->at_ms < self->cut_ms && !noted->is_marker))
+            world_fail(self->world, "V2", "%s: a restore to %lld lacks the batch at %lld, of the time %lld",
+                       history->name, (long long)self->cut_ms, (long long)known->base,
+                       (long long)noted->at_ms);
+
+        check_whole(self, i);
+        if (is_beyond || !history->compacted || noted->is_marker || !backup_batch_counts(log, i))
+            continue;
+        for (int64_t offset = known->next; offset-- > known->base && offset >= start;)
+            check_record(self, keys, i, offset);
+    }
+    mem_free(keys);
+}
+
+void backup_check_records(const struct restored_log *log)
+{
+    struct world *world = log->restoring->world;
+    if (unclean_is_at(world, log->place))
+        check_branch(log);
+    if (!log->history || (log->known->end > log->history->end && truth_may_go_on(world, log->place)))
+        return;
+
+    struct comparing self = {.log = log,
+                             .world = world,
+                             .history = log->history,
+                             .cut_ms = log->restoring->cut.cut_ms,
+                             .has_record = mem_zalloc((size_t)log->history->end + 1)};
+    check_batches(&self);
+    if (log->is_promised) {
+        check_start(&self);
+        check_missing(&self);
+    }
+    if (log->is_promised && log->known->is_backup && log->batches.size)
+        world_exercise(world, WITH_BACKUP);
+
+    vec_free(&self.open);
+    mem_free(self.has_record);
+}
