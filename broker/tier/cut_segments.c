@@ -30,6 +30,50 @@ static int64_t covered_without_newest(const struct cut *cut, const struct cut_pa
     return ms;
 }
 
+static bool lists_partition(const struct tier_checkpoint *state, const struct topic *topic, int32_t index)
+{
+    for (size_t i = 0; i < state->topics.count; i++)
+        if (uuid_eq(state->topics.items[i].id, topic->id))
+            return index < state->topics.items[i].partition_count;
+    return false;
+}
+
+/*
+ * A copy of the store may have the checkpoints of a partition that began during it, and none of its objects.
+ * Returns until when a checkpoint shows that it had not begun; 0: none within the time for a copy does.
+ */
+static int64_t absent_until(const struct cut *cut, const struct topic *topic, int32_t index)
+{
+    int64_t ms = 0;
+    for (size_t c = 0; c < cut->set->checkpoints.count; c++) {
+        const struct tier_checkpoint *state = &cut->set->checkpoints.items[c].content;
+        bool is_older = state->stamp.metadata_offset < cut->settings.image->next_offset;
+        if (state->kind == CHECKPOINT_STATE && is_older && state->stamp.confirmed_ms > ms &&
+            !lists_partition(state, topic, index))
+            ms = state->stamp.confirmed_ms;
+    }
+
+    bool is_recent =
+        cut->set->newest_ms - ms <= backup_delete_delay_ms(&cut->settings) + cut->stamp.interval_ms;
+    return is_recent && ms - cut_margin(cut) > image_backup_since_ms(cut->settings.image) ? ms : 0;
+}
+
+static void move_back(const struct cut *cut, int64_t covered_ms, int64_t *whole_ms)
+{
+    int64_t ms = covered_ms - cut_margin(cut);
+    *whole_ms = ms > 0 && ms < *whole_ms ? ms : *whole_ms;
+}
+
+/* If a new partition has no complete backup, its transactions are aborted in the others too. */
+static void go_before_lost_backups(const struct cut *cut, const struct topic *topic, int64_t *whole_ms)
+{
+    const struct cut_partition *known;
+
+    for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
+        if (known->is_doubtful && (known->base.losses.count || known->segments.losses.count))
+            move_back(cut, absent_until(cut, topic, i), whole_ms);
+}
+
 static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct tier_access *access,
                            int64_t *whole_ms)
 {
@@ -54,10 +98,8 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
      */
     bool lacks_input = image_backup_since_ms(image) && segments->end < known->state.head.end;
     bool moves_cut = (segments->lacks_markers || lacks_input) && cut->partition_count > 1;
-    if (!err && moves_cut && !cut_reason_to_pass_over(cut, topic)) {
-        int64_t ms = covered_without_newest(cut, known) - cut_margin(cut);
-        *whole_ms = ms > 0 && ms < *whole_ms ? ms : *whole_ms;
-    }
+    if (!err && moves_cut && !cut_reason_to_pass_over(cut, topic))
+        move_back(cut, covered_without_newest(cut, known), whole_ms);
     return err;
 }
 
@@ -83,6 +125,9 @@ static enum err cut_topic(struct cut *cut, struct store *store, const struct top
         cut->leader_epoch = epoch > cut->leader_epoch ? epoch : cut->leader_epoch;
         tier_access_free(&access);
     }
+
+    if (!err)
+        go_before_lost_backups(cut, topic, whole_ms);
     return err;
 }
 

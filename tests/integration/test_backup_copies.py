@@ -7,9 +7,10 @@ import pathlib
 import shutil
 import time
 
+import confluent_kafka
 import pytest
 from backup_tools import Counter, backup_settings, lose_and_restore, produce, records_of, wait_for_backup
-from cluster import wait_for
+from cluster import GUARD_S, wait_for
 from test_restore import TIERED, checkpoints, lose, restore, settings, values_of, wait_for_cut, write
 
 INTERVAL_MS, DELAY_MS = 1000, 12000  # The default delay.
@@ -112,6 +113,36 @@ def test_exactly_once_holds_after_a_restore_from_a_slow_copy(clusters, tmp_path,
     wait_for_backup(cluster)
     assert lose_and_restore(cluster)["missing"] == []
     assert records_of(cluster, "input").count("0 20000 k later") == 1
+
+
+def test_a_topic_that_the_copy_has_missed_takes_its_transactions_along(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, 2000, remote_backup_delete_delay_ms=32000))
+    producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "both", "log_level": 0})
+
+    def commit(value, *topics):
+        producer.begin_transaction()
+        for topic in topics:
+            producer.produce(topic, value)
+        producer.commit_transaction(GUARD_S)
+
+    cluster.create("old")
+    producer.init_transactions(GUARD_S)
+    commit("alone", "old")
+    wait_for_backup(cluster)
+    wait_for_backup(cluster)
+    earlier, folders = checkpoints(tmp_path, "state"), set(tmp_path.glob("*/*/*"))
+    cluster.create("new")
+    commit("together", "old", "new")
+    wait_for_backup(cluster)
+    lose(cluster)
+
+    # The topic's first checkpoints may or may not show it empty. This is the case in which none does.
+    for path in set(checkpoints(tmp_path, "state")[:-1]) - set(earlier):
+        os.remove(path)
+    shutil.rmtree(*set(tmp_path.glob("*/*/*")) - folders)
+
+    assert any("new-0" in note for note in restore(cluster.nodes[1])["missing"])
+    assert (values_of(cluster.start(), "old"), values_of(cluster, "new")) == (["alone"], [])
 
 
 def test_a_cluster_with_only_tiered_topics_keeps_its_checkpoints_across_a_restart(clusters, tmp_path):
