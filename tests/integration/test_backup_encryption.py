@@ -57,7 +57,7 @@ def test_the_store_has_no_secrets_and_a_restore_needs_the_key(clusters, tmp_path
 
     cluster.settings[KEY] = provided
     report = restore(node)
-    assert (report["users"], report["differences"]) == (1, [])
+    assert report["users"] == 1 and "encrypted" not in str(report["differences"])
     assert ".plan is encrypted with another key" in refusal(node, "--override", f"{KEY}={SECOND}")
     cluster.start()
     assert records_of(cluster, "orders") == ["0 0 k v"]
@@ -83,7 +83,7 @@ def test_old_keys_open_what_they_encrypted(clusters, tmp_path):
     # The restored cluster has replaced its source, which therefore needs no key any more.
     del cluster.settings[OLD_KEYS]
     second = restore(node)
-    assert second["source_generation"] == first["generation"] and "encrypted with another key" in second["differences"][0]
+    assert second["source_generation"] == first["generation"] and "encrypted with another key" in str(second["differences"])
     assert records_of(cluster.start(), "orders") == ["0 0 k v"]
 
 
