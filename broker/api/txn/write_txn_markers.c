@@ -59,8 +59,12 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
                              .now_ms = env_now(api->runtime->env),
                              .wall_ms = env_wall(api->runtime->env)};
     struct append_result result;
-    /* `cairn restore` keeps or aborts a transaction by this time, so all its markers need the same. */
-    if ((partition->tier || partition->backup) && marker->decision_timestamp >= 0)
+    /*
+     * `cairn restore` keeps or aborts a transaction by this time, so all its markers need the same. That
+     * includes a partition whose uploads begin later.
+     */
+    bool may_be_uploaded = partition->tier || partition->backup || partition->replicas->env->store;
+    if (may_be_uploaded && marker->decision_timestamp >= 0)
         how.wall_ms = span_of(marker->decision_timestamp);
     txn_marker_write(marker->producer_id, marker->producer_epoch,
                      (struct txn_marker){marker->transaction_result, marker->coordinator_epoch}, how.wall_ms,
