@@ -165,7 +165,9 @@ static void take_point(struct controller *controller, struct str text)
 {
     struct restore_point point;
     int64_t since_ms = image_backup_since_ms(controller->image);
-    if (since_ms && restore_point_parse(text, &point))
+
+    /* A report from before the backup was switched off and on again is about objects that are deleted. */
+    if (since_ms && restore_point_parse(text, &point) && point.examined_ms >= since_ms)
         controller_set_config(controller, RESOURCE_BACKUP, STR(""), STR(BACKUP_KEY_POINT), text);
 }
 

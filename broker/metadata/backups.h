@@ -41,7 +41,7 @@ enum cut_limit {
 struct restore_point {
     int64_t examined_ms;  /* 0: they have not been examined yet. */
     int64_t cut_ms;       /* The newest time to which all partitions can be restored; 0: there is none yet. */
-    int64_t covered_ms;   /* All partitions that have caught up once are uploaded until this time. */
+    int64_t covered_ms;   /* No restore cuts before this time, so what only an earlier cut needs may go. */
     int64_t bytes;        /* Of the batches in the store, tiered topics included. */
     int64_t uncovered;    /* Partitions whose uploads have never caught up. */
     enum cut_limit limit; /* With the partition below, unless it is LIMIT_CHECKPOINT. */

@@ -146,6 +146,10 @@ void backups_on_change(void *owner, struct partition *partition)
         work->settled_ms = backup_wall(work);
     work->newest_base_ms = newest_base_ms;
 
+    /* The next DeleteRecords may come before the next pass, and gets a wait of its own. */
+    if (!partition->backup->wanted_start)
+        work->purge_ms = 0;
+
     if (!work->coverage.samples.count)
         sample(work);
     backup_hold_compaction(work);

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-enum { MARGINS_IN_INTERVAL = 8, MARGIN_MS_MAX = 10000, INTERVALS_EXPECTED = 2 };
+enum { MARGINS_IN_INTERVAL = 8, MARGIN_MS_MAX = 10000, INTERVALS_EXPECTED = 2, HOLD_MS_MAX = 86400000 };
 
 bool image_is_tiered(const struct image *image, const struct topic *topic)
 {
@@ -302,6 +302,22 @@ static void name_limit(struct restore_point *point, enum cut_limit limit, const 
     point->index = index;
 }
 
+/*
+ * A restore goes back for a backup that has begun again, so the other partitions have to keep their bases.
+ * The wait is limited, as a backup may begin again all the time. cut_backups.c has the limit for retention.
+ */
+static void hold_deletions(const struct cut *cut, const struct cut_partition *known,
+                           struct restore_point *point)
+{
+    bool has_only_expired = !tier_segment_count(&known->entries.items[0].state->base.segments);
+    int64_t ms =
+        cut->cut_ms - (has_only_expired ? CUT_INTERVALS_RECENT * cut->stamp.interval_ms : HOLD_MS_MAX);
+
+    raise_to(&ms, 0);
+    if (ms < point->covered_ms)
+        point->covered_ms = ms;
+}
+
 struct restore_point cut_restore_point(const struct cut *cut)
 {
     const struct image *image = cut->settings.image;
@@ -323,6 +339,8 @@ struct restore_point cut_restore_point(const struct cut *cut)
 
             enum cut_limit limit =
                 cut_reason_to_pass_over(cut, topic) ? LIMIT_CHECKPOINT : obstacle_of(cut, known);
+            if (limit == LIMIT_NEW_BASE)
+                hold_deletions(cut, known, &point);
             if (limit == LIMIT_CHECKPOINT || point.limit == LIMIT_FIRST_UPLOAD)
                 continue;
             point.cut_ms = 0;

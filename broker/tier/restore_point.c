@@ -31,6 +31,8 @@ static void report_point(struct tiers *tiers)
     /* The last point stays restorable, as nothing is deleted that it needs. */
     if (!point.cut_ms || (point.uncovered && !last.cut_ms))
         point.cut_ms = last.cut_ms;
+    if (point.limit == LIMIT_NEW_BASE && point.covered_ms < point.cut_ms)
+        point.covered_ms = point.cut_ms;
     point.examined_ms = survey->stamp.written_ms;
 
     survey->unreported.size = 0;
