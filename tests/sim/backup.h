@@ -74,7 +74,7 @@ struct noted_log {
     VEC(size_t) open;                /* Those without a marker. */
     VEC(struct noted_start) starts;  /* The highest log start offset of any replica, whenever it rose. */
     struct map commits;              /* "GROUP TOPIC PARTITION" -> struct noted_commits */
-    int64_t restarted_ms;            /* When its backup last began again; 0: it never has. */
+    int64_t overtaken_ms;            /* When its backup last began again without a base; 0: it never has. */
 };
 
 struct backup_truth {

@@ -2,6 +2,8 @@
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup.h"
+#include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/tier.h"
@@ -148,6 +150,41 @@ static void check_branch(const struct restored_log *log)
     }
 }
 
+static bool is_same_batch(const struct record_batch *a, const struct record_batch *b, bool is_compacted)
+{
+    return batch_next_offset(a) == batch_next_offset(b) && a->leader_epoch == b->leader_epoch &&
+           a->producer_id == b->producer_id && (is_compacted || a->crc == b->crc);
+}
+
+/* For a partition without a single history. Its base may be of a replica that has compacted more or less. */
+static void compare_with_leader(const struct restored_log *log)
+{
+    const struct world *world = log->restoring->world;
+    const struct topic *topic = image_topic_by_id(brokers_image(world), log->place.topic_id);
+    const struct machine *machine = &world->machines[topic->partitions[log->place.index].leader];
+    const struct plog *local =
+        replicas_find(&broker_node(machine)->replicas, topic->id, log->place.index)->log;
+    bool is_compacted = local->config.compact || local->clean_offset > local->start_offset;
+    struct record_batch batch = {.base_offset = -1};
+    struct log_walk walk;
+    size_t at = 0;
+    if (log->known->end != local->end_offset || log->start > local->start_offset)
+        world_fail(world, "V2", "%s-%d is restored from %lld to %lld, and its leader has %lld to %lld",
+                   topic->name, log->place.index, (long long)log->start, (long long)log->known->end,
+                   (long long)local->start_offset, (long long)local->end_offset);
+
+    for (log_walk_init(&walk, machine, local, local->start_offset); log_walk_next(&walk);) {
+        while (batch.base_offset < walk.batch.base_offset && next_batch(log, &at, &batch))
+            continue;
+
+        bool is_found = batch.base_offset == walk.batch.base_offset;
+        bool may_differ = is_compacted || (batch.attributes & BATCH_CONTROL);
+        if (is_found ? !is_same_batch(&batch, &walk.batch, may_differ) : !is_compacted)
+            world_fail(world, "V1", "%s-%d is not restored with its leader's batch at %lld", topic->name,
+                       log->place.index, (long long)walk.batch.base_offset);
+    }
+}
+
 /* ---- what is not restored ---- */
 
 /* A tiered partition's start is the one in its newest checkpoint, or follows the segments that have expired.
@@ -254,6 +291,8 @@ void backup_check_records(const struct restored_log *log)
     struct world *world = log->restoring->world;
     if (unclean_is_at(world, log->place))
         check_branch(log);
+    if (!log->history && log->known->is_backup && log->restoring->demand == RESTORE_CAUGHT_UP)
+        compare_with_leader(log);
     if (!log->history || (log->known->end > log->history->end && truth_may_go_on(world, log->place)))
         return;
 

@@ -147,7 +147,7 @@ static void check_topics(const struct restoring *self)
     }
 }
 
-/* The point does not speak of topics that were switched since, or of a backup that had to begin again. */
+/* The point does not speak of topics that were switched since, or of a backup that deletions overtook. */
 static void check_point(const struct restoring *self)
 {
     const struct world *world = self->world;
@@ -163,8 +163,8 @@ static void check_point(const struct restoring *self)
                    (long long)cut->cut_ms);
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
-            bool has_restarted = backup_log_of(world, (struct place){topic->id, i})->restarted_ms >= point_ms;
-            if (known->is_doubtful && is_covered(known) && !has_restarted)
+            bool is_overtaken = backup_log_of(world, (struct place){topic->id, i})->overtaken_ms >= point_ms;
+            if (known->is_doubtful && is_covered(known) && !is_overtaken)
                 world_fail(world, "V9",
                            "the restore point is %lld, and %s-%d has no backup that fits the cut",
                            (long long)point_ms, topic->name, i);

@@ -169,8 +169,8 @@ static void note_state(const struct world *world, const struct meta_record *reco
     struct place place = {topic->id, (int32_t)strtol(key, NULL, 10)};
     struct backup_state old = image_backup_state(image, record->config.name, place.index);
     bool restarts = next.base.taken_ms != old.base.taken_ms && next.base.taken_ms != old.next.taken_ms;
-    if (restarts)
-        backup_log_of(world, place)->restarted_ms = world_wall_ms(world);
+    if (restarts && !tier_segment_count(&next.base.segments))
+        backup_log_of(world, place)->overtaken_ms = world_wall_ms(world);
 
     world_say(world, "%s-%s is backed up from %lld to %lld%s; base to %lld of %lld, next to %lld of %lld",
               topic->name, key, (long long)next.start, (long long)backup_end(&next), restarts ? ", anew" : "",
