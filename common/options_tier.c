@@ -30,6 +30,8 @@ const struct option tier_options[] = {
      .doc = "Random text of at least 32 characters that encrypts the credentials and configs in the remote store; a restore needs it. Once all brokers have had a key, only the value none allows clear text again."},
     {.name = "remote.backup.encryption.old.keys", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
      .doc = "Earlier values of remote.backup.encryption.key, separated by commas. They only decrypt."},
+    {.name = "remote.backup.shutdown.timeout.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "30000", .min = 1000, .max = 86400000,
+     .doc = "Longest time that a controlled shutdown uploads the last records of partitions that no other broker takes over."},
     {.name = "remote.log.segment.bytes", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "67108864", .min = 128, .max = 1073741824,
      .doc = "Largest remote segment. A larger local segment is uploaded in parts."},
     {.name = "remote.log.chunk.bytes", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1048576", .min = 64, .max = 16777216,

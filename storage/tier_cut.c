@@ -289,6 +289,7 @@ static enum err copy_batches(void *context, const struct buf *bytes)
 {
     struct copying *self = context;
     int64_t from = self->tail->is_backup ? self->access->state.start : 0;
+    int64_t copied = self->log->end_offset; /* Runs may overlap. */
     struct tier_tail *tail = self->tail;
     struct plog *log = self->log;
     struct record_batch batch;
@@ -298,7 +299,7 @@ static enum err copy_batches(void *context, const struct buf *bytes)
     for (size_t at = 0; !err && at < bytes->size; at += (size_t)batch.size) {
         if (batch_view(bytes->data + at, bytes->size - at, &batch)) {
             err = ERR_CORRUPT;
-        } else if (batch_next_offset(&batch) <= from) {
+        } else if (batch_next_offset(&batch) <= from || batch_next_offset(&batch) <= copied) {
             continue;
         } else if (must_abort(self, &batch, &marker)) {
             size_t start = out.size;
@@ -321,6 +322,14 @@ static enum err copy_batches(void *context, const struct buf *bytes)
     return err;
 }
 
+static bool is_committing(const struct tier_tail *tail, int64_t producer_id)
+{
+    for (size_t i = 0; i < tail->committing.count; i++)
+        if (tail->committing.items[i] == producer_id)
+            return true;
+    return false;
+}
+
 /* As many as have room for a marker below the offset `limit`. */
 static enum err abort_open(struct tier_tail *tail, struct plog *log, int64_t limit, int32_t leader_epoch)
 {
@@ -330,10 +339,11 @@ static enum err abort_open(struct tier_tail *tail, struct plog *log, int64_t lim
             producers_find(&log->producers, log->producers.open.items[i].producer_id);
         size_t start = out.size;
         int32_t coordinator_epoch = producer->coordinator_epoch > 0 ? producer->coordinator_epoch : 0;
-        txn_marker_write(producer->id, producer->epoch, (struct txn_marker){false, coordinator_epoch},
+        bool commits = limit == INT64_MAX && is_committing(tail, producer->id);
+        txn_marker_write(producer->id, producer->epoch, (struct txn_marker){commits, coordinator_epoch},
                          tail->cut_ms, &out);
         batch_stamp(out.data + start, log->end_offset + (int64_t)i, leader_epoch);
-        tail->aborted++;
+        tail->aborted += !commits;
     }
     enum err err = out.size ? append(tail, log, &out) : OK;
     buf_free(&out);

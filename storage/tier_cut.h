@@ -47,12 +47,15 @@ struct tier_cut {
 NODISCARD enum err tier_plan_cut(struct tier_access *access, struct tier_cut *cut);
 void tier_cut_free(struct tier_cut *cut);
 
+typedef VEC(int64_t) producer_list;
+
 struct tier_tail {
     struct tier_state kept;
     int64_t cut_ms;
-    int32_t leader_epoch; /* For the markers that are appended; above all in the segments. */
-    tier_runs later;      /* Borrowed. */
-    bool is_backup;       /* Nothing is kept in the store, and each run counts only from its `start` on. */
+    int32_t leader_epoch;     /* For the markers that are appended; above all in the segments. */
+    tier_runs later;          /* Borrowed. */
+    producer_list committing; /* Borrowed. Transactions of these that stay open are committed instead. */
+    bool is_backup; /* Nothing is kept in the store, and each run counts only from its `start` on. */
     /* The result: */
     int64_t aborted;  /* Transactions. */
     bool local_fault; /* The error is of the log, not of the store. */

@@ -125,6 +125,16 @@ void controller_review_backups(struct controller *controller)
               BACKUP_ENABLE);
 }
 
+void controller_remove_topic(struct controller *controller, const struct topic *topic)
+{
+    bool had_config = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), BACKUP_ENABLE);
+
+    controller_delete_remote(controller, topic);
+    controller_decide(controller, &(struct meta_record){.type = META_TOPIC_GONE, .topic.id = topic->id});
+    if (had_config)
+        controller_review_backups(controller);
+}
+
 /* ---- UpdateTier ---- */
 
 static void take_default(struct controller *controller, int32_t broker_id, bool is_enabled)

@@ -16,6 +16,9 @@ void controller_end_backup(struct controller *controller, struct str name);
  */
 void controller_review_backups(struct controller *controller);
 
+/* Deletes the topic, and has its objects in the store deleted. */
+void controller_remove_topic(struct controller *controller, const struct topic *topic);
+
 /* The backup's part of an UpdateTier, whose broker epoch is checked. */
 void controller_update_backups(struct controller *controller, const struct update_tier_request *request);
 

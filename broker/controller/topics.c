@@ -451,13 +451,7 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
     result->name = arena_str(arena, str_of(topic->name));
     result->topic_id = topic->id;
     log_event(controller->logger, LOG_INFO, "controller", "deleted a topic", "topic=%s", topic->name);
-    controller_delete_remote(controller, topic);
-    bool had_backup_config = image_config(controller->image, RESOURCE_TOPIC, result->name, BACKUP_ENABLE);
-    struct meta_record record = {.type = META_TOPIC_GONE};
-    record.topic.id = topic->id;
-    controller_decide(controller, &record);
-    if (had_backup_config)
-        controller_review_backups(controller);
+    controller_remove_topic(controller, topic);
     return KE_NONE;
 }
 

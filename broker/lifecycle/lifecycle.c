@@ -23,6 +23,7 @@ enum {
     CALL_TIMEOUT_MS = 4000,
     LEAVE_WITHOUT_WORD_MS = 4000,
     HAND_OVER_DELAY_MS_MAX = 1500,
+    CLOSING_MS = 10,
     PARTING_MS = 50
 };
 
@@ -162,9 +163,24 @@ static void amend_registration(struct registration *registration)
 /* ---- heartbeats ---- */
 
 /* Others have taken over. Clients that still wait here are told so before the disks get all attention. */
+/* The time that this takes does not count against the time for saving the logs. */
+static bool is_closed(struct registration *registration)
+{
+    int64_t now = env_now(registration->runtime->env);
+    if (registration->may_part(registration->owner)) {
+        registration->leaving_ms += registration->closing_ms ? now - registration->closing_ms : 0;
+        return true;
+    }
+
+    if (!registration->closing_ms)
+        registration->closing_ms = now + 1;
+    again_in(registration, CLOSING_MS);
+    return false;
+}
+
 static void finish(struct registration *registration)
 {
-    if (registration->parting || registration->runtime->state == NODE_STOPPED)
+    if (registration->parting || registration->runtime->state == NODE_STOPPED || !is_closed(registration))
         return;
     log_event(&registration->runtime->logger, LOG_INFO, "broker", "shutting down cleanly", "epoch=%lld",
               (long long)registration->replicas->broker_epoch);
@@ -239,7 +255,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     const struct broker_heartbeat_response *response = body;
     (void)arena;
     registration->reporting = false;
-    if (registration->runtime->state == NODE_STOPPED || registration->parting)
+    if (registration->runtime->state == NODE_STOPPED || registration->parting || registration->closing_ms)
         return;
     int16_t error = err ? KE_NETWORK_EXCEPTION : response->error_code;
     usage_on_response(&registration->usage, error ? -1 : response->usage_wanted);
@@ -261,6 +277,8 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     if (registration->runtime->state == NODE_LEAVING) {
         if (response->should_shut_down && registration->may_leave(registration->owner, true))
             finish(registration);
+        if (registration->closing_ms)
+            return;
     } else if (response->is_fenced) {
         registration->runtime->state = NODE_FENCED;
     } else {
@@ -375,7 +393,7 @@ static void on_timer(struct timer *timer)
         return;
     }
     if (registration->runtime->state == NODE_LEAVING &&
-        now - registration->leaving_ms > LEAVE_WITHOUT_WORD_MS) {
+        (registration->closing_ms || now - registration->leaving_ms > LEAVE_WITHOUT_WORD_MS)) {
         finish(registration); /* There is no controller to hand anything over. */
         return;
     }

@@ -23,6 +23,7 @@ struct registration {
     /* In a controlled shutdown: may it hand over its partitions, or with `ends` stop? Asked for a bounded
      * time. */
     bool (*may_leave)(void *owner, bool ends);
+    bool (*may_part)(void *owner); /* After that, with no more heartbeats. Asked until it says yes. */
     void *owner;
 
     int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */
@@ -38,6 +39,7 @@ struct registration {
     int16_t rejection;
     int64_t refusal_ms; /* A rejected registration is not logged again before this time. */
     int64_t leaving_ms; /* When it began to leave. */
+    int64_t closing_ms; /* Since when may_part() is asked; 0: it is not. */
     bool parting;       /* It may go; only its last words and its files are left. */
     struct internal_growth internal_growth;
 };

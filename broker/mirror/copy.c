@@ -223,8 +223,8 @@ void copy_free(struct mirror_copy *copy)
 bool copy_is_attached(const struct mirror_copy *copy)
 {
     const struct partition *partition = copy->partition;
-    return partition->mirror.phase == PHASE_COPYING && !partition_check_leader(partition, -1) &&
-           !partition_dir_failed(partition);
+    return partition->mirror.phase == PHASE_COPYING && !partition->replicas->is_frozen &&
+           !partition_check_leader(partition, -1) && !partition_dir_failed(partition);
 }
 
 bool copy_is_stopped(const struct mirror_copy *copy)

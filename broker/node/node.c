@@ -151,6 +151,12 @@ static bool may_leave(void *owner, bool ends)
     return tiers_stop(&node->tiers) >= (ends ? FINAL_DONE : FINAL_WRITING);
 }
 
+static bool may_part(void *owner)
+{
+    struct node *node = owner;
+    return closing_go_on(&node->tiers);
+}
+
 /* ---- the beginning ---- */
 
 static void wire_components(struct node *node)
@@ -192,6 +198,7 @@ static void wire_components(struct node *node)
                                                .quorum = &node->quorum,
                                                .on_running = on_running,
                                                .may_leave = may_leave,
+                                               .may_part = may_part,
                                                .owner = node};
 }
 

@@ -131,7 +131,8 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
 {
     *result =
         (struct append_result){.base_offset = -1, .append_time = -1, .start_offset = -1, .newcomer = -1};
-    int16_t error = partition_check_leader(partition, -1);
+    int16_t error =
+        partition->replicas->is_frozen ? KE_NOT_LEADER_OR_FOLLOWER : partition_check_leader(partition, -1);
     if (error)
         return error;
     if (partition->mirror.phase != PHASE_LOCAL && !how->promotes)

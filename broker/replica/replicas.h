@@ -114,6 +114,7 @@ struct replicas {
     int64_t leapt_ms;              /* ...and since when it is not, plus one; 0: it is. */
     _Atomic bool wall_known;
     bool wall_compared;   /* With that of the controller. */
+    bool is_frozen;       /* No log grows any more: see tier/closing.h. Set with all loops paused. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
     bool logs_untold;     /* The controller wants to know how a log ends: meta_needs_logs(). */

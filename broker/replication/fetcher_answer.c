@@ -130,7 +130,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }
-    if (needs_whole_log(partition, answer)) {
+    if (needs_whole_log(partition, answer) || partition->replicas->is_frozen) {
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }

@@ -147,6 +147,13 @@ static bool is_of_other_generation(const struct backup_work *work)
     return false;
 }
 
+bool backup_is_continued(const struct backup_work *work)
+{
+    const struct partition_figures figures = partition_figures(work->partition);
+    return !work->must_restart && !has_diverged(work) && !is_overtaken(work, &figures) &&
+           !is_of_other_generation(work);
+}
+
 static void examine(struct backup_work *work, const struct partition_figures *figures)
 {
     const struct partition *partition = work->partition;

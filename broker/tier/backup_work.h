@@ -121,6 +121,7 @@ void backup_propose(struct backup_work *work, struct backup_state next);
 bool backup_may_have_task(struct backup_work *work, const struct partition_figures *figures);
 /* Its loop is paused. It may propose a state that needs no job. true: it has filled in the task. */
 bool backup_plan(struct backup_work *work, struct backup_task *task);
+bool backup_is_continued(const struct backup_work *work); /* By the local log, also of a follower. */
 void backup_finish_draft(struct backup_work *work);
 void backup_drop_draft(struct backup_work *work);
 

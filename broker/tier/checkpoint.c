@@ -14,7 +14,7 @@ enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, CRC_BYTES = 4 };
 enum { SCHEMAS_VERSION = 2 };
 /* Of a state that ends with sections, each an int8 and a text. It needs CAIRN_BACKUP. */
 enum { SECTIONS_VERSION = 3 };
-enum section { SECTION_BACKUPS = 1, SECTION_SHARES = 2 };
+enum section { SECTION_BACKUPS = 1, SECTION_SHARES = 2, SECTION_CLOSING = 3 };
 
 static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal", ".schemas"};
 
@@ -158,6 +158,27 @@ static void put_shares(struct buf *out, const struct tier_checkpoint *checkpoint
         put_groups(out, &checkpoint->shares.items[i]);
 }
 
+static void put_closing(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    buf_put_u64(out, (uint64_t)checkpoint->broker_epoch);
+    for (size_t i = 0; i < checkpoint->tails.count; i++) {
+        const struct checkpoint_tail *tail = &checkpoint->tails.items[i];
+        buf_put(out, &tail->topic_id, sizeof tail->topic_id);
+        buf_put_u32(out, (uint32_t)tail->index);
+        buf_put_u32(out, (uint32_t)tail->last_epoch);
+        buf_put_u64(out, (uint64_t)tail->start);
+        buf_put_u64(out, (uint64_t)tail->end);
+        buf_put_u8(out, tail->is_whole_log);
+        put_text(out,
+                 (struct str){(const char *)tail->committing.at, (int32_t)cursor_left(&tail->committing)});
+
+        size_t start = out->size;
+        buf_put_u32(out, 0);
+        tier_state_print(&tail->segments, out);
+        set_size(out, start);
+    }
+}
+
 static void put_section(struct buf *out, const struct tier_checkpoint *checkpoint, enum section section,
                         void (*put)(struct buf *out, const struct tier_checkpoint *checkpoint))
 {
@@ -170,7 +191,7 @@ static void put_section(struct buf *out, const struct tier_checkpoint *checkpoin
 
 static bool has_sections(const struct tier_checkpoint *checkpoint)
 {
-    return checkpoint->shares.count > 0 || checkpoint->backups.count > 0;
+    return checkpoint->is_closing || checkpoint->shares.count > 0 || checkpoint->backups.count > 0;
 }
 
 static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
@@ -191,6 +212,8 @@ static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
         put_section(out, checkpoint, SECTION_BACKUPS, put_backups);
     if (checkpoint->shares.count)
         put_section(out, checkpoint, SECTION_SHARES, put_shares);
+    if (checkpoint->is_closing)
+        put_section(out, checkpoint, SECTION_CLOSING, put_closing);
 }
 
 void checkpoint_put_schema_record(struct buf *out, struct str key, struct str value)
@@ -361,6 +384,26 @@ static void take_shares(struct cursor *in, struct tier_checkpoint *checkpoint)
         take_groups(in, vec_add(&checkpoint->shares));
 }
 
+static void take_closing(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    checkpoint->is_closing = true;
+    checkpoint->broker_epoch = take_number(in, -1);
+    while (cursor_left(in) && !in->bad) {
+        struct checkpoint_tail *tail = vec_add(&checkpoint->tails);
+        tail->topic_id = take_id(in);
+        tail->index = take_index(in);
+        tail->last_epoch = (int32_t)cursor_u32(in);
+        tail->start = take_number(in, 0);
+        tail->end = take_number(in, 0);
+        tail->is_whole_log = cursor_u8(in) != 0;
+
+        struct str producers = take_text(in);
+        struct str segments = take_text(in);
+        tail->committing = cursor_of(producers.data, (size_t)producers.size);
+        in->bad |= producers.size % sizeof(int64_t) != 0 || !tier_state_parse(segments, &tail->segments);
+    }
+}
+
 static enum err take_sections(struct cursor *in, struct tier_checkpoint *checkpoint)
 {
     while (cursor_left(in) && !in->bad) {
@@ -373,6 +416,7 @@ static enum err take_sections(struct cursor *in, struct tier_checkpoint *checkpo
         switch (section) {
         case SECTION_BACKUPS: take_backups(&content, checkpoint); break;
         case SECTION_SHARES: take_shares(&content, checkpoint); break;
+        case SECTION_CLOSING: take_closing(&content, checkpoint); break;
         default: return ERR_UNSUPPORTED;
         }
         in->bad |= content.bad || cursor_left(&content);
@@ -470,6 +514,7 @@ void checkpoint_free(struct tier_checkpoint *checkpoint)
     vec_free(&checkpoint->groups);
     vec_free(&checkpoint->shares);
     vec_free(&checkpoint->backups);
+    vec_free(&checkpoint->tails);
     vec_free(&checkpoint->partitions);
     vec_free(&checkpoint->topics);
     image_free(checkpoint->image);

@@ -66,6 +66,18 @@ struct checkpoint_backup { /* A partition that is backed up. */
     struct backup_state state;
 };
 
+#define CLOSING_TXN_TOPIC "__transaction_state"
+
+struct checkpoint_tail { /* What a broker had of a partition when it stopped: see closing.h. */
+    struct uuid topic_id;
+    int32_t index;
+    int32_t last_epoch; /* Of its last batch; -1: none. */
+    int64_t start, end;
+    bool is_whole_log;          /* The segments replace the backup, which the log did not continue. */
+    struct tier_state segments; /* From the end of the backup or the remote segments on. */
+    struct cursor committing;   /* Of CLOSING_TXN_TOPIC: int64 producer ids whose commit is decided. */
+};
+
 struct checkpoint_offset {
     struct str group, metadata;
     struct uuid topic_id;
@@ -87,7 +99,11 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;
     VEC(struct checkpoint_backup) backups;
-    VEC(struct checkpoint_groups) shares; /* Share groups' start offsets, by partition of their state topic. */
+    bool is_closing; /* The last state of the process with this broker epoch. Only it has tails. */
+    int64_t broker_epoch;
+    VEC(struct checkpoint_tail) tails;
+    VEC(struct checkpoint_groups)
+    shares; /* Share groups' start offsets, by partition of their state topic. */
     /*
      * The ids of the objects that are current as of the stamp; 0: none. A renewal names any kind. Metadata
      * and state name the schemas, since they advance the cut even if their round ends before its renewal.

@@ -252,6 +252,7 @@ static void start_writing(struct tiers *tiers)
     add_groups(tiers, &state);
     checkpoint_add_shares(tiers->coordinators, image, &state);
     backups_add_entries(tiers, &state);
+    closing_add_tails(tiers, &state);
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
@@ -466,6 +467,18 @@ enum final_checkpoint checkpoints_finish(struct tiers *tiers)
     self->asked_final = true;
     start_writing(tiers);
     return self->final;
+}
+
+bool checkpoints_write_closing(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    verify(self->final == FINAL_DONE);
+    if (!may_write(tiers) || !loops_try_pause(tiers->loops, ALL_LOOPS))
+        return false;
+
+    self->has_final = false;
+    start_writing(tiers);
+    return true;
 }
 
 void checkpoints_log_end(const struct tiers *tiers)

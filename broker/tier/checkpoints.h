@@ -67,7 +67,8 @@ void checkpoints_sample(struct tier_work *work); /* Its loop is paused. */
  */
 bool checkpoints_require(struct tier_work *work);
 enum final_checkpoint checkpoints_finish(struct tiers *tiers); /* See tiers_stop(). */
-void checkpoints_log_end(const struct tiers *tiers);           /* As the process ends. */
+bool checkpoints_write_closing(struct tiers *tiers); /* After the final round, one more. false: not yet. */
+void checkpoints_log_end(const struct tiers *tiers); /* As the process ends. */
 void checkpoints_free(struct tiers *tiers);
 void checkpoints_check(const struct tiers *tiers);
 

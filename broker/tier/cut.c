@@ -202,36 +202,41 @@ static bool has_caught_up(const struct cut_partition *known)
 
 static void limit_by_topic(struct cut *cut, const struct topic *topic, int64_t *covered_ms)
 {
-    const char *reason = cut_reason_to_pass_over(cut, topic);
+    bool has_part = !cut_reason_to_pass_over(cut, topic);
     struct cut_partition *known;
+    for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
+        if (known->entries.count)
+            qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
+
+        /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
+        int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
+        if (has_part && until_ms && until_ms < *covered_ms) {
+            *covered_ms = until_ms;
+            cut->slowest = topic;
+            cut->slowest_index = i;
+        }
+    }
+}
+
+static void note_topic(struct cut *cut, const struct topic *topic)
+{
+    const char *reason = cut_reason_to_pass_over(cut, topic);
+    const struct cut_partition *known;
     if (reason)
         vec_push(&cut->notes,
                  arena_printf(&cut->arena, "topic %s %s, so it may lack its part of a transaction",
                               topic->name, reason)
                      .data);
 
-    for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
-        if (known->entries.count)
-            qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
-        if (reason)
+    for (int32_t i = 0; !reason && !cut->is_shut_down && (known = cut_partition_of(cut, topic->id, i)); i++) {
+        if (has_caught_up(known))
             continue;
-
-        cut->uncovered += !has_caught_up(known);
-        if (!has_caught_up(known))
-            vec_push(&cut->notes,
-                     arena_printf(&cut->arena,
-                                  "the uploads of %s-%d had not caught up in any checkpoint, so it "
-                                  "may lack older records, and its part of a transaction",
-                                  topic->name, i)
-                         .data);
-
-        /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
-        int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
-        if (until_ms && until_ms < *covered_ms) {
-            *covered_ms = until_ms;
-            cut->slowest = topic;
-            cut->slowest_index = i;
-        }
+        cut->uncovered++;
+        vec_push(&cut->notes, arena_printf(&cut->arena,
+                                           "the uploads of %s-%d had not caught up in any checkpoint, so it "
+                                           "may lack older records, and its part of a transaction",
+                                           topic->name, i)
+                                  .data);
     }
 }
 
@@ -258,6 +263,17 @@ static void note_delay(struct cut *cut)
     vec_push(&cut->notes, text.data);
 }
 
+void cut_note_coverage(struct cut *cut)
+{
+    const struct topic *topic;
+    cut->uncovered = 0;
+
+    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
+        if (cut_partition_of(cut, topic->id, 0))
+            note_topic(cut, topic);
+    note_delay(cut);
+}
+
 void cut_choose_time(struct cut *cut)
 {
     const struct topic *topic;
@@ -270,7 +286,9 @@ void cut_choose_time(struct cut *cut)
 
     cut->cut_ms = covered_ms - cut_margin(cut);
     raise_to(&cut->cut_ms, 0);
-    note_delay(cut);
+    if (cut->set->metadata)
+        cut_take_closings(cut);
+    cut_note_coverage(cut);
 }
 
 /* ---- the restore point ---- */
@@ -289,6 +307,8 @@ static bool has_fitting_backup(const struct cut *cut, const struct cut_partition
 /* What keeps the partition from being restored to the cut; LIMIT_CHECKPOINT: nothing does. */
 static enum cut_limit obstacle_of(const struct cut *cut, const struct cut_partition *known)
 {
+    if (cut->is_shut_down)
+        return LIMIT_CHECKPOINT;
     if (!has_caught_up(known))
         return known->untiered_ms ? LIMIT_CHECKPOINT : LIMIT_FIRST_UPLOAD;
     return known->is_backup && !has_fitting_backup(cut, known) ? LIMIT_NEW_BASE : LIMIT_CHECKPOINT;
@@ -361,6 +381,7 @@ void cut_free(struct cut *cut)
             vec_free(&known->runs);
         }
 
+    vec_free(&cut->committing);
     vec_free(&cut->notes);
     map_free(&cut->topics);
     arena_free(&cut->arena);

@@ -4,6 +4,7 @@
  *     cut.c           the time, by the checkpoints alone
  *     cut_segments.c  each partition's segments, by what the store has; that may move the time back
  *     cut_backups.c   the same for a partition with a backup
+ *     cut_closings.c  the last uploads of a cluster that was shut down
  *     cut_offsets.c   the group offsets in the backup of __consumer_offsets
  *
  * THE CUT is the earliest time that any partition is covered until (coverage.h), less a margin, as the
@@ -36,9 +37,10 @@ struct cut_partition { /* One that is tiered or backed up. */
     int64_t covered_ms;  /* As its leaders report it. */
     int64_t untiered_ms; /* When it was not uploaded yet, if that was recent. */
 
-    struct tier_state state;          /* These two are of a tiered one. */
-    int64_t metadata_offset;          /* That the state is of. */
-    VEC(struct backup_entry) entries; /* Of a backup: the latest coverage first. */
+    struct tier_state state;            /* These two are of a tiered one. */
+    int64_t metadata_offset;            /* That the state is of. */
+    VEC(struct backup_entry) entries;   /* Of a backup: the latest coverage first. */
+    const struct checkpoint_tail *tail; /* NULL: none counts. */
 
     /* The result of cut_plan(): */
     struct tier_cut segments; /* Its remote segments, or its backup's log. */
@@ -65,8 +67,12 @@ struct cut {
     int64_t uncovered;           /* Partitions whose uploads have not caught up in any checkpoint. */
     const struct topic *slowest; /* With the next, it has the earliest coverage; NULL: none has. */
     int32_t slowest_index;
-    int32_t leader_epoch;    /* The highest in any restored segment. */
-    VEC(const char *) notes; /* For the operator. They live in the arena. */
+    int32_t leader_epoch;     /* The highest in any restored segment. */
+    bool is_shut_down;        /* The cut is after a controlled shutdown, and so leaves nothing out. */
+    int64_t closed_ms;        /* When the last broker stopped. */
+    int64_t running_cut_ms;   /* The cut without that shutdown. */
+    producer_list committing; /* Their open transactions are committed instead of aborted. */
+    VEC(const char *) notes;  /* For the operator. They live in the arena. */
 };
 
 /* Within so much the brokers' clocks must agree. */
@@ -98,6 +104,10 @@ int64_t cut_margin(const struct cut *cut);
 /* NULL: the topic's transactions are cut like all others. */
 const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *topic);
 bool cut_base_fits(const struct cut *cut, const struct backup_base *base, int64_t cut_ms);
+void cut_note_coverage(struct cut *cut); /* Adds the notes on what holds a cut back, or is left out of it. */
+void cut_take_closings(struct cut *cut);
+/* Appends the partition's tail to its runs. *is_whole: they then have all that its broker had. */
+NODISCARD enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, bool *is_whole);
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs);
 /* Chooses for cut->cut_ms. If only an earlier cut has a backup that fits, it lowers *whole_ms to that. */
 NODISCARD enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_access *access,

@@ -19,6 +19,7 @@ struct choosing {
     struct cut_partition *known;
     struct tier_access *access;
     bool needs_indexes; /* Its batches are read by cut_group_offsets(). */
+    bool is_closed;     /* All that was deleted before the shutdown stays deleted. */
     VEC(struct lost_part) lost;
 };
 
@@ -33,6 +34,8 @@ static int64_t start_at_cut(const struct choosing *self, const struct backup_opt
 {
     const struct backup_base *base = option->base;
     int64_t start = tier_segment_count(&base->segments) ? base->segments.start : base->end;
+    if (self->is_closed)
+        return option->state->start > start ? option->state->start : start;
 
     for (size_t i = 0; i < self->known->entries.count; i++) {
         const struct backup_state *state = self->known->entries.items[i].state;
@@ -183,6 +186,22 @@ static enum err choose_newest(struct choosing *self, int64_t cut_ms)
     return plan_option(self, &option, &lost);
 }
 
+/* The partition as its last broker had it: the newest state of the metadata, or the tail alone. */
+static enum err choose_closed(struct choosing *self, bool *found)
+{
+    const struct checkpoint_tail *tail = self->known->tail;
+    struct backup_state *state = arena_alloc(&self->cut->arena, sizeof *state);
+    const struct topic *topic = image_topic_by_id(self->cut->settings.image, tail->topic_id);
+
+    *state = image_backup_state(self->cut->settings.image, str_of(topic->name), tail->index);
+    if (tail->is_whole_log)
+        *state = (struct backup_state){.base = {.segments = tail->segments, .end = tail->end}};
+    state->start = tail->start > state->start ? tail->start : state->start;
+
+    self->is_closed = true;
+    return try_entry(self, &(struct backup_entry){.state = state}, INT64_MAX, found);
+}
+
 enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_access *access, int64_t *whole_ms)
 {
     struct cut_partition *known = cut_partition_of(cut, topic->id, access->place.index);
@@ -193,8 +212,15 @@ enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_acce
     bool has_part = !cut_reason_to_pass_over(cut, topic);
     bool found = false;
 
-    enum err err = has_part ? choose_fitting(&self, whole_ms, &found) : OK;
+    enum err err = OK;
+    if (known->tail && (cut->is_shut_down || !has_part))
+        err = choose_closed(&self, &found);
+    else if (has_part)
+        err = choose_fitting(&self, whole_ms, &found);
+
     known->is_doubtful = has_part && !found;
+    if (!err && !found && known->tail && known->tail->is_whole_log)
+        err = choose_closed(&self, &found);
     if (!err && !found)
         err = choose_newest(&self, has_part ? cut->cut_ms : INT64_MAX);
 

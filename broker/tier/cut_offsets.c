@@ -157,12 +157,14 @@ static void add_offset(struct cut *cut, const struct commit *commit, struct chec
     arena_free(&arena);
 }
 
-/* Transactions that are still open are aborted. */
+/* Transactions that are still open are aborted, unless their commit was decided. */
 static void finish(struct replaying *self, struct checkpoint_groups *out)
 {
     commit_list *pending;
     struct commit *commit;
 
+    for (size_t i = 0; i < self->cut->committing.count; i++)
+        end_transaction(self, self->cut->committing.items[i], true);
     for (size_t at = 0; map_next(&self->pending, &at, &pending);) {
         for (size_t i = 0; i < pending->count; i++)
             commit_free(&pending->items[i]);

@@ -94,6 +94,9 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
     known->start = segments->kept.start;
     known->end = segments->end;
 
+    int32_t epoch = access->state.head.last_epoch;
+    cut->leader_epoch = epoch > cut->leader_epoch ? epoch : cut->leader_epoch;
+
     /* With a backup, other topics may have the results of the lost records even without a transaction here.
      */
     bool lacks_input = image_backup_since_ms(image) && segments->end < known->state.head.end;
@@ -101,6 +104,26 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
     if (!err && moves_cut && !cut_reason_to_pass_over(cut, topic))
         move_back(cut, covered_without_newest(cut, known), whole_ms);
     return err;
+}
+
+static enum err add_tail(struct cut *cut, const struct topic *topic, struct tier_access *access,
+                         int64_t *whole_ms)
+{
+    struct cut_partition *known = cut_partition_of(cut, topic->id, access->place.index);
+    bool is_whole;
+    enum err err = cut_add_tail(known, access, &is_whole);
+    if (err || !cut->is_shut_down || (is_whole && !known->is_doubtful) || cut_reason_to_pass_over(cut, topic))
+        return err;
+
+    if (*whole_ms == cut->cut_ms)
+        vec_push(&cut->notes,
+                 arena_printf(&cut->arena,
+                              CUT_MISSING "an object that %s-%d needs up to the shutdown, so the cut "
+                                          "is before that",
+                              topic->name, access->place.index)
+                     .data);
+    *whole_ms = cut->running_cut_ms < *whole_ms ? cut->running_cut_ms : *whole_ms;
+    return OK;
 }
 
 static enum err cut_topic(struct cut *cut, struct store *store, const struct topic *topic, int64_t *whole_ms,
@@ -116,13 +139,13 @@ static enum err cut_topic(struct cut *cut, struct store *store, const struct top
         known->runs.count = 0;
         err = known->is_backup ? cut_backup(cut, topic, &access, whole_ms)
                                : cut_tiered(cut, topic, &access, whole_ms);
+        if (!err)
+            err = add_tail(cut, topic, &access, whole_ms);
         if (err && access.why.size)
             buf_put(why, access.why.data, access.why.size);
 
-        int32_t epoch = access.state.head.last_epoch;
-        if (known->runs.count && vec_last(&known->runs).head.last_epoch > epoch)
-            epoch = vec_last(&known->runs).head.last_epoch;
-        cut->leader_epoch = epoch > cut->leader_epoch ? epoch : cut->leader_epoch;
+        if (known->runs.count && vec_last(&known->runs).head.last_epoch > cut->leader_epoch)
+            cut->leader_epoch = vec_last(&known->runs).head.last_epoch;
         tier_access_free(&access);
     }
 
@@ -173,6 +196,14 @@ static void add_notes(struct cut *cut, int64_t chosen_ms)
             note_backup(cut, topic, i);
 }
 
+static void give_up_shutdown(struct cut *cut)
+{
+    cut->is_shut_down = false;
+    cut->committing.count = 0;
+    cut->cut_ms = cut->cut_ms < cut->running_cut_ms ? cut->cut_ms : cut->running_cut_ms;
+    cut_note_coverage(cut);
+}
+
 /* Where a partition lacks its newest segments, their transactions have to be aborted in the others too. */
 enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
 {
@@ -183,6 +214,10 @@ enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
 
     do {
         cut->cut_ms = whole_ms;
+        if (cut->is_shut_down && whole_ms < chosen_ms)
+            give_up_shutdown(cut);
+
+        whole_ms = cut->cut_ms;
         for (size_t at = 0; !err && map_next(&cut->settings.image->topics, &at, &topic);)
             err = cut_topic(cut, store, topic, &whole_ms, why);
     } while (!err && whole_ms < cut->cut_ms);

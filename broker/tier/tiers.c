@@ -256,6 +256,7 @@ void tiers_init(struct tiers *tiers)
     list_init(&tiers->searches);
     list_init(&tiers->readbacks);
     backups_init(tiers);
+    closing_init(tiers);
     tiers_configure(tiers);
 }
 
@@ -365,6 +366,7 @@ void tiers_free(struct tiers *tiers)
     deletions_free(tiers);
     checkpoints_free(tiers);
     backups_free(tiers);
+    closing_free(tiers);
     fence_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
@@ -383,6 +385,7 @@ void tiers_check(const struct tiers *tiers)
     checkpoints_check(tiers);
     fence_check(tiers);
     backups_check(tiers);
+    closing_check(tiers);
     list_each(&tiers->all, link) {
         const struct tier_work *work = container_of(link, struct tier_work, in_all);
         const struct partition *partition = work->partition;

@@ -13,6 +13,7 @@
  *     search.c    ListOffsets by time
  *     checkpoints.h  what `cairn restore` needs besides the segments
  *     backups.h   the backup of partitions that are not tiered
+ *     closing.h   the last uploads of a controlled shutdown
  *     cut.h       what a restore makes of the checkpoints
  *
  * ORDER. Upload, commit in the metadata, read back, and only then delete locally. Retention commits the new
@@ -32,6 +33,7 @@
 #include "broker/replica/traffic.h"
 #include "broker/tier/backups.h"
 #include "broker/tier/checkpoints.h"
+#include "broker/tier/closing.h"
 #include "broker/tier/fence.h"
 #include "protocol/tier_stuck.h"
 #include "storage/tier.h"
@@ -115,6 +117,7 @@ struct tiers {
 
     struct checkpoints checkpoints;
     struct backups backups;
+    struct closing closing;
     struct list searches;
     struct tier_slots search_slots;
 

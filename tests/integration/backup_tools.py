@@ -92,6 +92,7 @@ class Counter(threading.Thread):
     def __init__(self, cluster, inputs=5000):
         super().__init__(daemon=True)
         self.cluster, self.inputs, self.done, self.lost = cluster, inputs, 0, False
+        self.expects_outage = False  # An error then ends it.
         cluster.create("input")
         cluster.create("counts", 3, **COMPACTED)
         produce(cluster, "input", [(None, str(number)) for number in range(inputs)])
@@ -107,7 +108,8 @@ class Counter(threading.Thread):
             try:
                 return call(*arguments, 0.5)
             except confluent_kafka.KafkaException as error:
-                assert self.lost or error.args[0].retriable(), error
+                assert self.lost or self.expects_outage or error.args[0].retriable(), error
+                self.lost |= not error.args[0].retriable()
 
     def run(self):
         self.patiently(self.producer.init_transactions)
@@ -122,7 +124,7 @@ class Counter(threading.Thread):
             self.patiently(self.producer.abort_transaction if aborts else self.producer.commit_transaction)
 
             self.done += not aborts and not self.lost
-            if attempt % 20 == 0 and not self.lost:
+            if attempt % 20 == 0 and not self.lost and not self.expects_outage:
                 delete_records(self.cluster, "input", self.done)
 
     def stop(self):

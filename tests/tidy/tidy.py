@@ -65,7 +65,7 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
-    "broker/tier": QUORUM | broker("coordinator", "group", "registry", "share"),
+    "broker/tier": QUORUM | broker("coordinator", "group", "registry", "share", "txn"),
     "broker/registry": QUORUM,
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/operations": DATA | broker("group", "sasl"),

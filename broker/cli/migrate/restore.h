@@ -59,8 +59,10 @@ struct restore_plan {
     int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
     struct import_plan metadata;   /* With what differs from the source. */
     struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
-    bool has_gaps;    /* A partition has several entries in `locals`, one after another: see tier_runs. */
-    bool has_backups; /* The same holds for those that are backed up, which are copied whole. */
+    bool has_gaps;     /* A partition has several entries in `locals`, one after another: see tier_runs. */
+    bool has_backups;  /* The same holds for those that are backed up, which are copied whole. */
+    bool is_shut_down; /* These two as in struct cut, and only with backups. */
+    producer_list committing;
     struct tier_checkpoint schemas; /* What goes into _schemas, if its kind is CHECKPOINT_SCHEMAS. */
     struct buf bytes;               /* All of it, encoded. */
 };

@@ -43,7 +43,6 @@ static void add_partition(struct restore_draft *draft, const struct topic *topic
     char key[TIER_INDEX_KEY];
 
     if (known->is_backup) {
-        plan->has_backups = true;
         restore_image_set(draft->image, RESOURCE_BACKUP, topic->name, tier_index_key(index, key).data, NULL);
     } else {
         plan->has_gaps |= known->segments.later.count > 0;
@@ -81,6 +80,10 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
 
     draft->plan.cut_ms = cut->cut_ms;
     draft->plan.leader_epoch = cut->leader_epoch;
+    draft->plan.has_backups = image_backup_since_ms(cut->settings.image) > 0;
+    draft->plan.is_shut_down = cut->is_shut_down;
+    for (size_t i = 0; i < cut->committing.count; i++)
+        vec_push(&draft->plan.committing, cut->committing.items[i]);
     for (size_t i = 0; i < cut->notes.count; i++)
         findings_differ(&draft->findings, "%s", cut->notes.items[i]);
 

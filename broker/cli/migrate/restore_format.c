@@ -12,6 +12,7 @@ void restore_plan_free(struct restore_plan *plan)
     import_plan_free(&plan->metadata);
     checkpoint_free(&plan->locals);
     checkpoint_free(&plan->schemas);
+    vec_free(&plan->committing);
     buf_free(&plan->bytes);
     *plan = (struct restore_plan){0};
 }
@@ -43,6 +44,24 @@ static enum err take_checkpoint(struct cursor *in, struct tier_checkpoint *check
     return in->bad ? ERR_CORRUPT : checkpoint_decode(bytes, size, checkpoint);
 }
 
+static void put_backup_part(struct buf *out, const struct restore_plan *plan)
+{
+    buf_put_u8(out, plan->is_shut_down);
+    buf_put_u32(out, (uint32_t)plan->committing.count);
+    for (size_t i = 0; i < plan->committing.count; i++)
+        buf_put_u64(out, (uint64_t)plan->committing.items[i]);
+    buf_put_u8(out, plan->schemas.kind == CHECKPOINT_SCHEMAS);
+}
+
+/* Returns whether schemas follow. */
+static bool take_backup_part(struct cursor *in, struct restore_plan *plan)
+{
+    plan->is_shut_down = cursor_u8(in) != 0;
+    for (uint32_t left = cursor_u32(in); left > 0 && !in->bad; left--)
+        vec_push(&plan->committing, (int64_t)cursor_u64(in));
+    return cursor_u8(in) != 0;
+}
+
 void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
 {
     buf_put_u32(out, PLAN_MAGIC);
@@ -54,7 +73,7 @@ void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
     buf_put_u32(out, (uint32_t)plan->leader_epoch);
     put_checkpoint(out, &plan->locals);
     if (plan->has_backups)
-        buf_put_u8(out, plan->schemas.kind == CHECKPOINT_SCHEMAS);
+        put_backup_part(out, plan);
     if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
         put_checkpoint(out, &plan->schemas);
     import_plan_encode(&plan->metadata, out);
@@ -79,7 +98,7 @@ enum err restore_plan_decode(struct restore_plan *plan)
     plan->cut_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
     plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
     enum err err = take_checkpoint(&in, &plan->locals);
-    bool has_schemas = plan->has_backups ? cursor_u8(&in) != 0 : version == PLAN_VERSION_SCHEMAS;
+    bool has_schemas = plan->has_backups ? take_backup_part(&in, plan) : version == PLAN_VERSION_SCHEMAS;
     if (!err && has_schemas)
         err = take_checkpoint(&in, &plan->schemas);
     struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};

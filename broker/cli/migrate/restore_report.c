@@ -89,14 +89,15 @@ static void print_json(const struct restore *restore, const struct restore_plan 
                  "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
                  "tiered_topics bytes configs acls users group_offsets local_partitions "
                  "local_bytes aborted_transactions empty_topics differences refusals missing not_examined "
-                 "backed_up_topics");
-    const int64_t numbers[] = {plan->cut_ms,        restore->now_ms - plan->cut_ms,
-                               plan->made_ms,       totals->topics,
-                               totals->tiered,      totals->bytes,
-                               totals->configs,     image ? image->acls.count : 0,
-                               totals->users,       totals->offsets,
-                               restore->tail_count, restore->tail_bytes,
-                               restore->aborted};
+                 "backed_up_topics shut_down");
+    const int64_t numbers[] = {
+        plan->cut_ms,        restore->now_ms > plan->cut_ms ? restore->now_ms - plan->cut_ms : 0,
+        plan->made_ms,       totals->topics,
+        totals->tiered,      totals->bytes,
+        totals->configs,     image ? image->acls.count : 0,
+        totals->users,       totals->offsets,
+        restore->tail_count, restore->tail_bytes,
+        restore->aborted};
     table_text(&table, str_of(image ? image->cluster_id : NULL));
     put_generation(&table, plan, plan->source_generation);
     put_generation(&table, plan, plan->generation);
@@ -114,6 +115,7 @@ static void print_json(const struct restore *restore, const struct restore_plan 
         table_int(&table, totals->backed_up);
     else
         table_text(&table, STR_NULL);
+    table_bool(&table, plan->is_shut_down);
     table_print(&table);
 }
 
@@ -126,10 +128,16 @@ static void print_cut(const struct restore *restore, const struct totals *totals
         printf("%lld h ", seconds / 3600);
     if (seconds >= 60)
         printf("%lld min ", seconds / 60 % 60);
-    printf(
-        "%lld s ago\n                 %s; later transactions are aborted.\n", seconds > 0 ? seconds % 60 : 0,
-        totals->missing.count ? "The store is INCOMPLETE, as the notes say"
-                              : "The store lists all segments from before it, unless a note says otherwise");
+    printf("%lld s ago\n                 ", seconds > 0 ? seconds % 60 : 0);
+
+    if (restore->plan.is_shut_down && !totals->missing.count)
+        printf("The cluster was shut down, and the store lists all its records, unless a note says "
+               "otherwise.\n");
+    else
+        printf("%s; later transactions are aborted.\n",
+               totals->missing.count
+                   ? "The store is INCOMPLETE, as the notes say"
+                   : "The store lists all segments from before it, unless a note says otherwise");
 }
 
 static void print_text(const struct restore *restore, const struct totals *totals)

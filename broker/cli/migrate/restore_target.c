@@ -232,6 +232,7 @@ static bool write_tail(struct restore *restore, struct target *target,
         .kept = image_tier_state(plan->metadata.image, str_of(local.topic->name), entry->index),
         .cut_ms = plan->cut_ms,
         .leader_epoch = plan->leader_epoch,
+        .committing = plan->committing,
         .is_backup = image_is_backed_up(plan->metadata.image, str_of(local.topic->name))};
     struct tier_access access;
     tier_place_cluster(&place, plan->metadata.image->cluster_id);
