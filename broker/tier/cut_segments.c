@@ -112,6 +112,11 @@ static enum err add_tail(struct cut *cut, const struct topic *topic, struct tier
     struct cut_partition *known = cut_partition_of(cut, topic->id, access->place.index);
     bool is_whole;
     enum err err = cut_add_tail(known, access, &is_whole);
+
+    /* Tails, and bases that were being uploaded, continue no list. */
+    if (known->tail || known->is_backup)
+        known->segments.survey.unreachable = 0;
+
     if (err || !cut->is_shut_down || (is_whole && !known->is_doubtful) || cut_reason_to_pass_over(cut, topic))
         return err;
 
