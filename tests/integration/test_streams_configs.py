@@ -13,7 +13,7 @@ TAGS = "streams.rack.aware.assignment.tags"
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster(1, **SETTINGS, offsets_topic_num_partitions=1, group_streams_assignors=STICKY,
+    cluster = Cluster(1, **SETTINGS, group_streams_assignors=STICKY,
                       group_streams_rack_aware_assignment_tags="zone", group_streams_acceptable_recovery_lag=7).start()
     cluster.create("in", partitions=2)
     yield cluster

@@ -151,6 +151,8 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
             d->out->config_source = SETTING_DEFAULT;
             d->out->value =
                 arena_str(d->arena, str_of(config_topic_default(api->runtime->config, option, number)));
+            if (resource->resource_type == RESOURCE_GROUP && !option->broker_name)
+                d->out->value = STR_NULL; /* It has no default, or that would be a synonym. */
         }
         end(d);
     }
