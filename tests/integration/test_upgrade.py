@@ -7,6 +7,7 @@ import re
 import subprocess
 
 import pytest
+from backup_tools import lose_and_restore, wait_for_backup
 from cluster import CAIRN, GUARD_S, Node, wait_for
 from mirror_tools import Mirror
 from schemas import call
@@ -206,3 +207,21 @@ def test_an_upgrade_applies_confluents_switch_which_the_release_only_stored(clus
 
     cluster.replace_binary(node, CAIRN, "t")
     assert call(node, "describe_balancer", 0)["is_enabled"]
+
+
+def test_the_backup_waits_for_the_last_node_of_an_upgrade(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 7:
+        pytest.skip("OTHER has the backup")
+    cluster.create("t")
+    written = cluster.write("t")
+    cluster.settings["remote.backup.enable"] = "true"
+
+    for node in cluster.nodes.values():
+        assert cluster.level() < 7 and not list(cluster.store.glob("*/*/*/0/*.log"))
+        cluster.replace_binary(node, CAIRN, "t")
+        written += cluster.write("t")
+
+    wait_for_backup(cluster)
+    lose_and_restore(cluster)
+    assert cluster.level() == 7 and cluster.records("t") == written
