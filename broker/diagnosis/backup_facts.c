@@ -1,9 +1,17 @@
 /* backup_facts.c - what the metadata says about the backup's status; see backup_status.h. */
 #include "broker/diagnosis/backup_status.h"
 
+#include "broker/metadata/copy_lag.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/tiers.h"
 #include "common/sort.h"
+
+static enum backup_exclusion exclusion_of_tiered(const struct settings *settings, struct str name)
+{
+    if (topic_setting_bool(settings, name, "remote.log.copy.disable"))
+        return EXCLUDED_COPY_DISABLED;
+    return copy_lag_delays(topic_copy_lag(settings, name)) ? EXCLUDED_COPY_LAG : BACKUP_INCLUDED;
+}
 
 enum backup_exclusion backup_exclusion_of(const struct settings *settings, const struct topic *topic)
 {
@@ -13,8 +21,7 @@ enum backup_exclusion backup_exclusion_of(const struct settings *settings, const
         return BACKUP_INCLUDED;
 
     if (str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, name, "remote.storage.enable")), "true"))
-        return topic_setting_bool(settings, name, "remote.log.copy.disable") ? EXCLUDED_COPY_DISABLED
-                                                                             : BACKUP_INCLUDED;
+        return exclusion_of_tiered(settings, name);
 
     /* The checkpoints have the schemas, and are written once the cluster has a generation. */
     bool is_in_checkpoints =

@@ -38,6 +38,7 @@ const char *backup_exclusion_name(int exclusion)
     switch (exclusion) {
     case EXCLUDED_NOT_ENABLED: return "not_enabled";
     case EXCLUDED_COPY_DISABLED: return "copy_disabled";
+    case EXCLUDED_COPY_LAG: return "copy_lag";
     default: return "other";
     }
 }
@@ -47,6 +48,8 @@ const char *backup_exclusion_text(int exclusion)
     switch (exclusion) {
     case EXCLUDED_NOT_ENABLED: return "neither backed up nor tiered";
     case EXCLUDED_COPY_DISABLED: return "tiered, with remote.log.copy.disable=true";
+    case EXCLUDED_COPY_LAG:
+        return "tiered, but remote.copy.lag.ms and remote.copy.lag.bytes delay its uploads";
     default: return "for a reason that this version does not know";
     }
 }

@@ -27,8 +27,8 @@ enum backup_health {
     BACKUP_HEALTHS
 };
 
-/* Why a restore brings a topic back without records. The numbers are on the wire. */
-enum backup_exclusion { BACKUP_INCLUDED, EXCLUDED_NOT_ENABLED, EXCLUDED_COPY_DISABLED };
+/* Why the restorable point does not hold for a topic. The numbers are on the wire. */
+enum backup_exclusion { BACKUP_INCLUDED, EXCLUDED_NOT_ENABLED, EXCLUDED_COPY_DISABLED, EXCLUDED_COPY_LAG };
 
 struct backup_status {
     const struct describe_node_response_backup *facts; /* Of the broker with the latest point; borrowed. */

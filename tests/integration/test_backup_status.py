@@ -1,10 +1,11 @@
 """`cairn backup status`, and the same in `cairn doctor`, the HTTP API and the metrics."""
 import json
 import re
+import subprocess
 
 from backup_tools import backup_settings, holding, produce, segments_in
-from cluster import wait_for
-from http_api import Api, allow, start_secured
+from cluster import CAIRN, GUARD_S, wait_for
+from http_api import SASL_PORT, Api, allow, password_of, start_secured
 from test_http_cluster import CheckedApi
 from test_restore import settings
 
@@ -14,6 +15,14 @@ def status_of(cluster):
     status, = json.loads(done.stdout)
     assert done.returncode == (0 if status["state"] == "current" else 1)
     return status
+
+
+def status_as(node, user, directory):
+    path = directory / "client.properties"
+    path.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=org.apache.kafka.common.security."
+                    f'scram.ScramLoginModule required username="{user}" password="{password_of(user)}";\n')
+    return subprocess.run([CAIRN, "backup", "status", "--bootstrap-server", f"{node.host}:{SASL_PORT}", "--command-config", path],
+                          capture_output=True, text=True, timeout=GUARD_S, check=False)
 
 
 def wait_for_state(cluster, state, **expected):
@@ -39,12 +48,15 @@ def test_a_current_backup_and_what_it_leaves_out(clusters, tmp_path):
     cluster.create("tiered", remote_storage_enable="true")
     cluster.create("scratch", remote_backup_enable="false")
     cluster.create("frozen", remote_storage_enable="true", remote_log_copy_disable="true")
+    cluster.create("late", remote_storage_enable="true", remote_copy_lag_ms=3600000, remote_copy_lag_bytes=1000000,
+                   remote_backup_enable="false")
     produce(cluster, "orders", [("k", "first")])
     stored, = wait_for(lambda: holding(segments_in(tmp_path), "first"), "the upload")
 
     status = wait_for_state(cluster, "current", bytes=stored.stat().st_size, uncovered_partitions=0)
 
-    excluded = [{"name": "frozen", "reason": "copy_disabled"}, {"name": "scratch", "reason": "not_enabled"}]
+    excluded = [{"name": "frozen", "reason": "copy_disabled"}, {"name": "late", "reason": "copy_lag"},
+                {"name": "scratch", "reason": "not_enabled"}]
     assert (status["excluded"], status["included_count"], status["problem"], status["remedy"]) == (excluded, 2, None, None)
     assert status["since_ms"] < status["point_ms"] <= status["examined_ms"] and status["age_ms"] <= status["max_age_ms"] == 10000
     text = cluster.cairn("backup", "status")
@@ -53,9 +65,9 @@ def test_a_current_backup_and_what_it_leaves_out(clusters, tmp_path):
     answer = CheckedApi(node).get("/v1/backup")
     assert (answer["state"], answer["excluded"], answer["bytes"]) == ("current", excluded, status["bytes"])
     found = gauges(node)
-    assert (found['state{state="current"}'], found["enabled"], found["excluded_topics"], found["size_bytes"]) == (1, 1, 2, status["bytes"])
+    assert (found['state{state="current"}'], found["enabled"], found["excluded_topics"], found["size_bytes"]) == (1, 1, 3, status["bytes"])
     assert found["point_timestamp_seconds"] >= status["point_ms"] // 1000 and found["point_age_seconds"] <= 10
-    assert "2 topics are not backed up, for example frozen" in cluster.run("doctor").stderr
+    assert "3 topics are not backed up, for example frozen" in cluster.run("doctor").stderr
     assert not [finding for finding in findings_of(cluster) if "backup" in finding]
 
 
@@ -113,10 +125,13 @@ def test_failing_uploads_hold_the_point_back_and_are_named(clusters, tmp_path):
 
     alice = Api(node).login("alice")
     alice.get("/v1/backup", 403)
+    assert "CLUSTER_AUTHORIZATION_FAILED" in status_as(node, "alice", tmp_path).stderr
     allow(cluster, "alice", "Describe", "--cluster")
     hidden = wait_for(lambda: (answer := alice.request("GET", "/v1/backup")).status == 200 and answer, "the ACL")
     assert (hidden.json["state"], hidden.json["excludedCount"]) == ("behind", 1)
     assert b"orders" not in hidden.body and b"scratch" not in hidden.body
+    text = status_as(node, "alice", tmp_path).stdout
+    assert "a partition, led by broker 1, " in text and "orders" not in text and "scratch" not in text
 
     directory.unlink()
     away.rename(directory)

@@ -225,3 +225,15 @@ def test_the_backup_waits_for_the_last_node_of_an_upgrade(clusters):
     wait_for_backup(cluster)
     lose_and_restore(cluster)
     assert cluster.level() == 7 and cluster.records("t") == written
+
+
+def test_backup_status_tells_a_release_without_backups_from_one_that_is_off(clusters):
+    cluster = clusters()
+    cluster.create("t")
+    expected = "Backup            OFF" if cluster.level_max() >= 7 else "a Cairn from before cairn.version 7"
+
+    done = cluster.run("backup", "status")
+
+    assert done.returncode == 1 and expected in done.stdout + done.stderr
+    cluster.replace_binary(cluster.nodes[1], CAIRN, "t")
+    assert "Backup            OFF" in cluster.run("backup", "status").stdout

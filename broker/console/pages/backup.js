@@ -18,6 +18,7 @@ const STATES = {
 const EXCLUSIONS = {
     not_enabled: "Neither backed up nor tiered",
     copy_disabled: "Tiered, with remote.log.copy.disable=true",
+    copy_lag: "Tiered, but remote.copy.lag.ms and remote.copy.lag.bytes delay its uploads",
     other: "Unknown",
 };
 

@@ -35,7 +35,7 @@ static void put_status(const struct backup_status *status, struct buf *out)
     put_state(status, out);
     metric_gauge(out, "cairn_backup_enabled", "1 if the cluster has a continuous backup",
                  facts->since_ms > 0);
-    metric_gauge(out, "cairn_backup_excluded_topics", "Topics that a restore brings back without records",
+    metric_gauge(out, "cairn_backup_excluded_topics", "Topics for which the restorable point does not hold",
                  facts->excluded);
 
     if (status->limit) {
