@@ -11,6 +11,7 @@ import pytest
 from backup_tools import COMPACTED, backup_settings, delete_records, holding, produce, segments_in, wait_for_backup
 from cluster import CAIRN, GUARD_S, Cluster, free_port, wait_for
 from s3_mock import S3, S3Error, isolated
+from test_backup_encryption import FIRST, KEY
 from test_continuous_backup import compact_away
 
 
@@ -188,6 +189,19 @@ def test_a_store_that_cannot_be_reached_or_has_no_backup(node, store, s3, tmp_pa
     (tmp_path / "empty").mkdir()
     assert "has no intact metadata checkpoint" in run(node, tmp_path / "empty").stderr
     assert "matches cluster.id and --from" in verify(node, store, "--from", "0" * 16)["not_examined"][0]
+
+
+def test_encrypted_checkpoints_need_their_key(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, remote_backup_encryption_key=FIRST))
+    cluster.create("orders")
+    wait_for_backup(cluster)
+    cluster.nodes[1].kill()
+    assert verify(cluster.nodes[1], tmp_path)["result"] == "intact"
+
+    del cluster.settings[KEY]
+    report = verify(cluster.nodes[1], tmp_path)
+
+    assert (report["result"], report["objects"]) == ("not_examined", []) and KEY in report["not_examined"][0]
 
 
 def test_a_first_upload_that_has_not_ended_is_incomplete(clusters, tmp_path):
