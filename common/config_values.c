@@ -28,10 +28,22 @@ static void put(struct buf *out, struct str text)
 
 /* ---- lists ---- */
 
-static struct str item_spelling(const struct option *option, struct str item)
+/* Earlier releases ignored this config, so a file with a Java class in it has to start. */
+static struct str task_assignor(struct str item, struct buf *note)
 {
-    if (strcmp(option->name, "group.streams.assignors") == 0 && str_is(item, STICKY_TASK_ASSIGNOR))
-        return STR("sticky");
+    if (str_is(item, "sticky"))
+        return item;
+
+    if (!str_is(item, STICKY_TASK_ASSIGNOR) && !note->size)
+        buf_printf(note, "Cairn cannot load the Java class %.*s; streams groups use the sticky assignor",
+                   STR_ARG(item));
+    return STR("sticky");
+}
+
+static struct str item_spelling(const struct option *option, struct str item, struct buf *note)
+{
+    if (strcmp(option->name, "group.streams.assignors") == 0)
+        return task_assignor(item, note);
     if (strcmp(option->name, "group.consumer.assignors") != 0)
         return item;
     return str_is(item, ASSIGNOR_PACKAGE "UniformAssignor") ? STR("uniform")
@@ -56,7 +68,7 @@ static void put_list(const struct option *option, const char *text, struct buf *
     bool changed = false;
     char *kept;
     for (const char *at = text; list_next(&at, &item);) {
-        struct str spelling = item_spelling(option, item);
+        struct str spelling = item_spelling(option, item, note);
         key = item_key(option, spelling);
         kept = map_put_str(&items, key, mem_copy_str(spelling));
         changed |= kept || spelling.data != item.data;

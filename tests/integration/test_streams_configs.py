@@ -1,8 +1,6 @@
 """The assignor, the rack tags and the other configs that Kafka 4.4 has added for streams groups."""
-import subprocess
-
 import pytest
-from cluster import GUARD_S, Cluster, wait_for
+from cluster import Cluster, wait_for
 from schemas import call
 from test_streams_groups import SETTINGS, Group
 
@@ -82,7 +80,6 @@ def test_the_sticky_assignor_can_be_named_and_configs_without_effect_are_logged(
         wait_for(lambda name=name: f'no effect in Cairn" setting={name}' in cluster.nodes[1].log(), "the log line")
 
 
-def test_a_java_assignor_stops_the_start(clusters):
-    command = clusters(nodes=1, start=False).nodes[1].configure(group_streams_assignors="sticky,example.Mine")
-    done = subprocess.run(command, capture_output=True, text=True, timeout=GUARD_S, check=False)
-    assert done.returncode and "group.streams.assignors: 'example.Mine' is not one of sticky" in done.stderr
+def test_a_file_with_a_java_assignor_starts_with_a_warning(clusters):
+    log = clusters(nodes=1, group_streams_assignors="sticky,example.Mine").nodes[1].log()
+    assert "cannot load the Java class example.Mine; streams groups use the sticky assignor" in log
