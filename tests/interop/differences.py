@@ -1,4 +1,4 @@
-"""Where what is printed against Cairn is not what is printed against Apache Kafka 4.3 (golden/), and why.
+"""Where what is printed against Cairn is not what is printed against Apache Kafka 4.4 (golden/), and why.
 
 transcript.py compares by these tables: a difference that is not here fails, and so does one of KNOWN that is gone.
 As a program it prints them, for `make interop`.
@@ -17,21 +17,14 @@ MIN_ISR = "Kafka writes each broker's min.insync.replicas into the cluster's met
 TELEMETRY = "Kafka offers client metrics (KIP-714) only with a plugin that takes them. Cairn needs none."
 VOTERS = ("Kafka starts a fixed list of voters at kraft.version 0, where the quorum knows no directory ids. "
           "Cairn starts it at 1 (KIP-853).")
-DLQ = "Cairn has the dead-letter topics for share groups that Kafka 4.4 brings (KIP-1191)."
-NO_HOST = "A rule for an empty host would never count, be it one that denies: it is refused, and so not listed."
-NOWHERE = "(User:u <0 letters> ALLOW READ TOPIC LITERAL abc)"
 
 KNOWN = [
     # Once for each of three brokers.
-    Difference("broker-api-versions", "ApiVersions(18): 0 to 4 [usable: 4]", "ApiVersions(18): 0 to 5 [usable: 4]",
-               "Cairn also serves version 5, which Kafka 4.4 brings: a client names the cluster and the node that it expects.", 3),
     Difference("broker-api-versions", "GetTelemetrySubscriptions(71): UNSUPPORTED", "GetTelemetrySubscriptions(71): 0 [usable: 0]", TELEMETRY, 3),
     Difference("broker-api-versions", "PushTelemetry(72): UNSUPPORTED", "PushTelemetry(72): 0 [usable: 0]", TELEMETRY, 3),
     Difference("features", "Feature: eligible.leader.replicas.version ",
                "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 6 FinalizedVersionLevel: 0 Epoch: #\n"
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
-    Difference("features", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 1", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 2", DLQ, 4),
-    Difference("topic-configs", " file.delete.delay.ms=", " errors.deadletterqueue.group.enable=false sensitive=false synonyms={}\n file.delete.delay.ms=", DLQ),
     Difference("topic-configs", " delete.retention.ms=", "".join(
         f" confluent.{part}.schema.validation=false sensitive=false synonyms={{}}\n confluent.{part}.subject.name.strategy="
         "io.confluent.kafka.serializers.subject.TopicNameStrategy sensitive=false synonyms={}\n" for part in ("key", "value")
@@ -42,8 +35,6 @@ KNOWN = [
     Difference("topic-configs", "DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2, ", "", MIN_ISR),
     *(Difference("metadata-quorum", '{"id": %d, ' % node, '{"id": %d, "directoryId": "DIRECTORY%d", ' % (node, node), VOTERS) for node in (1, 2, 3)),
     Difference("metadata-quorum", "# AAAAAAAAAAAAAAAAAAAAAA", "# DIRECTORY#", VOTERS, 3),
-    Difference("rights-acls", NOWHERE + ": ok", NOWHERE + ": InvalidRequestException", NO_HOST),
-    Difference("rights-acls", NOWHERE + ", ", "", NO_HOST),
     Difference("rights-topics", "denied DESCRIBE TOPIC] deleteTopics by id: ok", "denied DESCRIBE TOPIC] deleteTopics by id: TopicAuthorizationException",
                "Who may not see a topic cannot delete it, by its id as little as by its name."),
 ]
@@ -80,7 +71,7 @@ def expected(transcript, text):
 
 
 def table():
-    rows = [("TRANSCRIPT", "APACHE KAFKA 4.3", "CAIRN", "REASON")]
+    rows = [("TRANSCRIPT", "APACHE KAFKA 4.4", "CAIRN", "REASON")]
     rows += [(one.transcript, one.kafka.strip(), one.cairn.strip() or "(nothing)", one.reason) for one in KNOWN]
     rows += [(where, one.what, "(not compared)", one.reason) for where, some in (("all", WORDS), ("all, own commands", JAVA)) for one in some]
     widths, lines = (19, 42, 42, 50), ["Known differences in output. Ids, times, offsets, rates and widths of columns are not compared."]

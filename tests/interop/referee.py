@@ -3,7 +3,7 @@ import base64
 import os
 import subprocess
 
-from cluster import Cluster, Node
+from cluster import GUARD_S, Cluster, Node
 from jvm import FLAGS, QUIET, class_path
 
 
@@ -11,7 +11,8 @@ class KafkaNode(Node):
     flags = FLAGS
 
     def configure(self, **settings):
-        return super().configure(**{"controller.listener.names": "CONTROLLER", "log.cleaner.dedupe.buffer.size": 4 << 20, **settings})
+        return super().configure(**{"controller.listener.names": "CONTROLLER", "log.cleaner.dedupe.buffer.size": 4 << 20,
+                                    "initial.broker.registration.timeout.ms": 3 * GUARD_S * 1000, **settings})
 
     def command(self, properties):
         java = ["java", *self.flags, "-cp", class_path(hosted=False)]

@@ -408,6 +408,8 @@ kafka-features upgrade --release-version 9.9
 kafka-features disable --feature group.version --dry-run
 kafka-features version-mapping
 kafka-features version-mapping --release-version 3.9
+kafka-features version-mapping --release-version 4.3
+kafka-features version-mapping --release-version 4.4-IV0
 kafka-features version-mapping --release-version 4.1-IV0
 kafka-features feature-dependencies --feature group.version=1 --feature metadata.version=22 --feature eligible.leader.replicas.version=1
 kafka-features feature-dependencies --feature none=1
@@ -513,6 +515,9 @@ format -c FIXED -t abc -f none
 format -c FIXED -t abc -f group.version=7
 format -c FIXED -t abc -f metadata.version=1
 format -c FIXED -t abc -f metadata.version=31
+format -c FIXED -t abc -f metadata.version=34
+format -c FIXED -t abc -r 4.3
+format -c FIXED -t abc -r 4.5-IV0
 format -c FIXED -t abc -f metadata.version=29 -r 4.0
 format -c FIXED -t abc -S none
 format -c FIXED -t abc -S PLAIN=[name=a,password=b]

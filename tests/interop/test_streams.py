@@ -11,9 +11,11 @@ from cluster import PATIENT, wait_for
 from clients import Writer, kcat
 from jvm import java
 from test_names import same_dump
-from transcript import Transcript
+from transcript import RECORD, Transcript
 
 PARTITIONS = 3
+# Kafka keeps topology descriptions only with a plugin.
+PLUGIN = {"group_streams_topology_description_plugin_class": "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"} if RECORD else {}
 
 
 @pytest.fixture
@@ -145,7 +147,7 @@ def test_windows_add_up_while_instances_are_killed(cluster, protocol):
 def test_kafkas_tool_looks_after_an_application(jvm, clusters):
     # The group has to stay Stable for many commands, so its member keeps the default session timeout.
     cluster = clusters(**PATIENT, group_streams_heartbeat_interval_ms=500, group_streams_min_heartbeat_interval_ms=500,
-                       group_streams_initial_rebalance_delay_ms=500)
+                       group_streams_initial_rebalance_delay_ms=500, **PLUGIN)
     on = Transcript(jvm, cluster)
     groups = ["kafka-streams-groups", "--group", "words"]
     various = [r"\S{22}(?= streams)", r"\b[0-9a-f-]{36}\b", r"host\d:9092 \(\d\)", r"\b\d+(?= 0 #)|(?<=words )\d+(?= 0 )|(?<=streams )\d+", r"(?<=Stable )\d+ \d+", r"(?<=words )\S{22}(?= #)"]
@@ -163,6 +165,7 @@ def test_kafkas_tool_looks_after_an_application(jvm, clusters):
     on.tool(*groups, "--describe", "--state", "--verbose", hide=various)
     on.tool(*groups, "--describe", "--members", hide=various)
     on.tool(*groups, "--describe", "--members", "--verbose", hide=various)
+    on.tool(*groups, "--describe", "--topology")
     on.tool(*groups, "--reset-offsets", "--to-earliest", "--all-input-topics", "--execute")
     on.tool(*groups, "--delete-offsets", "--input-topic", "lines")
     on.tool(*groups, "--delete")

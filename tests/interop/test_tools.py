@@ -257,11 +257,12 @@ def test_the_cluster_describes_itself(on):
     on.tool("kafka-cluster", "cluster-id")
     on.tool("kafka-cluster", "list-endpoints")
     on.tool("kafka-cluster", "unregister", "--id", 9)
+    on.tool("kafka-cluster", "unregister-controller", "--id", 9)
     on.tool("kafka-features", "upgrade", "--feature", "transaction.version=9")
     on.tool("kafka-features", "downgrade", "--feature", "transaction.version=1", "--dry-run")
     on.check("cluster")
     levels = dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", on.ask("kafka-features", "describe")))
-    assert levels["transaction.version"] == "2" and levels["metadata.version"] == "4.3-IV0", levels
+    assert levels["transaction.version"] == "2" and levels["metadata.version"] == "4.4-IV2", levels
     status = dict(line.split(":", 1) for line in on.ask("kafka-metadata-quorum", "describe", "--status").splitlines())
     assert [voter["id"] for voter in json.loads(status["CurrentVoters"])] == [1, 2, 3] and int(status["MaxFollowerLag"]) >= 0
     rows = [line.split() for line in on.ask("kafka-metadata-quorum", "describe", "--replication").splitlines()]
@@ -299,6 +300,7 @@ def test_versions_of_apis(on):
     # Kafka's tool takes the brokers in any order.
     on.lines[1:] = "".join(sorted(re.split(r"(?m)^(?=host\d)", "\n".join(on.lines[1:]) + "\n"))).splitlines()
     on.check("broker-api-versions")
+    assert [on.plain(line) for line in on.ask("kafka-cluster", "api-versions").splitlines()] == on.lines[1:]
 
 
 def test_storage_is_described(on):
@@ -326,11 +328,11 @@ def test_features(jvm, cluster):
 
     on.ask("kafka-features", "upgrade", "--feature", "kraft.version=1")  # Kafka starts a quorum with a fixed list of voters at 0.
     describe()
-    for level in 30, 29, 25, 7, 6, 31, 0:
+    for level in 33, 32, 31, 30, 25, 7, 6, 34, 0:
         change("downgrade", "metadata.version=%d" % level, "--dry-run")
     change("downgrade", "metadata.version=25", "--dry-run", "--unsafe")
-    change("upgrade", "metadata.version=29", "--dry-run")
-    change("upgrade", "metadata.version=30", "--dry-run")
+    change("upgrade", "metadata.version=32", "--dry-run")
+    change("upgrade", "metadata.version=33", "--dry-run")
     change("downgrade", "transaction.version=1")
     change("downgrade", "transaction.version=2")
     describe()
