@@ -321,10 +321,10 @@ def test_only_an_empty_transaction_is_written_with_null_partitions(clusters):
     def written():
         dump = subprocess.run([CAIRN, "kafka-dump-log", "--transaction-log-decoder", "--files", log / ("%020d.log" % 0)],
                               capture_output=True, text=True, check=True).stdout
-        found = re.findall(r'"transactionStatus":(\d),"transactionPartitions":(null|\[\]|\[\{)', dump)
+        found = re.findall(r'"transactionStatus":"(\w+)","transactionPartitions":(null|\[\]|\[\{)', dump)
         return len(found) == 4 and found
 
-    assert wait_for(written, "the commit") == [("0", "null"), ("1", "[{"), ("2", "[{"), ("4", "[]")]
+    assert wait_for(written, "the commit") == [("Empty", "null"), ("Ongoing", "[{"), ("PrepareCommit", "[{"), ("CompleteCommit", "[]")]
     assert node.stop() == 0
     old = struct.pack(">hqhibiqq", 0, 77, 3, 60000, 4, -1, TIME, TIME)
     place(log, {"%020d.log" % 4: batch(4, 4, {4: (b"\0\0" + text("old"), old)})})

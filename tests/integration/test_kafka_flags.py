@@ -9,7 +9,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
-from clients import read_all
+from clients import kcat, read_all
 from cluster import CAIRN, GUARD_S, PATIENT, Cluster, wait_for
 
 INTEGER = "org.apache.kafka.common.serialization.IntegerDeserializer"
@@ -95,6 +95,19 @@ def test_the_console(on, file):
     assert [line for line in said.splitlines() if line in wanted] == wanted
     assert "typists" in on.cairn("kafka-groups", "--list", "--protocol", "share")
     assert "typists" not in on.cairn("kafka-groups", "--list", "--protocol", "connect")
+
+
+def test_the_load_generator_writes_keys(on):
+    def keys(topic, *how):
+        on.create(topic, partitions=3)
+        on.cairn("kafka-producer-perf-test", "--topic", topic, "--throughput", -1, "--num-records", 40, "--record-size", 1,
+                 "--record-key-range", 10, "--key-distribution", *how)
+        return sorted(kcat(on, "-C", "-t", topic, "-e", "-q", "-f", "%k %p\n").splitlines())
+
+    in_turn = keys("keys", "range")
+    assert [line.split()[0] for line in in_turn] == sorted("0123456789" * 4) and len(set(in_turn)) == 10
+    drawn = [keys("keys%d" % i, "random", "--random-seed", seed) for i, seed in enumerate((1, 1, 2))]
+    assert drawn[0] == drawn[1] != drawn[2] and set(drawn[2]) <= set(in_turn)
 
 
 def test_load_generators(on, file):

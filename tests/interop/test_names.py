@@ -397,6 +397,7 @@ kafka-metadata-quorum describe --status --replication
 kafka-metadata-quorum add-controller
 kafka-metadata-quorum remove-controller -i 7 -d AAAAAAAAAAAAAAAAAAAAAQ
 kafka-metadata-quorum remove-controller --controller-id 2 --controller-directory-id AAAAAAAAAAAAAAAAAAAAAQ --dry-run
+kafka-metadata-quorum remove-controller -i 2 -d AAAAAAAAAAAAAAAAAAAAAQ --dry-run --unregister
 kafka-features describe
 kafka-features upgrade
 kafka-features upgrade --feature transaction.version=2 --dry-run

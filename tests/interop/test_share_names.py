@@ -79,6 +79,9 @@ def groups(jvm, cluster):
 --reset-offsets --group gone --all-topics --dry-run --to-latest
 --reset-offsets --group gone --topic two --dry-run --to-datetime 2020-01-01T00:00:00.000
 --reset-offsets --group gone --topic two --dry-run --to-datetime soon
+--reset-offsets --group gone --topic two --dry-run --to-offset 1 --export
+--reset-offsets --group gone --topic two --dry-run --to-current
+--reset-offsets --group gone --topic two --dry-run --from-file none
 --reset-offsets --group gone --topic none --dry-run --to-latest
 --reset-offsets --group gone --topic two --dry-run --to-latest --to-earliest
 --reset-offsets --group gone --topic two --all-topics --dry-run --to-latest

@@ -15,6 +15,7 @@ static const struct flag flags[] = {
     {"human-readable", NULL, "With times as people say them"},
     {"controller-id|i", "ID", "Which controller to remove"},
     {"controller-directory-id|d", "ID", "The id of its directory; --replication shows it"},
+    {"unregister", NULL, "Also unregister the removed controller"},
     {"dry-run", NULL, "Only say what would be done"},
     {0}};
 
@@ -138,6 +139,21 @@ static void describe(struct admin *admin)
         describe_replication(admin, quorum);
 }
 
+static void unregister_controller(struct admin *admin, int32_t id)
+{
+    if (opts_has(admin->opts, "dry-run")) {
+        printf("DRY RUN of unregistering KRaft controller %d\n", id);
+        return;
+    }
+
+    const struct unregister_controller_response *response = admin_ask(
+        admin, ANY_BROKER, API_UNREGISTER_CONTROLLER, 0, &(struct unregister_controller_request){id});
+    /* A voter that is also a broker may have had no registration besides its vote. */
+    if (response->error_code && response->error_code != KE_CONTROLLER_ID_NOT_REGISTERED)
+        opts_refuse(admin->opts, response->error_code, response->error_message);
+    printf("Unregistered KRaft controller %d\n", id);
+}
+
 static void remove_controller(struct admin *admin)
 {
     const struct opts *opts = admin->opts;
@@ -157,8 +173,10 @@ static void remove_controller(struct admin *admin)
         if (response->error_code)
             opts_refuse(opts, response->error_code, response->error_message);
     }
-    printf("%s KRaft controller %d with directory id %s\n",
+    printf("%sKRaft controller %d with directory id %s\n",
            opts_has(opts, "dry-run") ? "DRY RUN of removing " : "Removed ", request->voter_id, directory);
+    if (opts_has(opts, "unregister"))
+        unregister_controller(admin, request->voter_id);
 }
 
 /* The id of the directory in which its metadata stands. */

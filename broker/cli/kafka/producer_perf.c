@@ -4,6 +4,7 @@
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/writer.h"
+#include "common/murmur2.h"
 #include "common/prng.h"
 
 #include <stdlib.h>
@@ -19,6 +20,9 @@ static const struct flag flags[] = {
     {"payload-file", "FILE", "Or pieces of this file, drawn at random"},
     {"payload-delimiter", "TEXT", "What stands between them; \\n"},
     {"payload-monotonic", NULL, "Or the numbers 0, 1, 2 ..."},
+    {"key-distribution", "HOW", "Keys: none (the default), range for 0, 1, 2 ... in turn, or random"},
+    {"record-key-range", "N", "Those keys are the numbers below N"},
+    {"random-seed", "N", "For random keys and payloads; 0"},
     {"throughput", "N", "Records in a second; -1: as many as possible"},
     {"command-property", "NAME=VALUE ...", "Settings of the producer: acks, compression.type, client.id"},
     {"producer-props", "NAME=VALUE ...", "The old name of --command-property"},
@@ -121,6 +125,8 @@ struct load {
     VEC(struct str) parts;     /* Of the file. */
     int32_t size;              /* Of random records; 0: numbers. */
     int32_t partition, sticky; /* Where records go at the moment, and how many bytes went there. */
+    int32_t key_count;         /* 0: records have no key. */
+    bool has_random_keys;
     int64_t start_ms, warmup;
     struct client_txn *txn;            /* NULL: there are none... */
     int64_t txn_start_ms, txn_open_ms; /* ...or since when one is open, and how long each is. */
@@ -185,6 +191,35 @@ static void read_payload(struct load *load)
         buf_reserve(&load->text, (size_t)size + 32);
 }
 
+static void read_keys(struct load *load)
+{
+    const struct opts *opts = load->opts;
+    const char *how = opts_text(opts, "key-distribution");
+    bool has_keys = how && strcmp(how, "none") != 0, has_range = opts_has(opts, "record-key-range");
+    load->has_random_keys = has_keys && strcmp(how, "random") == 0;
+    load->key_count = opts_int32(opts, "record-key-range", 0);
+
+    if (has_keys && !load->has_random_keys && strcmp(how, "range") != 0)
+        opts_usage(opts, "--key-distribution must be 'none', 'range' or 'random'.");
+    if (has_range && load->key_count <= 0)
+        opts_usage(opts, "--record-key-range should be greater than zero.");
+    if (has_keys && !has_range)
+        opts_usage(opts, "--record-key-range is required when --key-distribution is 'range' or 'random'.");
+    if (has_range && !has_keys)
+        opts_usage(opts,
+                   "--key-distribution must be 'range' or 'random' when --record-key-range is specified.");
+}
+
+static struct bytes make_key(struct load *load, int64_t number, char text[static 16])
+{
+    if (!load->key_count)
+        return (struct bytes){NULL, -1};
+
+    int64_t key = load->has_random_keys ? (int64_t)prng_below(&load->prng, (uint64_t)load->key_count)
+                                        : number % load->key_count;
+    return (struct bytes){(const uint8_t *)text, snprintf(text, 16, "%d", (int)key)};
+}
+
 static struct bytes make_record(struct load *load, int64_t number)
 {
     uint8_t *text = load->text.data;
@@ -218,9 +253,12 @@ static void put(struct load *load, int64_t number)
 {
     struct client *client = load->writer->routes->client;
     struct bytes value = make_record(load, number);
+    char key[16];
     struct record_data record = {
-        .timestamp = env_wall(&client->shell.env), .key = {NULL, -1}, .value = value};
+        .timestamp = env_wall(&client->shell.env), .key = make_key(load, number, key), .value = value};
     int32_t partition = choose(load, value.size);
+    if (load->key_count)
+        partition = murmur2_partition(record.key, load->writer->topic->count);
     struct sent sent = {(int32_t)(now_of(load) - load->start_ms), value.size, load->steady.start_ms > 0};
     if (load->txn)
         client_txn_add(load->txn, partition);
@@ -317,6 +355,8 @@ static int run(struct opts *opts)
     props_check(&props, opts, "acks bootstrap.servers compression.type client.id transactional.id");
     const char *txn_id = read_txn_id(&load, &props, &admin.arena);
     read_payload(&load);
+    read_keys(&load);
+    load.prng.state = (uint64_t)opts_int(opts, "random-seed", 0);
     struct writer_how how = read_how(opts, &props, &load);
     const char *client_id = props_get(&props, "client.id", "perf-producer-client");
     const char *servers = props_get(&props, "bootstrap.servers", NULL);

@@ -27,6 +27,10 @@ static const struct flag flags[] = {
     {"to-earliest", NULL, "Reset to the first records"},
     {"to-latest", NULL, "Reset behind the last ones"},
     {"to-datetime", "TIME", "Reset to a time: 2026-01-31T12:30:00.000, in UTC unless it ends with a zone"},
+    {"to-current", NULL, "Reset to where the group is"},
+    {"to-offset", "N", "Reset to this offset"},
+    {"from-file", "FILE", "Reset to what --export printed"},
+    {"export", NULL, "Print the new offsets as CSV"},
     {"execute", NULL, "Do it"},
     {"dry-run", NULL, "Only show it"},
     {"timeout", "MS", "~a broker has half a minute for an answer"},
@@ -266,22 +270,34 @@ static void reset(struct admin *admin)
 
 /* ---- the command ---- */
 
+static void check_one_of(const struct opts *opts, const char *const *names, size_t count, const char *listed)
+{
+    bool has_one = false;
+    for (size_t i = 0; i < count; i++)
+        has_one |= opts_has(opts, names[i]);
+    if (!has_one)
+        opts_usage(opts, "Option [reset-offsets] takes one of these options: %s", listed);
+
+    for (size_t a = 0; a < count; a++)
+        for (size_t b = a + 1; b < count; b++)
+            opts_exclude(opts, names[a], names[b]);
+}
+
 static void check_reset(const struct opts *opts)
 {
+    static const char *const scopes[] = {"topic", "all-topics", "from-file"};
+    static const char *const scenarios[] = {"to-offset", "to-datetime", "to-earliest",
+                                            "to-latest", "to-current",  "from-file"};
+
     if (opts_has(opts, "dry-run") && opts_has(opts, "execute"))
         opts_usage(opts, "Option [reset-offsets] only accepts one of [execute] and [dry-run]");
     if (!opts_has(opts, "dry-run") && !opts_has(opts, "execute"))
         opts_usage(opts, "Option [reset-offsets] takes the option: [execute] or [dry-run]");
     if (!opts_has(opts, "group"))
         opts_usage(opts, "Option [reset-offsets] takes the option: [group]");
-    if (!opts_has(opts, "topic") && !opts_has(opts, "all-topics"))
-        opts_usage(opts, "Option [reset-offsets] takes one of these options: [all-topics], [topic]");
-    if (!opts_has(opts, "to-datetime") && !opts_has(opts, "to-earliest") && !opts_has(opts, "to-latest"))
-        opts_usage(opts, "Option [reset-offsets] takes one of these options: [to-datetime], [to-earliest], "
-                         "[to-latest]");
-    opts_exclude(opts, "to-datetime", "to-earliest to-latest");
-    opts_exclude(opts, "to-earliest", "to-datetime to-latest");
-    opts_exclude(opts, "to-latest", "to-datetime to-earliest");
+    check_one_of(opts, scopes, countof(scopes), "[all-topics], [from-file], [topic]");
+    check_one_of(opts, scenarios, countof(scenarios),
+                 "[from-file], [to-current], [to-datetime], [to-earliest], [to-latest], [to-offset]");
 }
 
 static void check(const struct opts *opts)
@@ -297,11 +313,11 @@ static void check(const struct opts *opts)
     if (opts_has(opts, "describe") && opts_has(opts, "state") && opts_text(opts, "state"))
         opts_usage(opts, "Option [describe] does not take a value for [state]");
     if (opts_has(opts, "delete") && !group && !all)
-        opts_usage(opts, "Option [delete] takes the options [group] or [all-groups]");
+        opts_usage(opts, "Option [delete] takes the options [group] or [all-groups].");
     if (opts_has(opts, "delete") && group && all)
         opts_usage(opts, "Option [delete] takes either [group] or [all-groups], not both.");
-    if (opts_has(opts, "delete") && opts_has(opts, "topic"))
-        opts_usage(opts, "Option [delete] does not take the option: [topic]");
+    if (opts_has(opts, "delete") && (opts_has(opts, "topic") || opts_has(opts, "all-topics")))
+        opts_usage(opts, "Option [delete] does not take the options [topic] or [all-topics].");
     if (opts_has(opts, "delete-offsets") && (!group || !opts_has(opts, "topic")))
         opts_usage(opts, "Option [delete-offsets] takes the following options: [group], [topic]");
     if (opts_has(opts, "reset-offsets"))

@@ -5,6 +5,8 @@
 #include "broker/operations/coordinator_records.h"
 #include "messages.h"
 
+#include <stdlib.h>
+
 #define PACKAGE "org.apache.kafka.tools.consumer."
 
 struct system_kind {
@@ -33,6 +35,27 @@ const struct system_kind *system_kind(const char *class)
     return NULL;
 }
 
+/* Replaces the number of the state by its name in the JSON from `begin` on, where no user's text precedes it.
+ */
+static void name_transaction_state(struct buf *out, size_t begin)
+{
+    static const char *const names[] = {"Empty",        "Ongoing",          "PrepareCommit",
+                                        "PrepareAbort", "CompleteCommit",   "CompleteAbort",
+                                        "Dead",         "PrepareEpochFence"};
+    static const char key[] = "\"transactionStatus\":";
+    char *json = mem_copy_text((const char *)out->data + begin, out->size - begin), *rest;
+    const char *field = strstr(json, key);
+    verify(field != NULL);
+
+    long state = strtol(field + strlen(key), &rest, 10);
+    out->size = begin + (size_t)(field - json) + strlen(key);
+    if (state >= 0 && state < (long)countof(names))
+        buf_printf(out, "\"%s\"%s", names[state], rest);
+    else
+        buf_printf(out, "\"%ld\"%s", state, rest);
+    mem_free(json);
+}
+
 /* {"type":1,"data":{...}}. A dump has the number in quotes, and looks into what consumers tell each other. */
 static bool print_part(const char *what, const struct wire_message *message, struct bytes bytes, bool dumped,
                        struct buf *out)
@@ -47,6 +70,8 @@ static bool print_part(const char *what, const struct wire_message *message, str
         out->size = begin;
         return false;
     }
+    if (message == &transaction_log_value_message)
+        name_transaction_state(out, begin);
     buf_printf(out, "}");
     return true;
 }
