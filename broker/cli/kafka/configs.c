@@ -207,10 +207,9 @@ static void read_added(struct config_command *command, const char *text)
         }
         const char *equals = memchr(text, '=', (size_t)(end - text));
         if (signs != 1)
-            opts_fail(
-                command->admin.opts,
-                "requirement failed: Invalid entity config: all configs to be added must be in the format "
-                "\"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.");
+            opts_fail(command->admin.opts,
+                      "Invalid entity config: all configs to be added must be in the format "
+                      "\"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.");
         char *value = arena_alloc(&command->admin.arena, (size_t)(end - equals));
         size_t size = 0;
         for (const char *at = equals + 1; at < end; at++)

@@ -91,12 +91,12 @@ static void check_changes(const struct config_command *command)
             opts_fail(
                 command->admin.opts,
                 "Only %s configs can be added for '%s' using --bootstrap-server. Unexpected config names: "
-                "%s%.*s%s",
+                "%.*s",
                 ip ? "connection quota"
                 : command->owner_count == 1 && strcmp(command->owners[0].type, "users") == 0
                     ? "quota and SCRAM credential"
                     : "quota",
-                command->owners[0].type, ip ? "" : "Set(", STR_ARG(name), ip ? "" : ")");
+                command->owners[0].type, STR_ARG(name));
     }
 }
 
