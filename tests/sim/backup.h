@@ -83,7 +83,7 @@ struct backup_truth {
     struct config config; /* Of the node that restores. */
     struct map logs;      /* struct place -> struct noted_log */
     struct map heads;     /* The key of each segment that has been the last one of a committed list. */
-    int64_t switched_ms;  /* When the metadata last changed which topics are uploaded, or deleted one. */
+    int64_t switched_ms;  /* When the metadata last changed which topics are uploaded. */
     int64_t changed_end;  /* The metadata has only restore points from this offset on. */
     struct timer restore, change;
 };

@@ -4,6 +4,8 @@
 #include "tests/sim/store.h"
 #include "tests/sim/unclean.h"
 
+enum { DELETIONS_PER_RESTORE = 20 };
+
 static const char *const endings[] = {".log", ".index"};
 
 static struct tier_place place_in_store(const struct world *world, struct place place)
@@ -84,14 +86,19 @@ static void add_listed_keys(const struct world *world, const char *near, struct 
 
 void backup_check_removal(const struct world *world, const char *key, int machine)
 {
+    struct backup_truth *truth = world->truth->backup;
     struct map listed = {0};
-    if (!world->truth->backup || strstr(key, "/checkpoints/"))
+    if (!truth || strstr(key, "/checkpoints/"))
         return;
 
     add_listed_keys(world, key, &listed);
     if (map_get_str(&listed, str_of(key)))
         world_fail(world, "V8", "n%d deletes %s, which the committed state of a backup lists", machine, key);
     map_free(&listed);
+
+    /* A restore is most likely to lack an object just after a deletion. */
+    if (prng_below(&truth->prng, DELETIONS_PER_RESTORE) == 0)
+        timer_set(&truth->world->events, &truth->restore, world->now_us + 1);
 }
 
 struct keeping {

@@ -184,7 +184,7 @@ static bool switches_uploads(const struct meta_record *record)
     static const char *const keys[] = {BACKUP_KEY_DEFAULT, BACKUP_KEY_SINCE, BACKUP_ENABLE,
                                        "remote.storage.enable", "remote.log.copy.disable"};
     if (record->type != META_CONFIG)
-        return record->type == META_TOPIC_GONE;
+        return false;
 
     for (size_t i = 0; i < countof(keys); i++)
         if (str_is(record->config.key, keys[i]))
