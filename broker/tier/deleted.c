@@ -2,7 +2,8 @@
  * deleted.c - the objects of topics that were deleted, or whose tiered storage was disabled.
  *
  * One broker sweeps them: at once, and again at growing intervals, because an upload that was under way may
- * still arrive. After a sweep that began GRACE_MS after the first, the controller forgets the topic.
+ * still arrive. After a sweep that began GRACE_MS after the first, the controller forgets the topic. With a
+ * backup, the first sweep waits for a metadata checkpoint that has the deletion.
  */
 #include "broker/tier/work.h"
 
@@ -13,6 +14,7 @@ enum { AGAIN_MS = 2000, GRACE_MS = 600000 };
 struct tier_deletion {
     char *text; /* As the metadata has it. */
     int64_t first_ms, due_ms;
+    int64_t metadata_offset; /* The metadata that ends here has the deletion. */
     bool swept, to_report;
 };
 
@@ -87,6 +89,17 @@ static void start_sweep(struct tiers *tiers, struct str id, const struct tier_de
     tiers->runtime->env->ops->submit(tiers->runtime->env, &self->job);
 }
 
+/* A restore from earlier metadata would miss the objects, and move the cut of all other topics back. */
+static bool require_checkpoint(struct tiers *tiers, const struct tier_deletion *deletion)
+{
+    bool is_written = tiers->checkpoints.written_offset >= deletion->metadata_offset;
+    if (is_written || !image_backup_since_ms(tiers->view->image))
+        return true;
+
+    checkpoints_hurry(tiers);
+    return false;
+}
+
 void deletions_review(struct tiers *tiers)
 {
     const struct image *image = tiers->view->image;
@@ -104,13 +117,14 @@ void deletions_review(struct tiers *tiers)
         deletion = map_get_str(&tiers->deletions, id);
         if (!deletion) {
             deletion = mem_alloc(sizeof *deletion);
-            *deletion = (struct tier_deletion){mem_copy_text(text, strlen(text)), now, now, false, false};
+            *deletion = (struct tier_deletion){
+                mem_copy_text(text, strlen(text)), now, now, image->next_offset, false, false};
             map_put_str(&tiers->deletions, id, deletion);
         }
         deletion->to_report = deletion->swept;
         /* It may exceed the limit by one, or busy uploads would keep it waiting. */
         if (!deletion->swept && now >= deletion->due_ms && !tiers->is_deleting && fence_may_delete(tiers) &&
-            tiers->slots.count < TIER_THREADS_MAX)
+            tiers->slots.count < TIER_THREADS_MAX && require_checkpoint(tiers, deletion))
             start_sweep(tiers, id, deletion);
     }
 }
