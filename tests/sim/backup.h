@@ -1,5 +1,5 @@
 /*
- * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V9).
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V10).
  *
  *     backup_truth.c    when each batch was committed and each log start offset reached
  *     backup_objects.c  the objects that the committed states list
@@ -96,15 +96,19 @@ void backup_admin_begin(struct world *world);
 enum restore_demand {
     RESTORE_ANY,       /* It is as complete as it says. */
     RESTORE_CAUGHT_UP, /* No partition is doubtful or uncovered. */
+    RESTORE_SHUT_DOWN, /* All nodes have stopped, and it has all that is committed. */
 };
 
 struct restoring {
     struct world *world;
     enum restore_demand demand;
     struct cut cut;
+    int64_t due_ms;          /* What was committed before this time has to be restored. */
     struct map transactions; /* The number of a transaction -> struct restored_part of any partition */
     struct arena arena;
 };
+
+enum outcome_in_restore { OUTCOME_NONE, OUTCOME_ABORTED, OUTCOME_COMMITTED };
 
 struct restored_log {
     struct restoring *restoring;
@@ -116,10 +120,15 @@ struct restored_log {
     bool is_promised; /* The cut has no reservations about this partition. */
     int64_t start;
     struct buf batches;
+
+    /* backup_check_records() sets these two. */
+    int64_t end; /* Of the restored batches that are committed. A shutdown also uploads those that are not. */
+    enum outcome_in_restore
+        *outcomes; /* Of each committed batch's transaction, if it has restored records. */
 };
 
 void backup_restore(struct world *world, enum restore_demand demand);
-void backup_check_records(const struct restored_log *log);
+void backup_check_records(struct restored_log *log);
 /* By the rule of the cut: is the batch with this index outside transactions, or in one that stays committed?
  */
 bool backup_batch_counts(const struct restored_log *log, size_t index);

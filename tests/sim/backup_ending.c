@@ -3,7 +3,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 
-enum { STEP_US = 200000, PATIENCE_US = 120000000 };
+enum { STEP_US = 200000, APART_US = 5000, WRITING_US = 1500000, PATIENCE_US = 120000000 };
 
 /* Has the base caught up with the compaction and the deletions of the leader's log? */
 static bool follows_leader(const struct world *world, const struct topic *topic, int32_t index,
@@ -78,7 +78,62 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     get_well(world);
 }
 
+/* ---- a controlled shutdown ---- */
+
+static void await_stop(struct world *world, const struct machine *machine)
+{
+    for (int64_t until_us = world->now_us + PATIENCE_US; machine->process;) {
+        if (world->now_us > until_us)
+            world_fail(world, "P15", "%s does not end its controlled shutdown", machine->host);
+        world_run(world, world->now_us + STEP_US / 10);
+    }
+}
+
+/* The clients go on meanwhile. */
+static void stop_all(struct world *world, struct prng *prng)
+{
+    int nodes = world->plan.nodes;
+    int first = (int)prng_below(prng, (uint64_t)nodes);
+    bool is_at_once = prng_below(prng, 2);
+    world_say(world, "--- all nodes are shut down %s", is_at_once ? "at once" : "one after another");
+
+    for (int i = 0; i < nodes; i++) {
+        struct machine *machine = &world->machines[1 + (first + i) % nodes];
+        machine->stays_down = true;
+        broker_stop(machine);
+        if (is_at_once)
+            world_run(world, world->now_us + (int64_t)prng_below(prng, APART_US));
+        else
+            await_stop(world, machine);
+    }
+
+    for (int i = 1; i <= nodes; i++)
+        await_stop(world, &world->machines[i]);
+}
+
+static void shut_down(struct world *world, struct prng *prng)
+{
+    world->quiet = false;
+    world_run(world, world->now_us + (int64_t)prng_below(prng, WRITING_US));
+    stop_all(world, prng);
+    world->quiet = true;
+    backup_restore(world, RESTORE_SHUT_DOWN);
+
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        world->machines[i].stays_down = false;
+        timer_set(&world->events, &world->machines[i].start, world->now_us + 1);
+    }
+}
+
 void backup_ending(struct world *world, void (*get_well)(struct world *world))
 {
+    struct backup_truth *truth = world->truth->backup;
+    if (!truth)
+        return;
+
+    if (world->plan.backup.shuts_down) {
+        shut_down(world, &truth->prng);
+        get_well(world);
+    }
     backup_catch_up(world, get_well);
 }

@@ -71,12 +71,13 @@ static void check_offset(const struct restored_log *log, struct str name, const 
         const struct noted_batch *batch = &log->noted->batches.items[index];
         bool is_transactional = batch->producer_id >= 0;
         bool is_late = !is_transactional && log->history->batches.items[index].max_timestamp >= cut_ms;
-        if (is_late || !backup_batch_counts(log, index))
+        bool is_due = batch->at_ms + world->plan.skew_ms < log->restoring->due_ms;
+        if ((is_late && !is_due) || !backup_batch_counts(log, index))
             continue;
 
         if (offset_in_restore(log, commits, i) == restored)
             return;
-        if (is_transactional || batch->at_ms + world->plan.skew_ms < cut_ms) {
+        if (is_transactional || is_due) {
             expected = offset_in_restore(log, commits, i);
             break;
         }
@@ -93,8 +94,8 @@ void backup_check_offsets(const struct restored_log *log)
     struct checkpoint_groups groups = {0};
     struct map restored = {0};
     struct buf why = {0};
-    if (log->known->end > log->history->end)
-        return; /* Its leader died before the last commits were seen. */
+    if (log->end < log->known->end)
+        return; /* It has records that are not known to be committed. */
 
     if (cut_group_offsets(&self->cut, store_direct(self->world), log->place.index, &groups, &why))
         world_fail(self->world, "V5", "%s cannot be replayed: %.*s", log->history->name, WHY_ARG(why));

@@ -28,6 +28,7 @@ void plan_add_backup(struct plan *plan, struct prng *prng)
                                             BACKUP_BY_CLIENT);
     backup->switches = PICK(0, 0, 0, 1);
     backup->delete_delay_ms = plan->tier.upload_ms * PICK(0, 0, 1, 3);
+    backup->shuts_down = PICK(0, 1, 1);
 }
 
 void backup_plan_print(const struct plan *plan, struct buf *out)

@@ -15,6 +15,7 @@ struct backup_plan {
     uint64_t seed; /* Of the random stream of backup.h; 0: the seed has no backup. */
     enum backup_start start;
     bool switches;       /* The admin client switches it off and on, for the cluster and for topics. */
+    bool shuts_down;     /* The run ends with a controlled shutdown of all nodes. */
     int delete_delay_ms; /* remote.backup.delete.delay.ms */
 };
 

@@ -1,4 +1,5 @@
-/* backup_records.c - V1 to V4 and V6: a restored partition against the committed records; see backup.h. */
+/* backup_records.c - V1 to V4, V6 and V10: a restored partition against the committed records; see backup.h.
+ */
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup.h"
@@ -6,6 +7,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/keys.h"
+#include "tests/sim/markers.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
 
@@ -16,10 +18,10 @@ struct restored_part { /* Of a transaction. */
 };
 
 struct comparing {
-    const struct restored_log *log;
+    struct restored_log *log;
     const struct world *world;
     const struct history *history;
-    int64_t cut_ms;
+    int64_t cut_ms, due_ms;
     size_t index;     /* Of the committed batch that was found last. */
     VEC(size_t) open; /* Restored batches with records, and no marker after them yet. */
     bool *has_record; /* By offset. */
@@ -44,8 +46,11 @@ bool backup_batch_counts(const struct restored_log *log, size_t index)
     if (noted->producer_id < 0)
         return true;
 
-    return noted->marker && log->history->batches.items[index].fate == FATE_COMMITTED &&
-           marker->base < log->known->end && marker->max_timestamp < log->restoring->cut.cut_ms;
+    /* After a shutdown, the coordinator's decision stands in for a marker that is not committed. */
+    if (!noted->marker || marker->base >= log->end)
+        return log->restoring->cut.is_shut_down && log->outcomes[index] == OUTCOME_COMMITTED;
+    return log->history->batches.items[index].fate == FATE_COMMITTED &&
+           marker->max_timestamp < log->restoring->cut.cut_ms;
 }
 
 /* ---- V1: what is restored ---- */
@@ -62,10 +67,26 @@ static void end_transaction(struct comparing *self, const struct record_batch *b
             continue;
 
         vec_remove(&self->open, i);
-        if (commits && known->fate != FATE_COMMITTED)
+        self->log->outcomes[index] = commits ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
+    }
+}
+
+static void check_outcomes(const struct comparing *self)
+{
+    const struct restored_log *log = self->log;
+    for (size_t i = 0; i < self->history->batches.count; i++) {
+        const struct committed *known = &self->history->batches.items[i];
+        bool commits = log->outcomes[i] == OUTCOME_COMMITTED;
+        bool counts = backup_batch_counts(log, i);
+        int64_t ended_ms = log->noted->batches.items[log->noted->batches.items[i].marker].at_ms;
+
+        /* A cluster that starts again may lose a decision that was uploaded and not committed. */
+        bool may_be_decided = log->restoring->cut.is_shut_down && counts &&
+                              (known->fate == FATE_OPEN || ended_ms >= self->due_ms);
+        if (commits && known->fate != FATE_COMMITTED && !may_be_decided)
             world_fail(self->world, "V1", "%s: a restore commits the batch at %lld, which was not",
                        self->history->name, (long long)known->base);
-        if (self->log->is_promised && commits != backup_batch_counts(self->log, index))
+        if (log->outcomes[i] && log->is_promised && commits != counts)
             world_fail(self->world, "V4", "%s: a restore %s the batch at %lld, against the rule of its cut",
                        self->history->name, commits ? "commits" : "aborts", (long long)known->base);
     }
@@ -113,18 +134,33 @@ static bool is_committed(struct comparing *self, const struct record_batch *batc
     return has_committed_records(self, batch);
 }
 
-static void check_batches(struct comparing *self)
+/* A shutdown uploads up to the log end offset, and a leader may have died before its commits were seen. */
+static bool may_be_uncommitted(const struct comparing *self, int64_t offset)
 {
     const struct restored_log *log = self->log;
+    const struct committed *known = truth_batch(self->world, log->place, offset);
+    if (!known)
+        return log->known->tail || truth_may_go_on(self->world, log->place);
+
+    int64_t at_ms = log->noted->batches.items[known - self->history->batches.items].at_ms;
+    return log->known->tail && at_ms + self->world->plan.skew_ms >= log->restoring->cut.closed_ms;
+}
+
+static void check_batches(struct comparing *self)
+{
+    struct restored_log *log = self->log;
     struct record_batch batch;
     int64_t next = 0;
 
     for (size_t at = 0; next_batch(log, &at, &batch); next = batch_next_offset(&batch)) {
         bool is_marker = batch.attributes & BATCH_CONTROL;
-        bool is_added = is_marker && (batch.base_offset >= log->known->end || !log->is_promised);
-        if (batch.base_offset < next || (!is_added && !is_committed(self, &batch)))
+        bool is_known = batch.base_offset >= log->end || is_committed(self, &batch);
+        if (!is_known && may_be_uncommitted(self, batch.base_offset))
+            log->end = batch.base_offset;
+        else if (batch.base_offset < next || (!is_known && (!is_marker || log->is_promised)))
             world_fail(self->world, "V1", "%s: the restored batch at %lld is not the committed one",
                        self->history->name, (long long)batch.base_offset);
+
         if (is_marker && batch.count > 0)
             end_transaction(self, &batch);
     }
@@ -210,16 +246,23 @@ static void check_whole(const struct comparing *self, size_t index)
     const struct committed *known = &self->history->batches.items[index];
     struct restored_part part = {self->history->name, known->base, backup_batch_counts(self->log, index)};
     int64_t since_ms = image_backup_since_ms(restoring->cut.settings.image);
-    if (noted->producer_id < 0 || noted->is_marker || known->fate == FATE_ABORTED || self->cut_ms <= since_ms)
+    bool is_aborted = known->fate == FATE_ABORTED && !part.is_committed;
+    if (noted->producer_id < 0 || noted->is_marker || is_aborted || self->cut_ms <= since_ms)
         return;
 
     int64_t ended_ms = self->log->noted->batches.items[noted->marker].at_ms;
-    if (noted->marker && ended_ms + self->world->plan.skew_ms < self->cut_ms && !part.is_committed)
+    if (noted->marker && ended_ms + self->world->plan.skew_ms < self->due_ms && !part.is_committed)
         world_fail(self->world, "V2",
                    "%s: the transaction at %lld was committed before the cut, and is aborted", part.name,
                    (long long)part.offset);
     if (noted->transaction < 0)
         return;
+
+    if (restoring->demand == RESTORE_SHUT_DOWN && !part.is_committed &&
+        markers_has_commit(self->world, noted->producer_id, noted->transaction))
+        world_fail(self->world, "V10",
+                   "%s: the commit of the transaction at %lld was decided, and it is aborted", part.name,
+                   (long long)part.offset);
 
     const struct restored_part *other = map_get_int(&restoring->transactions, noted->transaction);
     if (!other)
@@ -269,10 +312,10 @@ static void check_missing(const struct comparing *self)
     for (size_t i = history->batches.count; i-- > 0 && history->batches.items[i].next > start;) {
         const struct committed *known = &history->batches.items[i];
         const struct noted_batch *noted = &log->noted->batches.items[i];
-        bool is_beyond = known->next > log->known->end;
+        bool is_beyond = known->next > log->end;
         bool has_gap =
             !is_beyond && !history->compacted && !noted->is_marker && !self->has_record[known->base];
-        if (has_gap || (is_beyond && noted->at_ms < self->cut_ms && !noted->is_marker))
+        if (has_gap || (is_beyond && noted->at_ms < self->due_ms && !noted->is_marker))
             world_fail(self->world, "V2", "%s: a restore to %lld lacks the batch at %lld, of the time %lld",
                        history->name, (long long)self->cut_ms, (long long)known->base,
                        (long long)noted->at_ms);
@@ -286,22 +329,27 @@ static void check_missing(const struct comparing *self)
     mem_free(keys);
 }
 
-void backup_check_records(const struct restored_log *log)
+void backup_check_records(struct restored_log *log)
 {
     struct world *world = log->restoring->world;
     if (unclean_is_at(world, log->place))
         check_branch(log);
     if (!log->history && log->known->is_backup && log->restoring->demand == RESTORE_CAUGHT_UP)
         compare_with_leader(log);
-    if (!log->history || (log->known->end > log->history->end && truth_may_go_on(world, log->place)))
+    if (!log->history)
         return;
+
+    log->end = log->known->end;
+    log->outcomes = mem_zalloc((log->history->batches.count + 1) * sizeof *log->outcomes);
 
     struct comparing self = {.log = log,
                              .world = world,
                              .history = log->history,
                              .cut_ms = log->restoring->cut.cut_ms,
+                             .due_ms = log->restoring->due_ms,
                              .has_record = mem_zalloc((size_t)log->history->end + 1)};
     check_batches(&self);
+    check_outcomes(&self);
     if (log->is_promised) {
         check_start(&self);
         check_missing(&self);

@@ -1,4 +1,5 @@
-/* backup_restore.c - does what `cairn restore` does with the store, and checks V2 and V9; see backup.h. */
+/* backup_restore.c - does what `cairn restore` does with the store, and checks V2, V9 and V10; see backup.h.
+ */
 #include "storage/tier_batches.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/brokers.h"
@@ -41,6 +42,7 @@ static void copy_runs(const struct restored_log *log, struct plog *local)
     struct tier_state first = runs->count ? runs->items[0] : (struct tier_state){.start = log->known->start};
     struct tier_tail tail = {.cut_ms = self->cut.cut_ms,
                              .leader_epoch = self->cut.leader_epoch,
+                             .committing = self->cut.committing,
                              .is_backup = log->known->is_backup};
     struct tier_access access;
     if (!tail.is_backup)
@@ -98,7 +100,8 @@ static bool is_promised(const struct cut *cut, const struct topic *topic, const 
     for (size_t i = 0; i < known->segments.losses.count; i++)
         if (known->segments.losses.items[i].kind != LOSS_OLDEST)
             return false;
-    return is_covered(known) && !known->is_doubtful && !cut_reason_to_pass_over(cut, topic);
+    return (is_covered(known) || cut->is_shut_down) && !known->is_doubtful &&
+           !cut_reason_to_pass_over(cut, topic);
 }
 
 static void restore_partition(struct restoring *self, const struct topic *topic, int32_t index)
@@ -128,6 +131,7 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
     if (log.history && log.is_promised && strcmp(topic->name, BACKUP_OFFSETS_TOPIC) == 0)
         backup_check_offsets(&log);
     buf_free(&log.batches);
+    mem_free(log.outcomes);
 }
 
 static void check_topics(const struct restoring *self)
@@ -141,7 +145,7 @@ static void check_topics(const struct restoring *self)
         const struct topic *topic = image_topic_by_id(brokers_image(world), history->place.topic_id);
         const struct noted_log *noted = backup_log_of(world, history->place);
         bool is_due = topic && image_is_uploaded(brokers_image(world), topic) && noted->batches.count &&
-                      noted->batches.items[0].at_ms < self->cut.cut_ms;
+                      noted->batches.items[0].at_ms < self->due_ms;
         if (is_due && !cut_partition_of(&self->cut, topic->id, history->place.index))
             world_fail(world, "V2", "%s has records from before the cut, and is not restored", history->name);
     }
@@ -173,6 +177,20 @@ static void check_point(const struct restoring *self)
 
 /* ---- the whole ---- */
 
+/* The cut after a shutdown is a little later than that, and the cluster may have started again by then. */
+static void set_due_time(struct restoring *self)
+{
+    const struct cut *cut = &self->cut;
+    self->due_ms = cut->is_shut_down ? cut->closed_ms - self->world->plan.skew_ms : cut->cut_ms;
+    if (self->demand != RESTORE_SHUT_DOWN)
+        return;
+
+    if (!cut->is_shut_down)
+        world_fail(self->world, "V10", "all nodes were shut down, and a restore cuts before that: %s",
+                   cut->notes.count ? cut->notes.items[0] : "it takes a broker to be running");
+    self->due_ms = INT64_MAX;
+}
+
 static void restore_set(struct world *world, const struct checkpoint_set *set, enum restore_demand demand)
 {
     struct restoring self = {.world = world,
@@ -190,6 +208,7 @@ static void restore_set(struct world *world, const struct checkpoint_set *set, e
     world_say(world, "a restore cuts at %lld, with all objects at %lld", (long long)cut->cut_ms,
               (long long)chosen_ms);
     world_note(world, (uint64_t)cut->cut_ms);
+    set_due_time(&self);
 
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         for (int32_t i = 0; cut_partition_of(cut, topic->id, i); i++)

@@ -154,6 +154,15 @@ int64_t markers_transaction_of(const struct world *world, int64_t producer_id)
     return 2 * producer_id + 1;
 }
 
+bool markers_has_commit(const struct world *world, int64_t producer_id, int64_t transaction)
+{
+    const struct markers *markers = world->truth->markers;
+    for (size_t i = transaction % 2 ? 0 : (size_t)transaction / 2 + 1; i < markers->decisions.count; i++)
+        if (markers->decisions.items[i].outcome.producer_id == producer_id)
+            return markers->decisions.items[i].outcome.commit;
+    return false;
+}
+
 /* ---- T5: markers that are sent ---- */
 
 void markers_sent(const struct machine *machine, const struct write_txn_markers_request *request)

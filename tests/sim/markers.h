@@ -26,6 +26,8 @@ void markers_restart(const struct world *world);                              /*
 /* A number that the batches of one transaction share in all partitions, for one that has just been committed;
  * -1: not known. */
 int64_t markers_transaction_of(const struct world *world, int64_t producer_id);
+/* Is the PrepareCommit record of the transaction with that number committed? */
+bool markers_has_commit(const struct world *world, int64_t producer_id, int64_t transaction);
 
 enum lateness { /* Of a marker that is sent now, long after it was written. */
                 /* Before KIP-890 a producer's transactions share one epoch: nothing keeps it from ending a
