@@ -4,6 +4,7 @@ import pytest
 from backup_tools import backup_settings, lose_and_restore, produce, wait_for_backup
 from cluster import GUARD_S
 from share_client import ACCEPT, ShareConsumer, set_group
+from test_restore import lose, restore
 
 
 def start(clusters, store, nodes=1, interval_ms=200):
@@ -65,3 +66,21 @@ def test_records_that_were_accepted_after_the_cut_are_delivered_again(clusters, 
 
     lose_and_restore(cluster)
     assert accept(cluster, "jobs", 6) == [4, 5, 6, 7, 8, 9]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_controlled_shutdown_keeps_the_last_start_offsets(clusters, tmp_path, nodes):
+    cluster = start(clusters, tmp_path, nodes, 4000)
+    set_group(cluster, share_auto_offset_reset="earliest")
+    accept(cluster, "jobs", 4)
+    wait_for_backup(cluster)
+    accept(cluster, "jobs", 3)
+
+    for node in cluster.nodes.values():
+        node.process.terminate()
+    assert [node.process.wait(GUARD_S) for node in cluster.nodes.values()] == [0] * nodes
+    lose(cluster)
+    for node in cluster.nodes.values():
+        restore(node)
+
+    assert start_offsets(cluster.start()) == {"jobs": "7"}

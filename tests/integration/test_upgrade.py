@@ -116,6 +116,37 @@ def test_a_checkpoint_of_the_release_is_restored(clusters):
     assert cluster.records("t") == written
 
 
+def test_checkpoints_are_encrypted_during_a_rolling_upgrade(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 7:
+        pytest.skip("OTHER encrypts checkpoints")
+    first, *others = cluster.nodes.values()
+    key = "k" * 32
+
+    def upgrade(node):
+        assert node.stop() == 0
+        node.binary = CAIRN
+        node.start(remote_backup_encryption_key=key)
+        cluster.wait_ready()
+        cluster.wait_in_sync("t")
+
+    def released_restore():
+        return subprocess.run([OTHER, "restore", others[0].configure()[-1], "--dry-run"], capture_output=True, text=True, timeout=GUARD_S)
+
+    cluster.tiered("t")
+    cluster.write("t")
+    upgrade(first)
+    wait_for(lambda: "written by a later version of Cairn" in released_restore().stderr, "the release's restore to stop")
+    cluster.wait_offloaded("t", len(cluster.write("t")))
+    wait_for_cut(first, "--override", "remote.backup.encryption.key=" + key)
+    assert cluster.level() < 7 and "others may write clear text" in first.log()
+
+    for node in others:
+        upgrade(node)
+    wait_for(lambda: "all brokers encrypt their checkpoints" in first.log(), "the encryption")
+    assert cluster.level() == 7
+
+
 def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
     source, target = clusters(nodes=1), clusters()
     source.create("t")
