@@ -2,9 +2,9 @@
 import confluent_kafka
 import pytest
 from backup_tools import backup_settings, lose_and_restore, produce, wait_for_backup
-from cluster import GUARD_S
+from cluster import GUARD_S, wait_for
 from share_client import ACCEPT, ShareConsumer, set_group
-from test_restore import lose, restore
+from test_restore import checkpoints, lose, restore
 
 
 def start(clusters, store, nodes=1, interval_ms=200):
@@ -21,6 +21,10 @@ def accept(cluster, topic, count, group="g"):
     consumer.acknowledge(dict.fromkeys(offsets, ACCEPT))
     consumer.close()
     return offsets
+
+
+def last_round(store):
+    return max(checkpoints(store, "state") + checkpoints(store, "renewal")).rpartition("-")[0]
 
 
 def start_offsets(cluster, group="g"):
@@ -62,7 +66,9 @@ def test_records_that_were_accepted_after_the_cut_are_delivered_again(clusters, 
     producer.produce("results", "holds the cut")
     assert producer.flush(GUARD_S) == 0
     assert accept(cluster, "jobs", 3) == [4, 5, 6]
-    assert cluster.nodes[1].stop() == 0
+    for _ in range(2):  # The first round may have begun earlier.
+        last = last_round(tmp_path)
+        wait_for(lambda last=last: last_round(tmp_path) > last, "a round")
 
     lose_and_restore(cluster)
     assert accept(cluster, "jobs", 6) == [4, 5, 6, 7, 8, 9]
