@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from backup_tools import backup_settings, holding, produce, records_of, wait_for_backup
-from cluster import GUARD_S, wait_for
+from cluster import CAIRN, GUARD_S, wait_for
 from test_restore import checkpoints, lose, refusal, restore, run
 from wire_numbers import crc32c
 
@@ -32,6 +32,10 @@ def with_secrets(store):
     return holding(objects, PASSWORD) + holding(objects, USER)
 
 
+def verify(node):
+    return subprocess.run([CAIRN, "backup", "verify", node.configure()[-1]], capture_output=True, text=True, timeout=GUARD_S)
+
+
 def restart(cluster, node, **more):
     assert node.stop() == 0
     node.start(**more)
@@ -54,8 +58,10 @@ def test_the_store_has_no_secrets_and_a_restore_needs_the_key(clusters, tmp_path
                         (("--override", f"{OLD_KEYS}={FIRST}"), "no key for the plan")]:
         said = refusal(node, *more)
         assert words in said and "damaged" not in said and FIRST not in said and SECOND not in said
+    assert "the config has no key" in verify(node).stderr
 
     cluster.settings[KEY] = provided
+    assert verify(node).returncode == 0
     report = restore(node)
     assert report["users"] == 1 and "encrypted" not in str(report["differences"])
     assert ".plan is encrypted with another key" in refusal(node, "--override", f"{KEY}={SECOND}")
