@@ -7,6 +7,9 @@
 #include "storage/tier.h"
 
 #include "common/crc32c.h"
+#include "common/crc32c_append.h"
+
+enum { CRC_APPEND_BYTES_MIN = 32 * 1024 }; /* Below this, reading is faster than crc32c_append(). */
 
 static bool continues_list(const struct tier_state *state, const struct tier_upload *upload)
 {
@@ -57,8 +60,17 @@ struct survey {
     struct tier_upload *upload;
     struct producers producers;
     struct remote_segment *segment;
-    uint32_t crc; /* Of all batches so far. */
 };
+
+/* The scan has checked the batch's own CRC, so a large one is not read again. */
+static uint32_t add_batch_crc(uint32_t crc, const struct record_batch *batch)
+{
+    if (batch->size < CRC_APPEND_BYTES_MIN)
+        return crc32c(crc, batch->data, (size_t)batch->size);
+
+    crc = crc32c(crc, batch->data, BATCH_ATTRIBUTES_AT);
+    return crc32c_append(crc, batch->crc, (size_t)batch->size - BATCH_ATTRIBUTES_AT);
+}
 
 static void add_batch(struct survey *survey, const struct record_batch *batch)
 {
@@ -72,8 +84,7 @@ static void add_batch(struct survey *survey, const struct record_batch *batch)
     struct remote_chunk *chunk = &vec_last(&index->chunks);
     chunk->end = segment->end = batch_next_offset(batch);
     chunk->size += batch->size;
-    chunk->crc = crc32c(chunk->crc, batch->data, (size_t)batch->size);
-    survey->crc = crc32c(survey->crc, batch->data, (size_t)batch->size);
+    chunk->crc = add_batch_crc(chunk->crc, batch);
     if (batch->max_timestamp > chunk->max_timestamp)
         chunk->max_timestamp = batch->max_timestamp;
     if (batch->max_timestamp > segment->max_timestamp)
@@ -176,8 +187,17 @@ static void finish_index(struct survey *survey)
     tier_index_set_id(index);
 }
 
-static enum err put_objects(struct tier_access *access, struct tier_upload *upload, uint32_t crc)
+static uint32_t crc_of_chunks(const struct tier_index *index)
 {
+    uint32_t crc = 0;
+    for (size_t i = 0; i < index->chunks.count; i++)
+        crc = crc32c_append(crc, index->chunks.items[i].crc, (size_t)index->chunks.items[i].size);
+    return crc;
+}
+
+static enum err put_objects(struct tier_access *access, struct tier_upload *upload)
+{
+    uint32_t crc = crc_of_chunks(upload->index);
     const struct remote_segment *segment = tier_index_segment(upload->index);
     struct store *store = access->store;
     char key[STORE_KEY_MAX];
@@ -225,7 +245,7 @@ enum err tier_upload(struct tier_access *access, struct tier_upload *upload)
         finish_index(&survey);
     producers_clear(&survey.producers);
     if (!err)
-        err = put_objects(access, upload, survey.crc);
+        err = put_objects(access, upload);
     if (err)
         return err;
     upload->next = continues ? *state
