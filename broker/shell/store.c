@@ -8,17 +8,19 @@
 #include <sched.h>
 #include <sys/resource.h>
 
-enum { PIECE_BYTES = 256 * 1024, UPLOAD_NICENESS = 5 };
+enum { PIECE_ALIGNMENT = 4096, UPLOAD_NICENESS = 5 };
 
 enum err store_body_scan(const struct store_body *body,
                          enum err (*take)(void *context, const void *data, size_t size), void *context,
                          struct buf *why)
 {
-    uint8_t *piece = body->data ? NULL : mem_alloc(PIECE_BYTES);
+    uint8_t *room = body->data ? NULL : mem_alloc(STORE_PIECE_BYTES + PIECE_ALIGNMENT);
+    uint8_t *piece = room ? room + PIECE_ALIGNMENT - (uintptr_t)room % PIECE_ALIGNMENT : NULL;
     uint32_t crc = 0;
     enum err err = OK;
-    for (int64_t done = 0; done < body->size && !err; done += PIECE_BYTES) {
-        size_t size = body->size - done < PIECE_BYTES ? (size_t)(body->size - done) : PIECE_BYTES, got = size;
+    for (int64_t done = 0; done < body->size && !err; done += STORE_PIECE_BYTES) {
+        size_t size = body->size - done < STORE_PIECE_BYTES ? (size_t)(body->size - done) : STORE_PIECE_BYTES,
+               got = size;
         const uint8_t *data = piece ? piece : (const uint8_t *)body->data + done;
         if (piece)
             err = body->file->ops->read(body->file, body->pos + done, piece, size, &got);
@@ -30,7 +32,7 @@ enum err store_body_scan(const struct store_body *body,
         crc = crc32c(crc, data, size);
         err = take(context, data, size);
     }
-    mem_free(piece);
+    mem_free(room);
     if (!err && crc != body->crc) {
         buf_printf(why, "the bytes to upload do not match their checksum; check the local disk");
         err = ERR_CORRUPT;

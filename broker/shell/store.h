@@ -33,7 +33,12 @@ struct shell_store {
 
 void store_before_upload(const struct shell_store *store); /* On the thread that does it. */
 
-/* Passes the body to `take` piece by piece. ERR_CORRUPT, after the last piece: it does not match its CRC. */
+enum { STORE_PIECE_BYTES = 1024 * 1024 };
+
+/*
+ * Passes the body to `take` piece by piece; those of a file are aligned for O_DIRECT. ERR_CORRUPT, after the
+ * last piece: it does not match its CRC.
+ */
 NODISCARD enum err store_body_scan(const struct store_body *body,
                                    enum err (*take)(void *context, const void *data, size_t size),
                                    void *context, struct buf *why);

@@ -25,12 +25,14 @@
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #define MARKER "cairn~store"
 
 enum { CREATE_TRIES = 16, FIRST_BATCH = 2048, BATCH_GROWTH = 8, ABANDONED_SECONDS = 3600 };
+enum { EXT4_TYPE = 0xef53, XFS_TYPE = 0x58465342 }; /* Of statfs(2). */
 
 struct dir_store {
     struct shell_store base; /* First. */
@@ -146,14 +148,30 @@ struct writing {
     const char *path;
     int fd;
     struct buf *why;
+    bool is_direct;
 };
+
+/*
+ * Filling the page cache is most of an upload's CPU time, and displaces the local logs. On a network file
+ * system, though, each direct write would wait for the server's disk.
+ */
+static void bypass_page_cache(struct writing *writing)
+{
+    struct statfs status;
+    bool is_local =
+        fstatfs(writing->fd, &status) == 0 && (status.f_type == EXT4_TYPE || status.f_type == XFS_TYPE);
+    writing->is_direct = is_local && fcntl(writing->fd, F_SETFL, O_DIRECT) == 0;
+}
 
 static enum err write_piece(void *context, const void *data, size_t size)
 {
-    const struct writing *writing = context;
+    struct writing *writing = context;
     for (size_t done = 0; done < size;) {
         ssize_t part = write(writing->fd, (const char *)data + done, size - done);
-        if (part < 0 && errno != EINTR)
+        bool is_unaligned = part < 0 && errno == EINVAL && writing->is_direct; /* As the last piece is. */
+        if (is_unaligned && fcntl(writing->fd, F_SETFL, 0) == 0)
+            writing->is_direct = false;
+        else if (part < 0 && errno != EINTR)
             return fail(writing->dir, "write", writing->path, writing->why);
         done += part > 0 ? (size_t)part : 0;
     }
@@ -204,9 +222,11 @@ static enum err dir_put(struct store *store, const char *key, const struct store
     store_before_upload(&dir->base);
     path_of(dir, key, path);
     snprintf(temporary, sizeof temporary, "%s~%016llx", path, random);
-    struct writing writing = {dir, path, create_file(dir, temporary), why};
+    struct writing writing = {dir, path, create_file(dir, temporary), why, false};
     if (writing.fd < 0)
         return fail(dir, "create", path, why);
+    if (!body->data && body->size >= STORE_PIECE_BYTES)
+        bypass_page_cache(&writing);
     err = store_body_scan(body, write_piece, &writing, why);
     if (!err && fdatasync(writing.fd))
         err = fail(dir, "sync", path, why);
