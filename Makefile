@@ -257,9 +257,9 @@ test-long: ## Run all checks of .ci/run in full
 $(B)/store_contract: $(B)/tests/unit/store_contract_test.o $(filter $(B)/broker/shell/%,$(UNIT_O)) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS) -lcriterion
 
-test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba, npm and 10 GB of disk; MEGABYTES=2048)
-	@deploy/deps.sh
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all $(B)/store_contract
+test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)
+	@deploy/deps.sh stores
+	@$(MAKE) --no-print-directory -s -j$$(nproc) all $(B)/store_contract build/interop/classes/done
 	@CAIRN=build/cairn STORE_CONTRACT=$(B)/store_contract /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
 
 test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)

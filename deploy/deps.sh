@@ -29,6 +29,12 @@ debian) wanted=$debian ;; # To make a bare Debian.
 dist) wanted="$build $dist nasm" ;;
 dist-arm64) wanted="$build $dist gcc-aarch64-linux-gnu libc6-dev-arm64-cross libstdc++-12-dev-arm64-cross" ;;
 release) wanted="$build $tests $debian clang fish git iproute2 lintian man-db musl-tools qemu-user zsh" ;; # tests/release/
+stores) # tests/s3/
+    wanted="$build $tests"
+    command -v javac >/dev/null || wanted="$wanted openjdk-17-jdk-headless"
+    command -v mvn >/dev/null || wanted="$wanted maven"
+    command -v npm >/dev/null || wanted="$wanted nodejs npm"
+    ;;
 interop)
     wanted="$build $tests python3-pip"
     wanted="$wanted libprotobuf-dev libprotoc-dev grpc-proto golang-github-gogo-googleapis-dev" # For their .proto files.

@@ -3,6 +3,7 @@ import collections
 import contextlib
 import json
 import pathlib
+import re
 import threading
 import time
 
@@ -66,6 +67,11 @@ def delete_records(cluster, topic, offset):
     path = pathlib.Path(cluster.directory, "offsets.json")
     path.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": offset}]}))
     return cluster.run("kafka-delete-records", "--offset-json-file", path)
+
+
+def topic_id(cluster, topic):
+    """As it is in the keys of the store."""
+    return re.search(r"TopicId: (\S+)", cluster.cairn("kafka-topics", "--describe", "--topic", topic))[1]
 
 
 def segments_in(store, generation="*"):

@@ -31,11 +31,11 @@ WORKER = {
 
 
 class Worker:
-    def __init__(self, cluster, number):
+    def __init__(self, cluster, number, settings=()):
         self.number, self.id = number, "%s:8083" % cluster.nodes[number].host
         path = os.path.join(cluster.directory, "connect%d.properties" % number)
         with open(path, "w") as file:
-            for item in {**WORKER, "bootstrap.servers": cluster.bootstrap, "listeners": "http://" + self.id}.items():
+            for item in {**WORKER, **dict(settings), "bootstrap.servers": cluster.bootstrap, "listeners": "http://" + self.id}.items():
                 file.write("%s=%s\n" % item)
         self.process = java("ConnectWorker", path)
 
