@@ -322,12 +322,13 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 BENCH_TOOLS_apps := build/release/clients build/bench/classes/App.class
 BENCH_TOOLS_latency := build/release/clients build/release/baseline
 BENCH_TOOLS_append := build/release/generator build/release/baseline
+BENCH_TOOLS_backup := build/release/load
 BENCH_TOOLS_heal := build/release/load build/release/planning
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/connect-moved.jar))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append or heal; ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append, heal or backup; ROWS=help)
 	@deploy/deps.sh bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py

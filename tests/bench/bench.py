@@ -14,6 +14,7 @@ and the report says where the time went.
     W=search    a search through 1 GB beside `kcat | grep`, and a producer's p99 meanwhile (search.py)
     W=registry  the schema registry's look-ups, loading, validation and memory (registry.py)
     W=heal      the bytes that a repair copies, a producer's p99 meanwhile, and the CPU time of planning (heal.py)
+    W=backup    the CPU time, memory and room in the store that the backup takes, and the time of a restore (backup.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
     W=apps      transactions, share groups, commits, logins and a Java application, at 1, 4 and 16 loops (apps.py)
@@ -32,6 +33,7 @@ sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, ".."
 
 import append  # noqa: E402
 import apps  # noqa: E402
+import backup  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
 import importing  # noqa: E402
@@ -138,7 +140,7 @@ def keep(rows, pairs):
 
 
 def main():
-    if os.environ.get("W") in tiered.TABLES:
+    if os.environ.get("W") in (*tiered.TABLES, "backup"):
         tiered.install()  # While the package registry can be reached.
     machine.enter_room()
     wanted = [name for name in os.environ.get("W", "").split(",") if name] or list(WORKLOADS)
@@ -147,7 +149,7 @@ def main():
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
-    tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main)
+    tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
     tables.update(tiered.TABLES)
     if len(wanted) == 1 and wanted[0] in tables:
