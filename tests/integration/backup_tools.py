@@ -35,6 +35,12 @@ def wait_for_backup(cluster, *more):
     return wait_for(report, "a restorable point")
 
 
+def notes_of(report):
+    """Without those on a round of checkpoints that the loss of the cluster has interrupted."""
+    interrupted = ("is missing its state, or was interrupted", "later changes are missing from the store")
+    return [note for note in report["differences"] if not note.endswith(interrupted[1]) and interrupted[0] not in note]
+
+
 def lose_and_restore(cluster, *more):
     """Returns the first node's report."""
     lose(cluster)

@@ -6,8 +6,8 @@ import shutil
 import subprocess
 
 import pytest
-from backup_tools import (COMPACTED, Counter, backup_settings, delete_records, holding, lose_and_restore, produce, records_of,
-                          segments_in, start_of, wait_for_backup)
+from backup_tools import (COMPACTED, Counter, backup_settings, delete_records, holding, lose_and_restore, notes_of, produce,
+                          records_of, segments_in, start_of, wait_for_backup)
 from cluster import GUARD_S, wait_for
 from test_restore import lose, restore, settings
 
@@ -44,7 +44,7 @@ def test_all_topics_come_back_at_their_offsets(clusters, tmp_path):
 
     report = lose_and_restore(cluster)
 
-    assert (report["backed_up_topics"], report["empty_topics"], report["differences"]) == (5, ["scratch"], [])
+    assert (report["backed_up_topics"], report["empty_topics"], notes_of(report)) == (5, ["scratch"], [])
     assert {topic: records_of(cluster, topic) for topic in before} == before
     assert {"0 1 b 1", "0 2 a 2"} <= set(records_of(cluster, "table"))
     assert [start_of(cluster, topic) for topic in ("plain", "table", "purged", "emptied")] == [0, 0, 37, 100]
@@ -67,7 +67,7 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, nodes):
     report = lose_and_restore(cluster)
 
     counter.stop()
-    assert report["differences"] == []
+    assert notes_of(report) == []
     assert done <= counter.check_restored() <= counter.done + 1
 
 
@@ -82,7 +82,7 @@ def test_a_deleted_key_leaves_the_store(clusters, tmp_path):
     wait_for(lambda: not holding(segments_in(tmp_path), "erased-key"), "the key to leave the store")
 
     wait_for_backup(cluster)
-    assert lose_and_restore(cluster)["differences"] == []
+    assert notes_of(lose_and_restore(cluster)) == []
     assert [line for line in records_of(cluster, "users") if "filler" not in line] == ["0 1 kept value"]
 
 
@@ -123,7 +123,7 @@ def test_an_outage_of_the_store_only_delays_compaction_and_delete_records(cluste
 
     wait_for_backup(cluster)
     assert "no longer continues the backup" in cluster.nodes[1].log()
-    assert lose_and_restore(cluster)["differences"] == []
+    assert notes_of(lose_and_restore(cluster)) == []
     assert [line for line in records_of(cluster, "table") if "filler" not in line] == ["0 1 kept 1"]
     assert records_of(cluster, "queue") == ["0 1 k new"]
 
@@ -187,7 +187,7 @@ def test_a_restored_cluster_needs_nothing_of_its_source(clusters, tmp_path):
     second = restore(cluster.nodes[1])
     cluster.start()
 
-    assert second["source_generation"] == first["generation"] and second["differences"] == []
+    assert second["source_generation"] == first["generation"] and notes_of(second) == []
     assert {tuple(line.split()[2:]) for line in records_of(cluster, "table")} >= {("a", "2"), ("b", "1"), ("c", "3")}
 
 
@@ -241,7 +241,7 @@ def test_a_topic_goes_from_the_backup_to_tiered_storage_and_back(clusters, tmp_p
         wait_for_backup(cluster)
         wait_for(lambda earlier=earlier: not earlier & set(segments_in(tmp_path)), "the former objects to be deleted")
 
-    assert lose_and_restore(cluster)["differences"] == []
+    assert notes_of(lose_and_restore(cluster)) == []
     assert records_of(cluster, "orders") == expected
 
 
