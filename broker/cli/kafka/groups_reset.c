@@ -336,7 +336,8 @@ void groups_reset(struct admin *admin, const char *protocol)
         for (size_t p = 0; p < places[i].items.count; p++)
             topic = places[i].items.items[p].topic.size > topic ? places[i].items.items[p].topic.size : topic;
     }
-    if (!csv && names.count)
+    bool has_header = names.count && (strcmp(protocol, "share") != 0 || places[0].items.count);
+    if (!csv && has_header)
         printf("\n%-*s %-*s %-10s %s", group, "GROUP", topic, "TOPIC", "PARTITION", "NEW-OFFSET");
     for (int32_t i = 0; i < names.count; i++) {
         for (size_t p = 0; p < places[i].items.count; p++) {
