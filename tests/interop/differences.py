@@ -23,12 +23,15 @@ KNOWN = [
     Difference("broker-api-versions", "GetTelemetrySubscriptions(71): UNSUPPORTED", "GetTelemetrySubscriptions(71): 0 [usable: 0]", TELEMETRY, 3),
     Difference("broker-api-versions", "PushTelemetry(72): UNSUPPORTED", "PushTelemetry(72): 0 [usable: 0]", TELEMETRY, 3),
     Difference("features", "Feature: eligible.leader.replicas.version ",
-               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 6 FinalizedVersionLevel: 0 Epoch: #\n"
+               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 7 FinalizedVersionLevel: 0 Epoch: #\n"
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
     Difference("topic-configs", " delete.retention.ms=", "".join(
         f" confluent.{part}.schema.validation=false sensitive=false synonyms={{}}\n confluent.{part}.subject.name.strategy="
         "io.confluent.kafka.serializers.subject.TopicNameStrategy sensitive=false synonyms={}\n" for part in ("key", "value")
     ) + " delete.retention.ms=", "Cairn validates schema ids, with Confluent's topic configs."),
+    Difference("topic-configs", " remote.copy.lag.bytes=",
+               " remote.backup.enable=false sensitive=false synonyms={DEFAULT_CONFIG:remote.backup.enable=false}\n remote.copy.lag.bytes=",
+               "Cairn can back up every topic to the remote store."),
     Difference("topic-configs", " segment.bytes=", " schema.registry.managed=false sensitive=false synonyms={}\n segment.bytes=",
                "Cairn has a schema registry built in."),
     Difference("broker-configs", "\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", "", MIN_ISR),
