@@ -10,8 +10,9 @@ import pathlib
 import random
 import re
 import threading
+import time
 
-from backup_tools import topic_id, wait_for_backup
+from backup_tools import topic_id
 from clients import Writer, lines_of
 from cluster import wait_for
 from jvm import java
@@ -43,6 +44,16 @@ def start_offsets(cluster, topic):
 
 def was_compacted(cluster, topic):
     return any(re.search(f"compacted a partition.*topic={topic} ", node.log()) for node in cluster.nodes.values())
+
+
+def wait_for_restorable_point(cluster):
+    """Until the brokers say that a restore would have all that was done so far."""
+    def point_ms():
+        time.sleep(0.2)  # The commands would take a core.
+        return json.loads(cluster.run("backup", "status", "-o", "json").stdout)[0]["point_ms"] or 0
+
+    now_ms = time.time() * 1000
+    wait_for(lambda: point_ms() > now_ms, "a restorable point")
 
 
 class WordCount:
@@ -207,7 +218,7 @@ def wait_for_steady_state(cluster, words, copy, keys):
         wait_for(lambda topic=topic: was_compacted(cluster, topic), "the compaction of " + topic)
     wait_for(lambda: all(start_offsets(cluster, REPARTITION)), "Streams to purge its repartition topic")
 
-    wait_for_backup(cluster)
+    wait_for_restorable_point(cluster)
     earlier = {topic: segments(topic) for topic in (CHANGELOG, REPARTITION)}
     assert all(earlier.values())
     wait_for(lambda: not any(found & segments(topic) for topic, found in earlier.items()), "the backup to follow")
@@ -227,7 +238,7 @@ def check_applications_are_restored(clusters, store_settings, keys, protocol="cl
         with feeding(words, copy):
             wait_for_steady_state(cluster, words, copy, keys)
             acknowledged, copied = list(words.writer.acknowledged), len(copy.lines.found())
-            wait_for_backup(cluster)
+            wait_for_restorable_point(cluster)
             assert words.process.poll() is None and copy.worker.process.poll() is None
             lose(cluster)
         words.kill()
