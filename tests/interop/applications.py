@@ -96,11 +96,11 @@ class WordCount:
             partition, offset, text = line.split(" ", 2)
             assert int(offset) == len(restored[int(partition)])
             restored[int(partition)].append(text)
-        assert restored == [written[:len(lines)] for written, lines in zip(self.written, restored)]
+        assert restored == [written[:len(lines)] for written, lines in zip(self.written, restored, strict=True)]
         assert all(offset < len(restored[partition]) for partition, offset, _ in acknowledged)
 
         offsets = offsets_of(self.cluster, "words", *(("lines", partition) for partition in range(PARTITIONS)))
-        assert all(0 < offset <= len(lines) for offset, lines in zip(offsets, restored)), offsets
+        assert all(0 < offset <= len(lines) for offset, lines in zip(offsets, restored, strict=True)), offsets
         assert all(start_offsets(self.cluster, REPARTITION)), "the repartition topic is not restored as it was purged"
         changes, outputs = (len(committed(self.cluster, topic, "%o")) for topic in (CHANGELOG, "counts"))
         assert len(WORDS) <= changes < outputs, "the changelog is not restored as it was compacted"
