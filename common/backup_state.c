@@ -86,6 +86,13 @@ static bool is_valid(const struct backup_base *base)
     return tier_segment_count(&base->segments) == 0 || base->segments.head.end == base->end;
 }
 
+static bool has_ordered_offsets(const struct backup_state *state)
+{
+    int64_t end = backup_end(state);
+    return state->start <= end && state->log.start <= end &&
+           (!backup_has_next(state) || state->next.end >= state->base.end);
+}
+
 bool backup_state_parse(struct str text, struct backup_state *state)
 {
     struct str numbers = take_part(&text);
@@ -100,5 +107,6 @@ bool backup_state_parse(struct str text, struct backup_state *state)
                      tier_state_parse(take_part(&text), &state->next.segments) &&
                      tier_state_parse(take_part(&text), &state->log) && text.size < 0;
 
-    return has_numbers && has_lists && is_valid(&state->base) && is_valid(&state->next);
+    return has_numbers && has_lists && is_valid(&state->base) && is_valid(&state->next) &&
+           has_ordered_offsets(state);
 }

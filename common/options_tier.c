@@ -23,7 +23,7 @@ const struct option tier_options[] = {
     {.name = "remote.log.upload.interval.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "300000", .min = 100, .max = 604800000,
      .doc = "Longest time that committed records wait for their upload while their segment is still active. It bounds what a restore from the store can lose."},
     {.name = "remote.backup.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
-     .doc = "Whether topics are backed up to the remote store, unless they say otherwise. It holds for the cluster while any broker has it."},
+     .doc = "Whether topics are backed up to the remote store, unless they say otherwise. It holds for the cluster until all brokers that had it say false, which deletes the backup."},
     {.name = "remote.backup.delete.delay.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "-1", .min = -1, .max = 31536000000,
      .doc = "How long the store keeps objects and checkpoints that the backup has replaced, so a copy of the store may take this long; -1 for 12 upload intervals."},
     {.name = "remote.backup.encryption.key", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,

@@ -109,13 +109,25 @@ static void clear_cluster_key(struct controller *controller, const char *key)
     vec_free(&names);
 }
 
-void controller_review_backups(struct controller *controller)
+/* Only remote.backup.enable=false ends the default, so the others take it over from a broker that is gone. */
+static void pass_default_on(struct controller *controller)
 {
-    if (!image_backup_since_ms(controller->image) || any_broker_asks(controller->image))
+    const struct image_broker *broker;
+    char key[BACKUP_BROKER_KEY];
+    if (any_broker_asks(controller->image))
         return;
 
-    clear_cluster_key(controller, BACKUP_KEY_DEFAULT);
-    if (any_topic_asks(controller->image))
+    for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
+        set_cluster_key(controller, backup_broker_key(broker->info.id, key), "true");
+}
+
+void controller_review_backups(struct controller *controller)
+{
+    if (image_config(controller->image, RESOURCE_BACKUP, STR(""), BACKUP_KEY_DEFAULT)) {
+        pass_default_on(controller);
+        return;
+    }
+    if (!image_backup_since_ms(controller->image) || any_topic_asks(controller->image))
         return;
 
     clear_cluster_key(controller, BACKUP_KEY_SINCE);
@@ -151,6 +163,8 @@ static void take_default(struct controller *controller, int32_t broker_id, bool 
         set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
     }
     set_cluster_key(controller, backup_broker_key(broker_id, key), is_enabled ? "true" : NULL);
+    if (!any_broker_asks(controller->image))
+        clear_cluster_key(controller, BACKUP_KEY_DEFAULT);
     controller_review_backups(controller);
 }
 

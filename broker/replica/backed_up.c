@@ -28,9 +28,16 @@ void backed_up_refresh(struct partition *partition)
         return;
     }
 
+    /* A snapshot of the metadata may hide that the backup was switched off and on again. */
+    struct backup_state state = image_backup_state(image, str_of(partition->topic), partition->index);
+    if (partition->backup && state.version < partition->backup->state.version) {
+        backed_up_move_start(partition);
+        backed_up_free(partition);
+    }
+
     if (!partition->backup)
         partition->backup = mem_zalloc(sizeof *partition->backup);
-    partition->backup->state = image_backup_state(image, str_of(partition->topic), partition->index);
+    partition->backup->state = state;
     if (partition->backup->wanted_start <= backup_end(&partition->backup->state) ||
         partition->role != PARTITION_LEADER)
         backed_up_move_start(partition);

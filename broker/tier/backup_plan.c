@@ -36,12 +36,19 @@ static bool delay_has_passed(const struct backup_work *work, int64_t replaced_ms
                             replaced_ms + backup_delete_delay_ms(&work->tiers->view->settings) + margin_ms);
 }
 
-/* The last leader's final uploads are in no state, and a restore needs them until this leader has caught up.
- */
+/* Until a restored cluster can be restored itself, its source's objects are the only backup. */
+static bool may_need_inherited(const struct backup_work *work)
+{
+    const struct restore_point point = image_restore_point(work->tiers->view->image);
+    struct tier_generations generations;
+    return (!point.cut_ms || point.uncovered) && tiers_sweep_generations(work->tiers, &generations) > 1;
+}
+
+/* The last leader's final uploads are in no state, and a restore needs them until this one has caught up. */
 static bool may_remove(const struct backup_work *work)
 {
     return !backup_state_of(work)->restarted_ms && fence_may_delete(work->tiers) &&
-           (store_has_passed(work, work->led_ms) || has_bug(BUG_BASE_SWEPT));
+           !may_need_inherited(work) && (store_has_passed(work, work->led_ms) || has_bug(BUG_BASE_SWEPT));
 }
 
 static bool may_clean_up(const struct backup_work *work)
@@ -110,10 +117,23 @@ static bool is_overtaken(const struct backup_work *work, const struct partition_
     return figures->local_start_offset > end || was_compacted || figures->end_offset < end;
 }
 
+static bool is_of_other_generation(const struct backup_work *work)
+{
+    const struct backup_state *state = backup_state_of(work);
+    const struct tier_state *const lists[] = {&state->base.segments, &state->next.segments, &state->log};
+    uint64_t generation = image_tier_generations(work->tiers->view->image).ids[0];
+
+    for (size_t i = 0; i < countof(lists); i++)
+        if (tier_segment_count(lists[i]) && lists[i]->head.generation != generation)
+            return true;
+    return false;
+}
+
 bool backup_may_have_task(struct backup_work *work, const struct partition_figures *figures)
 {
     bool has_upload = is_log_due(work, figures) || work->must_restart || work->draft.phase != DRAFT_NONE ||
-                      is_overtaken(work, figures) || is_base_outdated(work, figures);
+                      is_overtaken(work, figures) || is_base_outdated(work, figures) ||
+                      is_of_other_generation(work);
     if (!has_upload)
         backup_forget_failure(&work->upload_failure);
 
@@ -133,18 +153,6 @@ static bool has_diverged(const struct backup_work *work)
 
     return log->end_offset < end ||
            (state->log.head.end == end && epoch >= 0 && epoch != state->log.head.last_epoch);
-}
-
-static bool is_of_other_generation(const struct backup_work *work)
-{
-    const struct backup_state *state = backup_state_of(work);
-    const struct tier_state *const lists[] = {&state->base.segments, &state->next.segments, &state->log};
-    uint64_t generation = image_tier_generations(work->tiers->view->image).ids[0];
-
-    for (size_t i = 0; i < countof(lists); i++)
-        if (tier_segment_count(lists[i]) && lists[i]->head.generation != generation)
-            return true;
-    return false;
 }
 
 bool backup_is_continued(const struct backup_work *work)

@@ -42,6 +42,7 @@ static void note_loss(struct backup_work *work, struct backup_failure *failure)
               "an object of the backup is missing or damaged; the backup begins again from the local log",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, failure->why);
     work->must_restart = true;
+    work->coverage.covered_ms = 0;
     backup_forget_failure(failure);
 }
 

@@ -201,6 +201,25 @@ static bool default_differs(const struct tiers *tiers)
     return tiers->runtime->roles.broker && is_stored != asks_for_default(tiers);
 }
 
+/* NULL: the difference is going to pass. */
+static const char *default_complaint(const struct tiers *tiers, int64_t now)
+{
+    if (!broker_setting_given(&tiers->view->settings, BACKUP_ENABLE))
+        return "this broker's remote.backup.enable=true is gone, and the backup goes on. Set it again; or "
+               "set it "
+               "to false, which deletes the backup once no broker has it";
+    if (!asks_for_default(tiers))
+        return NULL;
+    if (!tiers->store)
+        return "remote.backup.enable=true has no effect, as this broker has no remote store; set "
+               "remote.log.storage.system.enable=true and remote.log.storage.url";
+    if (now - tiers->backups.default_ms < UNANSWERED_MS)
+        return NULL;
+    return "this broker's remote.backup.enable=true is not in force yet; it needs a controller, and "
+           "cairn.version 7 on all nodes";
+}
+
+/* A line that is missing from a file does not ask for the backup to be deleted. */
 static void review_default(struct tiers *tiers)
 {
     struct backups *self = &tiers->backups;
@@ -210,21 +229,16 @@ static void review_default(struct tiers *tiers)
         return;
     }
 
-    self->must_report_default = tiers->store || !asks_for_default(tiers);
+    bool is_given = broker_setting_given(&tiers->view->settings, BACKUP_ENABLE) != NULL;
+    self->must_report_default = is_given && (tiers->store || !asks_for_default(tiers));
     if (!self->default_ms)
         self->default_ms = now + 1;
-    bool is_late = !tiers->store || now - self->default_ms >= UNANSWERED_MS;
-    if (!is_late || !asks_for_default(tiers) || now < self->complain_ms)
-        return;
 
+    const char *complaint = default_complaint(tiers, now);
+    if (!complaint || now < self->complain_ms)
+        return;
     self->complain_ms = now + COMPLAIN_MS;
-    log_event(&tiers->runtime->logger, LOG_WARN, "backup",
-              tiers->store
-                  ? "this broker's remote.backup.enable=true is not in force yet; it needs a controller, "
-                    "and cairn.version 7 on all nodes"
-                  : "remote.backup.enable=true has no effect, as this broker has no remote store; set "
-                    "remote.log.storage.system.enable=true and remote.log.storage.url",
-              "broker=%d", tiers->runtime->id);
+    log_event(&tiers->runtime->logger, LOG_WARN, "backup", complaint, "broker=%d", tiers->runtime->id);
 }
 
 bool backups_need_passes(const struct tiers *tiers)
@@ -271,6 +285,7 @@ void backups_suspect_all(struct tiers *tiers)
     list_each(&tiers->backups.all, link) {
         struct backup_work *work = container_of(link, struct backup_work, in_all);
         work->sweep_ms = backup_now(work);
+        work->has_garbage = true;
     }
 }
 
@@ -308,7 +323,7 @@ bool backups_put_reports(struct tiers *tiers, struct arena *arena, struct update
     struct buf *point = &self->survey.unreported;
     int32_t count = 0;
 
-    if (self->must_report_default)
+    if (self->must_report_default && broker_setting_given(&tiers->view->settings, BACKUP_ENABLE))
         request->backup_default = (int8_t)asks_for_default(tiers);
     if (point->size)
         request->restore_point = arena_str(arena, (struct str){(char *)point->data, (int32_t)point->size});

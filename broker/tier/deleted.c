@@ -5,6 +5,7 @@
  * still arrive. After a sweep that began GRACE_MS after the first, the controller forgets the topic. With a
  * backup, the first sweep waits for a metadata checkpoint that has the deletion.
  */
+#include "broker/metadata/encryption.h"
 #include "broker/tier/work.h"
 
 #include <stdlib.h>
@@ -108,7 +109,9 @@ void deletions_review(struct tiers *tiers)
     struct tier_deletion *deletion;
     struct str id;
     const char *text;
-    if (!tiers->store || mirror_sync_broker(image) != tiers->runtime->id)
+    int32_t sweeper =
+        image_checkpoint_broker(image) >= 0 ? image_checkpoint_broker(image) : mirror_sync_broker(image);
+    if (!tiers->store || sweeper != tiers->runtime->id)
         set = NULL;
     for (size_t at = 0; map_next_key(&tiers->deletions, &at, &id, &deletion);)
         if (!set || !str_is(str_of(deletion->text), map_get_str(&set->values, id)))

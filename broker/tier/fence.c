@@ -172,6 +172,7 @@ static void watch_inherited(struct tiers *tiers)
     /* The sweeps so far have left the inherited generations out. */
     list_each(&tiers->all, link)
         container_of(link, struct tier_work, in_all)->due_ms[TASK_EXPIRED] = now_of(tiers);
+    backups_suspect_all(tiers);
 }
 
 /* A store that lacked the claim may be an empty replacement, so each newest segment is looked for. */

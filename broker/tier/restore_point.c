@@ -28,8 +28,11 @@ static void report_point(struct tiers *tiers)
     struct restore_point point = cut_restore_point(&cut);
     cut_free(&cut);
 
-    /* The last point stays restorable, as nothing is deleted that it needs. */
-    if (!point.cut_ms || (point.uncovered && !last.cut_ms))
+    /*
+     * The last point stays restorable, as nothing is deleted that it needs. But a partition that is uploaded
+     * from its start may have had a backup then, which is gone.
+     */
+    if (point.limit != LIMIT_FIRST_UPLOAD && (!point.cut_ms || (point.uncovered && !last.cut_ms)))
         point.cut_ms = last.cut_ms;
     if (point.limit == LIMIT_NEW_BASE && point.covered_ms < point.cut_ms)
         point.covered_ms = point.cut_ms;

@@ -227,6 +227,46 @@ def test_one_broker_without_the_config_does_not_end_the_backup(clusters, tmp_pat
     assert records_of(cluster, "orders") == ["0 0 k first", "0 1 k second"]
 
 
+def test_only_false_ends_the_backup_and_a_missing_line_does_not(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path))
+    node = cluster.nodes[1]
+    cluster.create("orders")
+    produce(cluster, "orders", [("k", "first")])
+    wait_for_backup(cluster)
+
+    del cluster.settings["remote.backup.enable"]
+    assert node.stop() == 0
+    cluster.start()
+    wait_for(lambda: "remote.backup.enable=true is gone, and the backup goes on" in node.log(), "a warning")
+    produce(cluster, "orders", [("k", "second")])
+    wait_for_backup(cluster)
+    assert holding(segments_in(tmp_path), "first") and holding(segments_in(tmp_path), "second")
+
+    cluster.cairn("config", "set", "remote.backup.enable=false", "--all-brokers")
+    wait_for(lambda: not segments_in(tmp_path), "the objects to be deleted")
+
+
+def test_a_restored_cluster_deletes_its_source_only_after_its_own_upload(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, remote_backup_delete_delay_ms=0))
+    cluster.create("large")
+    produce(cluster, "large", [("k", "x" * 100000)] * 40)
+    wait_for_backup(cluster)
+    lose(cluster)
+    report = restore(cluster.nodes[1])
+    source = segments_in(tmp_path, report["source_generation"])
+    cluster.settings.update({"remote.log.storage.delete.restored.enable": "true",
+                             "remote.log.manager.copy.max.bytes.per.second": 500000})
+    cluster.start()
+
+    def has_own():
+        is_whole = all(path.exists() for path in source)
+        copied = sum(path.stat().st_size for path in segments_in(tmp_path, report["generation"]))
+        assert is_whole or copied >= 4000000
+        return not segments_in(tmp_path, report["source_generation"])
+
+    wait_for(has_own, "the source to be deleted")
+
+
 def test_a_topic_goes_from_the_backup_to_tiered_storage_and_back(clusters, tmp_path):
     cluster = clusters(1, **backup_settings(tmp_path))
     cluster.create("anchor")
