@@ -165,7 +165,40 @@ void backups_on_leave(void *owner, struct partition *partition)
 
     reset_work(work);
     list_unlink(&work->in_all);
+    mem_free(work->former);
     mem_free(work);
+}
+
+/*
+ * Until the restore point has passed a backup that began again, a restore takes the one before. That is in no
+ * metadata, and old checkpoints are deleted, so each new one repeats it.
+ */
+static void keep_if_former(struct backup_work *work, struct checkpoint_backup entry)
+{
+    const struct backup_state *state = backup_state_of(work);
+    int64_t taken_ms = state->base.taken_ms;
+    bool has_restarted = state->version > entry.state.version && taken_ms != entry.state.base.taken_ms &&
+                         taken_ms != entry.state.next.taken_ms;
+    if (!has_restarted || !entry.covered_ms)
+        return;
+    if (work->former && entry.state.base.taken_ms >= image_restore_point(work->tiers->view->image).cut_ms)
+        return;
+
+    mem_free(work->former);
+    work->former = mem_copy(&entry, sizeof entry);
+}
+
+static void refresh_state(struct partition *partition)
+{
+    struct checkpoint_backup old = {.topic_id = partition->topic_id, .index = partition->index};
+    if (partition->backup) {
+        old.covered_ms = partition->backup->work->coverage.covered_ms;
+        old.state = partition->backup->state;
+    }
+
+    backed_up_refresh(partition);
+    if (partition->backup)
+        keep_if_former(partition->backup->work, old);
 }
 
 void backups_on_record(struct tiers *tiers, const struct meta_record *record)
@@ -177,7 +210,7 @@ void backups_on_record(struct tiers *tiers, const struct meta_record *record)
         text_join(key, sizeof key, record->config.key, "");
         partition = replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
         if (partition)
-            backed_up_refresh(partition);
+            refresh_state(partition);
     } else if (str_is(record->config.key, BACKUP_KEY_DEFAULT) ||
                str_is(record->config.key, BACKUP_KEY_SINCE)) {
         for (size_t at = 0; map_next(&tiers->replicas->partitions, &at, &partition);)
@@ -354,6 +387,22 @@ int64_t backups_sample(struct tiers *tiers)
     return count;
 }
 
+static void add_former(struct backup_work *work, struct tier_checkpoint *checkpoint)
+{
+    const struct backup_state *state = backup_state_of(work);
+    if (!work->former)
+        return;
+
+    bool is_deleted = !state->restarted_ms && backup_size(&work->former->state) > 0;
+    if (!is_deleted && image_restore_point(work->tiers->view->image).cut_ms <= state->base.taken_ms) {
+        vec_push(&checkpoint->backups, *work->former);
+        return;
+    }
+
+    mem_free(work->former);
+    work->former = NULL;
+}
+
 /* A former leader keeps its entry: the next one may take long to know any time at all. */
 void backups_add_entries(struct tiers *tiers, struct tier_checkpoint *state)
 {
@@ -369,6 +418,7 @@ void backups_add_entries(struct tiers *tiers, struct tier_checkpoint *state)
         coverage_advance(&work->coverage,
                          (struct coverage_proof){is_sound ? backup_stable_end(backup) : -1, asked_ms});
 
+        add_former(work, state);
         int64_t covered_ms = work->coverage.covered_ms;
         if (covered_ms || partition->role == PARTITION_LEADER)
             vec_push(&state->backups,
@@ -381,12 +431,16 @@ void backups_add_entries(struct tiers *tiers, struct tier_checkpoint *state)
 void backups_take_over(struct tiers *tiers, const struct tier_checkpoint *last)
 {
     for (size_t i = 0; i < last->backups.count; i++) {
-        const struct checkpoint_backup *entry = &last->backups.items[i];
-        struct partition *partition = replicas_peek(tiers->replicas, entry->topic_id, entry->index);
+        struct checkpoint_backup entry = last->backups.items[i];
+        struct partition *partition = replicas_peek(tiers->replicas, entry.topic_id, entry.index);
 
         /* A lower version means that the backup was switched off and on again since. */
-        if (partition && partition->backup && partition->backup->state.version >= entry->state.version)
-            partition->backup->work->coverage.covered_ms = checkpoint_covered_ms(last, entry->covered_ms);
+        if (!partition || !partition->backup || partition->backup->state.version < entry.state.version)
+            continue;
+
+        entry.covered_ms = checkpoint_covered_ms(last, entry.covered_ms);
+        partition->backup->work->coverage.covered_ms = entry.covered_ms;
+        keep_if_former(partition->backup->work, entry);
     }
 }
 

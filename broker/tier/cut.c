@@ -174,8 +174,10 @@ static int compare_entries(const void *a, const void *b)
     const struct backup_entry *second = b;
     if (first->covered_ms != second->covered_ms)
         return first->covered_ms > second->covered_ms ? -1 : 1;
-    return (first->metadata_offset < second->metadata_offset) -
-           (first->metadata_offset > second->metadata_offset);
+    if (first->metadata_offset != second->metadata_offset)
+        return first->metadata_offset > second->metadata_offset ? -1 : 1;
+    return (first->state->version < second->state->version) -
+           (first->state->version > second->state->version);
 }
 
 /* ---- the time ---- */
