@@ -9,7 +9,7 @@
 void backed_up_free(struct partition *partition)
 {
     const struct tier_hooks *hooks = partition->replicas->tier_hooks;
-    if (!partition->backup)
+    if (!hooks || !partition->backup)
         return;
 
     hooks->on_backup_leave(hooks->owner, partition);

@@ -6,7 +6,13 @@
 
 #include <stdlib.h>
 
-enum { HOLD_PERIOD_MS_MIN = 5000, PURGE_WAIT_MS = 5000, STUCK_MS = 3000, DAY_MS = 86400000 };
+enum {
+    HOLD_PERIOD_MS_MIN = 5000,
+    PURGE_WAIT_MS = 5000,
+    SLOW_STORE_MS = 60000,
+    STUCK_MS = 3000,
+    DAY_MS = 86400000
+};
 enum { REPORTS_MAX = 1024, UNANSWERED_MS = 10000, COMPLAIN_MS = 60000 };
 
 int64_t backup_now(const struct backup_work *work)
@@ -33,8 +39,11 @@ void backup_make_due(struct backup_work *work)
 
     if (has_proposal(work) && !work->in_reporting.next)
         list_push(&self->reporting, &work->in_reporting);
-    if (!has_proposal(work) && !work->in_due.next)
-        list_push(&self->due, &work->in_due);
+    if (has_proposal(work) || work->in_due.next)
+        return;
+
+    /* A client waits for the upload that precedes its DeleteRecords. */
+    list_push(work->partition->backup->wanted_start ? self->due.next : &self->due, &work->in_due);
 }
 
 void backup_propose(struct backup_work *work, struct backup_state next)
@@ -71,10 +80,19 @@ void backup_hold_compaction(struct backup_work *work)
     work->partition->backup->cleanable = is_drafting ? 0 : cleanable;
 }
 
+/* Deleting ahead of uploads that are merely slow would make the backup begin again and again. */
+static bool is_failing(const struct backup_work *work)
+{
+    const struct tiers *tiers = work->tiers;
+    return work->upload_failure.why || !tiers->store || tiers->problem || tiers->probe.problem ||
+           !fence_may_write(tiers);
+}
+
 static void release_old_records(struct backup_work *work, const struct partition_figures *figures)
 {
     struct compaction_hold *hold = &work->hold;
-    if (backup_now(work) >= hold->period_end_ms)
+    int64_t late_ms = backup_now(work) - hold->period_end_ms;
+    if (late_ms >= 0 && (late_ms + hold_period_ms(work) >= SLOW_STORE_MS / 2 || is_failing(work)))
         *hold = (struct compaction_hold){.released = hold->older,
                                          .older = hold->newer,
                                          .newer = figures->stable_offset,
@@ -91,7 +109,8 @@ static void release_purge(struct backup_work *work)
 
     if (!work->purge_ms)
         work->purge_ms = backup_now(work) + 1;
-    if (backup_now(work) - work->purge_ms >= PURGE_WAIT_MS && partition_try_pause(work->partition)) {
+    int64_t wait_ms = is_failing(work) ? PURGE_WAIT_MS : SLOW_STORE_MS;
+    if (backup_now(work) - work->purge_ms >= wait_ms && partition_try_pause(work->partition)) {
         backed_up_move_start(work->partition);
         work->purge_ms = 0;
     }
@@ -459,6 +478,8 @@ void backups_free(struct tiers *tiers)
     verify(list_empty(&tiers->backups.all));
 
     checkpoint_set_free(&survey->set);
+    vec_free(&survey->keys);
+    buf_free(&survey->key_problem);
     buf_free(&survey->why);
     buf_free(&survey->unreported);
 }

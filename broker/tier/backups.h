@@ -16,6 +16,7 @@
 
 #include "broker/metadata/backups.h"
 #include "broker/tier/checkpoint_set.h"
+#include "broker/tier/key_survey.h"
 #include "common/env.h"
 #include "common/list.h"
 
@@ -32,7 +33,10 @@ struct point_survey {
     struct store *store;
     char prefix[STORE_KEY_MAX];
     struct checkpoint_stamp stamp; /* Of the round that it follows. */
-    struct buf unreported;         /* The text of a struct restore_point, or empty. */
+    bool reads_keys;
+    key_survey keys;
+    struct buf key_problem; /* See key_survey_judge(). */
+    struct buf unreported;  /* The text of a struct restore_point, or empty. */
 };
 
 struct backups {

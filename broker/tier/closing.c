@@ -1,4 +1,5 @@
 /* closing.c - see closing.h. */
+#include "broker/metadata/registry_topic.h"
 #include "broker/tier/closing_part.h"
 
 #include "broker/replica/ownership.h"
@@ -19,13 +20,21 @@ static bool metadata_shows_shutdown(const struct tiers *tiers)
     return self && self->epoch == tiers->replicas->broker_epoch && (self->in_shutdown || self->fenced);
 }
 
-static bool needs_tail(const struct tiers *tiers, const struct partition *partition)
+static bool may_be_last(const struct tiers *tiers, const struct partition *partition)
 {
     const struct meta_partition *state = &partition->state;
     int32_t id = tiers->runtime->id;
     bool has_all = ids_has(&state->isr, id) || ids_has(&state->eligible, id);
-    bool may_be_last = state->leader == id || state->leader < 0 || !metadata_shows_shutdown(tiers);
-    return has_all && may_be_last && closing_part_is_wanted(partition);
+    bool has_no_successor = state->leader == id || state->leader < 0 || !metadata_shows_shutdown(tiers);
+    return has_all && has_no_successor;
+}
+
+/* The closing's checkpoint then has the schemas. */
+static bool may_have_last_schemas(const struct tiers *tiers)
+{
+    const struct partition *partition = replicas_peek_named(tiers->replicas, STR(REGISTRY_TOPIC), 0);
+    return partition && topic_is_registry_managed(tiers->view->image, STR(REGISTRY_TOPIC)) &&
+           may_be_last(tiers, partition);
 }
 
 /* All loops are paused. */
@@ -33,7 +42,7 @@ static void add_parts(struct tiers *tiers)
 {
     const struct partition *partition;
     for (size_t at = 0; map_next(&tiers->replicas->partitions, &at, &partition);) {
-        if (!needs_tail(tiers, partition))
+        if (!may_be_last(tiers, partition) || !closing_part_is_wanted(partition))
             continue;
 
         struct closing_part *part = mem_zalloc(sizeof *part);
@@ -113,7 +122,7 @@ static void begin_uploads(struct tiers *tiers)
         return;
 
     add_parts(tiers);
-    if (list_empty(&self->waiting) && metadata_shows_shutdown(tiers)) {
+    if (list_empty(&self->waiting) && metadata_shows_shutdown(tiers) && !may_have_last_schemas(tiers)) {
         self->phase = CLOSING_DONE;
         return;
     }

@@ -7,9 +7,10 @@
  */
 #include "broker/tier/cut.h"
 
-/* The checkpoints are in order, so a broker's first state is its newest. NULL: that is no closing. */
-static const struct tier_checkpoint *closing_of(const struct cut *cut, const struct meta_broker *broker)
+/* The checkpoints are in order, so a broker's first state is its newest. */
+const struct tier_checkpoint *cut_closing_of(const struct cut *cut, int32_t broker_id)
 {
+    const struct meta_broker *broker = image_broker(cut->settings.image, broker_id);
     for (size_t i = 0; broker && i < cut->set->checkpoints.count; i++) {
         const struct loaded_checkpoint *loaded = &cut->set->checkpoints.items[i];
         if (loaded->name.broker_id == broker->id && loaded->name.kind == CHECKPOINT_STATE)
@@ -33,7 +34,7 @@ static bool find_closings(const struct cut *cut, struct map *closings)
 {
     const struct image_broker *broker;
     for (size_t at = 0; map_next(&cut->settings.image->brokers, &at, &broker);) {
-        const struct tier_checkpoint *closing = closing_of(cut, &broker->info);
+        const struct tier_checkpoint *closing = cut_closing_of(cut, broker->info.id);
         if (closing)
             map_put_int(closings, broker->info.id, (void *)closing);
         else if (!broker->info.fenced && !broker->info.in_shutdown)

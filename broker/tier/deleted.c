@@ -93,12 +93,16 @@ static void start_sweep(struct tiers *tiers, struct str id, const struct tier_de
 /* A restore from earlier metadata would miss the objects, and move the cut of all other topics back. */
 static bool require_checkpoint(struct tiers *tiers, const struct tier_deletion *deletion)
 {
-    bool is_written = tiers->checkpoints.written_offset >= deletion->metadata_offset;
-    if (is_written || !image_backup_since_ms(tiers->view->image))
+    if (!image_backup_since_ms(tiers->view->image))
         return true;
+    if (tiers->checkpoints.written_offset < deletion->metadata_offset) {
+        checkpoints_hurry(tiers);
+        return false;
+    }
 
-    checkpoints_hurry(tiers);
-    return false;
+    /* A copy of the store that is under way may have the earlier metadata. */
+    return env_now(tiers->runtime->env) - deletion->first_ms >=
+           backup_delete_delay_ms(&tiers->view->settings);
 }
 
 void deletions_review(struct tiers *tiers)

@@ -198,3 +198,11 @@ enum err encryption_remove(const struct encrypted_format *format, const struct c
                name);
     return ERR_INVALID;
 }
+
+bool encryption_needs_other_key(const struct encrypted_format *format, const struct config *config,
+                                const uint8_t *start, size_t size)
+{
+    verify(size >= format->header_size + KEY_ID_SIZE);
+    return get_be16(start + VERSION_POS) == format->version &&
+           find_key(config, start + format->header_size).size < 0;
+}

@@ -7,7 +7,7 @@
  * tells damage from a wrong key, and the tag also covers the object's name. The salt is an HMAC of the name
  * and the content, and gives each object an AES key of its own without any randomness.
  *
- * Brokers only encrypt, so their keys may differ. docs/formats.md has the details.
+ * Brokers only encrypt; key_survey.h reports keys that differ. docs/formats.md has the details.
  *
  * PURE.
  */
@@ -43,5 +43,9 @@ bool encryption_is_applied(const struct encrypted_format *format, const struct b
  */
 NODISCARD enum err encryption_remove(const struct encrypted_format *format, const struct config *config,
                                      const char *name, struct buf *object, struct buf *why);
+
+/* By the first bytes of an object, up to its key id: is it encrypted with a key that the config lacks? */
+bool encryption_needs_other_key(const struct encrypted_format *format, const struct config *config,
+                                const uint8_t *start, size_t size);
 
 #endif

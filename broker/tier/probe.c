@@ -7,6 +7,7 @@
  * It deletes another probe's object only if the previous probe has listed that too: a restored copy of the
  * cluster has the same prefix, and its probe may be in flight.
  */
+#include "broker/metadata/encryption.h"
 #include "broker/tier/work.h"
 
 #include "common/crc32c.h"
@@ -217,5 +218,10 @@ const char *tiers_problem(const struct tiers *tiers)
 
     if (!tiers->problem && tiers->checkpoints.problem.size)
         return (const char *)tiers->checkpoints.problem.data;
+
+    const struct buf *key_problem = &tiers->backups.survey.key_problem;
+    if (!tiers->problem && key_problem->size &&
+        image_checkpoint_broker(tiers->view->image) == tiers->runtime->id)
+        return (const char *)key_problem->data;
     return tiers->problem;
 }

@@ -7,6 +7,7 @@
  */
 #include "broker/metadata/encryption.h"
 #include "broker/tier/cut.h"
+#include "broker/tier/encryption.h"
 #include "broker/tier/work.h"
 
 static void run_survey(struct job *job)
@@ -15,6 +16,8 @@ static void run_survey(struct job *job)
     survey->why.size = 0;
     survey->err =
         checkpoint_set_load(&survey->set, survey->store, survey->prefix, LOAD_NEWEST_STATES, &survey->why);
+    if (!survey->err && survey->reads_keys)
+        survey->err = key_survey_read(&survey->keys, survey->store, survey->prefix, &survey->why);
 }
 
 static void report_point(struct tiers *tiers)
@@ -44,6 +47,20 @@ static void report_point(struct tiers *tiers)
     tiers_arm_pass(tiers);
 }
 
+static void take_survey(struct tiers *tiers)
+{
+    struct point_survey *survey = &tiers->backups.survey;
+    bool had_problem = survey->key_problem.size > 0;
+    if (survey->reads_keys)
+        key_survey_judge(&survey->keys, tiers->view->image, tiers->runtime->config, &survey->key_problem);
+    if (survey->key_problem.size && !had_problem)
+        log_event(&tiers->runtime->logger, LOG_ERROR, "backup", "the brokers' encryption keys differ",
+                  "error=\"%s\"", (const char *)survey->key_problem.data);
+
+    if (image_backup_since_ms(tiers->view->image))
+        report_point(tiers);
+}
+
 static void on_surveyed(struct job *job)
 {
     struct tiers *tiers = container_of(job, struct tiers, backups.survey.job);
@@ -53,7 +70,7 @@ static void on_surveyed(struct job *job)
     if (survey->err)
         tiers_note_result(tiers, survey->err, &survey->why);
     else if (!tiers->runtime->closing && strcmp(survey->prefix, tiers->checkpoints.writer.prefix) == 0)
-        report_point(tiers);
+        take_survey(tiers);
     checkpoint_set_free(&survey->set);
 }
 
@@ -61,12 +78,17 @@ void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *st
 {
     struct point_survey *survey = &tiers->backups.survey;
     const struct image *image = tiers->view->image;
-    bool is_due = image_backup_since_ms(image) && !tiers->is_stopping && !tiers->runtime->closing &&
+    bool has_key = encryption_key_of(tiers->runtime->config) != NULL;
+    bool is_due = (has_key || image_backup_since_ms(image)) && !tiers->is_stopping &&
+                  !tiers->runtime->closing &&
                   (image_checkpoint_broker(image) == tiers->runtime->id || fence_made_claim(tiers));
+    if (image_checkpoint_broker(image) != tiers->runtime->id)
+        survey->key_problem.size = 0;
     if (!is_due || survey->is_reading)
         return;
 
     survey->is_reading = true;
+    survey->reads_keys = has_key && image_checkpoint_broker(image) == tiers->runtime->id;
     survey->store = tiers->store;
     survey->stamp = *stamp;
     memcpy(survey->prefix, tiers->checkpoints.writer.prefix, sizeof survey->prefix);

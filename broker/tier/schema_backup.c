@@ -4,6 +4,7 @@
 #include "broker/metadata/registry_topic.h"
 #include "broker/registry/registry.h"
 #include "broker/registry/snapshot.h"
+#include "broker/replica/ownership.h"
 #include "broker/tier/tiers.h"
 
 enum { COMPLAIN_MS = 30000 };
@@ -46,13 +47,25 @@ bool schema_backup_is_ready(struct tiers *tiers)
     return self->phase != BACKUP_CATCHING_UP;
 }
 
+/* In a closing, a replica in sync has all that was registered, once the registry has read its whole log. */
+static bool is_final(const struct tiers *tiers)
+{
+    const struct partition *partition = replicas_peek_named(tiers->replicas, STR(REGISTRY_TOPIC), 0);
+    return tiers->replicas->is_frozen && partition && partition->log &&
+           (ids_has(&partition->state.isr, tiers->runtime->id) ||
+            ids_has(&partition->state.eligible, tiers->runtime->id)) &&
+           registry_status_of(tiers->registry).next_offset >= partition_figures(partition).end_offset;
+}
+
 void schema_backup_take(struct tiers *tiers, struct checkpoint_round *round)
 {
     struct schema_backup *self = &tiers->checkpoints.schemas;
     const struct image *image = tiers->view->image;
 
-    bool is_current = self->phase == BACKUP_CURRENT && is_wanted(image) &&
-                      self->generation == registry_generation(tiers->registry);
+    bool has_caught_up =
+        self->phase == BACKUP_CURRENT && self->generation == registry_generation(tiers->registry);
+    bool is_current = is_wanted(image) && (has_caught_up || is_final(tiers));
+    self->generation = registry_generation(tiers->registry);
     schema_backup_cancel(self);
     round->schemas_id = 0;
     if (!is_current)

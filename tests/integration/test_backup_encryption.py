@@ -155,3 +155,19 @@ def test_a_weak_key_is_refused(clusters, tmp_path, name, value):
     for said in done.stderr, refusal(cluster.nodes[1]):
         assert name + ": a key must have at least 32 characters" in said
         assert "too-short" not in said and FIRST not in said
+
+
+def test_doctor_names_a_broker_with_another_key(clusters, tmp_path):
+    cluster = clusters(3, **backup_settings(tmp_path), **{KEY: FIRST})
+    cluster.create("orders")
+    wait_for_backup(cluster)
+    assert "key that this broker lacks" not in cluster.run("doctor").stdout
+
+    assert cluster.nodes[3].stop() == 0
+    cluster.nodes[3].start(**{KEY: SECOND})
+    wait_for(lambda: "broker 3 encrypts its checkpoints with a key that this broker lacks" in cluster.run("doctor").stdout,
+             "the finding")
+
+    assert cluster.nodes[3].stop() == 0
+    cluster.nodes[3].start()
+    wait_for(lambda: (done := cluster.run("doctor")).returncode == 0 and "lacks" not in done.stdout, "the finding to end")

@@ -3,12 +3,13 @@ import pathlib
 
 import confluent_kafka
 import pytest
+import requests
 from backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and_restore, produce, records_of, segments_in,
                           wait_for_backup)
 from cluster import GUARD_S, wait_for
 from test_restore import TIERED, restore
 
-HOUR_MS = 3600000
+HOUR_MS, REGISTRY_PORT = 3600000, 8081
 LAST_UPLOADS = "uploaded the last records"
 
 
@@ -76,6 +77,24 @@ def test_a_commit_without_its_markers_is_completed_and_an_open_transaction_abort
 
     assert lose_and_restore(cluster)["shut_down"]
     assert records_of(cluster, "replicated") == records_of(cluster, "alone") == ["0 0 k decided"]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_the_schemas_are_complete(clusters, tmp_path, nodes):
+    cluster = clusters(nodes, start=False, **backup_settings(tmp_path, HOUR_MS))
+    for node in cluster.nodes.values():
+        node.start(schema_registry_listeners=f"http://{node.host}:{REGISTRY_PORT}")
+    cluster.wait_ready()
+    cluster.create("orders")
+    wait_for_claim(cluster, tmp_path)
+    url = f"http://{cluster.nodes[1].host}:{REGISTRY_PORT}/subjects/orders-value/versions"
+    wait_for(lambda: requests.post(url, json={"schema": '"string"'}, timeout=GUARD_S).ok, "a schema")
+
+    stop_at_once(cluster)
+
+    report = restore(cluster.nodes[1], "--dry-run")
+    assert report["shut_down"] and report["missing"] == []
+    assert any("the schema registry has 1 versions" in note for note in report["differences"])
 
 
 def test_a_rolling_restart_uploads_nothing_and_is_no_shutdown(clusters, tmp_path):

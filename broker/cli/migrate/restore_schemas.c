@@ -75,6 +75,26 @@ static const struct tier_checkpoint *find_newest(const struct restore_source *so
     return newest;
 }
 
+/* The schemas that the last state of a broker in sync names, if the whole cluster was shut down; or NULL. */
+static const struct tier_checkpoint *find_final(const struct restore_draft *draft, struct uuid topic_id)
+{
+    const struct checkpoint_set *set = &draft->source->set;
+    const struct meta_partition *state =
+        topic_partition(image_topic_by_id(set->metadata->image, topic_id), 0);
+
+    for (size_t i = 0; draft->cut.is_shut_down && state && i < set->checkpoints.count; i++) {
+        const struct loaded_checkpoint *loaded = &set->checkpoints.items[i];
+        int32_t broker_id = loaded->name.broker_id;
+        const struct tier_checkpoint *closing = cut_closing_of(&draft->cut, broker_id);
+        bool has_all = ids_has(&state->isr, broker_id) || ids_has(&state->eligible, broker_id);
+
+        if (loaded->name.kind == CHECKPOINT_SCHEMAS && uuid_eq(loaded->content.schemas_topic, topic_id) &&
+            has_all && closing && closing->renews[CHECKPOINT_SCHEMAS] == loaded->name.id)
+            return &loaded->content;
+    }
+    return NULL;
+}
+
 static void load(struct findings *findings, const struct tier_checkpoint *checkpoint,
                  struct registry_state *state)
 {
@@ -116,6 +136,9 @@ static void describe(struct restore_draft *draft, const struct tier_checkpoint *
     findings_differ(&draft->findings,
                     "the schema registry has %lld versions, as of %s. New schema ids continue %d higher",
                     (long long)registry_state_counts(state).versions, time, gap);
+    if (checkpoint == find_final(draft, checkpoint->schemas_topic))
+        return;
+
     if (checkpoint->stamp.confirmed_ms < draft->plan.cut_ms)
         findings_differ(&draft->findings,
                         RESTORE_MISSING "no checkpoint has the schemas that were registered after %s, so "
@@ -146,7 +169,8 @@ void restore_schemas_choose(struct restore_draft *draft)
         return;
     }
 
-    const struct tier_checkpoint *newest = find_newest(draft->source, topic->id);
+    const struct tier_checkpoint *final = find_final(draft, topic->id);
+    const struct tier_checkpoint *newest = final ? final : find_newest(draft->source, topic->id);
     struct registry_state *state = registry_state_new();
     int32_t copies = draft->source->other_copies < COPIES_MAX ? draft->source->other_copies : COPIES_MAX;
     int32_t gap = (newest || draft->adds_registry ? ID_GAP : UNKNOWN_ID_GAP) + copies * ID_GAP;

@@ -104,7 +104,8 @@ static void put_store_problems(const struct tiers *tiers, struct buf *out)
         {"other_copy", tiers->fence.view.state == FENCE_OTHER_COPY},
         {"source_running", tiers->fence.view.inherited_is_live},
         {"unreadable", tiers_unreadable_count(tiers) > 0},
-        {"checkpoint_failed", tiers->checkpoints.problem.size > 0},
+        {"checkpoint_failed",
+         tiers->checkpoints.problem.size > 0 || tiers->backups.survey.key_problem.size > 0},
     };
     struct buf labels = {0};
 
