@@ -12,7 +12,7 @@ import re
 import threading
 import time
 
-from backup_tools import topic_id
+from backup_tools import notes_of, topic_id
 from clients import Writer, lines_of
 from cluster import wait_for
 from jvm import java
@@ -246,7 +246,7 @@ def check_applications_are_restored(clusters, store_settings, keys, protocol="cl
 
         for node in cluster.nodes.values():
             report = restore(node)
-            assert (report["missing"], report["differences"], report["empty_topics"]) == ([], [], [])
+            assert (report["missing"], notes_of(report), report["empty_topics"]) == ([], [], [])
         cluster.start()
         expected, sink_offset = words.check_restored(acknowledged), copy.check_restored(copied)
 
