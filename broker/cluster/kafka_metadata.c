@@ -64,7 +64,8 @@ static void check_file(void *context, const char *name)
     struct file *file;
     bool is_state = strcmp(name, "quorum-state") == 0, is_log = text_ends_with(name, ".log");
     search->has_topic_id |= strcmp(name, "partition.metadata") == 0;
-    if (*search->found || !(is_state || is_log || text_ends_with(name, ".checkpoint")) ||
+    if (*search->found || strcmp(name, FORMAT_SNAPSHOT) == 0 ||
+        !(is_state || is_log || text_ends_with(name, ".checkpoint")) ||
         snprintf(path, sizeof path, "%s/%s", search->dir, name) < 0 ||
         search->disk->ops->open(search->disk, path, FILE_READ_ONLY, &file))
         return;

@@ -3,11 +3,12 @@
  *
  * The file bootstrap.checkpoint says that an operator wants a cluster here, and with which levels of its
  * features it should begin (--release-version, --feature) and which users (--add-scram). It is a snapshot in
- * Kafka's form.
+ * Kafka's form. From 4.4 on, Kafka's own tool puts the same records into the snapshot of offset 0 instead.
  */
 #include "broker/quorum/bootstrap.h"
 
 #include "broker/cluster/dirs.h"
+#include "broker/cluster/kafka_metadata.h"
 #include "broker/quorum/quorum.h"
 #include "protocol/record_iter.h"
 
@@ -15,11 +16,26 @@
 
 _Static_assert(SASL_SCRAM_256 == 1 && SASL_SCRAM_512 == 2, "the file has these numbers");
 
+static bool has_data_records(const struct buf *bytes)
+{
+    struct record_batch batch = {0};
+    for (size_t at = 0; at < bytes->size && !batch_view(bytes->data + at, bytes->size - at, &batch);
+         at += (size_t)batch.size)
+        if (!(batch.attributes & BATCH_CONTROL))
+            return true;
+    return false;
+}
+
 static bool read_file(const struct quorum *quorum, struct buf *bytes)
 {
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/bootstrap.checkpoint", quorum->log_dirs->metadata_dir->path);
-    return !plog_read_file(quorum->runtime->env->disk, path, bytes);
+    if (!plog_read_file(quorum->runtime->env->disk, path, bytes))
+        return true;
+
+    bytes->size = 0;
+    snprintf(path, sizeof path, "%s/" FORMAT_SNAPSHOT, quorum->dir);
+    return !plog_read_file(quorum->runtime->env->disk, path, bytes) && has_data_records(bytes);
 }
 
 bool bootstrap_wanted(const struct quorum *quorum)

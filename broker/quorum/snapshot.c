@@ -70,7 +70,8 @@ static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, s
             err = ERR_CORRUPT;
         if (at == 0)
             first = batch;
-        if (!err)
+        /* Before the first record there is no metadata: see bootstrap.c. */
+        if (!err && (id.offset > 0 || (batch.attributes & BATCH_CONTROL)))
             err = quorum_replay(image, &batch, apply_to_image, image);
     }
     if (!err &&

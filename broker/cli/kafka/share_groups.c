@@ -191,9 +191,8 @@ static struct str find_fault(struct admin *admin, struct str name)
                        : exception_text(
                              &admin->arena, KE_NON_EMPTY_GROUP,
                              arena_printf(&admin->arena, "Share group '%.*s' is not EMPTY.", STR_ARG(name)));
-    return arena_printf(&admin->arena,
-                        "java.lang.IllegalArgumentException: Group '%.*s' is not a share group.",
-                        STR_ARG(name));
+    return exception_text(&admin->arena, KE_GROUP_ID_NOT_FOUND,
+                          arena_printf(&admin->arena, "Group '%.*s' is not a share group.", STR_ARG(name)));
 }
 
 /* What Kafka's tool says of an error: the broker's words, or its own. */
