@@ -3,7 +3,7 @@ import json
 import re
 import subprocess
 
-from backup_tools import backup_settings, holding, produce, segments_in
+from backup_tools import backup_settings, holding, produce, segments_in, topic_id
 from cluster import CAIRN, GUARD_S, wait_for
 from http_api import SASL_PORT, Api, allow, password_of, start_secured
 from test_http_cluster import CheckedApi
@@ -102,13 +102,15 @@ def test_failing_uploads_hold_the_point_back_and_are_named(clusters, tmp_path):
     start_secured(cluster, users=("alice",))
     node = cluster.nodes[1]
     cluster.create("orders")
+    cluster.create("other")
     cluster.create("scratch", remote_backup_enable="false")
-    produce(cluster, "orders", [("k", "first")])
+    produce(cluster, "other", [("k", "first")])
     stored, = wait_for(lambda: holding(segments_in(tmp_path), "first"), "the upload")
-    wait_for_state(cluster, "current", bytes=stored.stat().st_size)
+    wait_for_state(cluster, "current", bytes=stored.stat().st_size, uncovered_partitions=0)
 
-    directory = stored.parent
-    away = directory.rename(tmp_path / "away")
+    # The partition has no object yet, as a backup that loses one begins again.
+    directory = stored.parents[2] / topic_id(cluster, "orders") / "0"
+    directory.parent.mkdir()
     directory.write_text("a file, so that no directory is made here")
     produce(cluster, "orders", [("k", "second")])
     status = wait_for_state(cluster, "behind")
@@ -134,7 +136,6 @@ def test_failing_uploads_hold_the_point_back_and_are_named(clusters, tmp_path):
     assert "a partition, led by broker 1, " in text and "orders" not in text and "scratch" not in text
 
     directory.unlink()
-    away.rename(directory)
     wait_for_state(cluster, "current", problem=None)
     assert gauges(node, "cairn_remote_upload_stuck_") == {"partitions": 0}
 
