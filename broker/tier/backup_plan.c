@@ -5,7 +5,7 @@
 #include "broker/tier/cut.h"
 #include "common/bugs.h"
 
-enum { UPLOAD_MS_MIN = 1000 };
+enum { UPLOAD_MS_MIN = 1000, DAY_MS = 86400000 };
 
 static int64_t setting(const struct backup_work *work, const char *name)
 {
@@ -69,10 +69,16 @@ static bool is_promotion_due(const struct backup_work *work)
     return backup_has_next(state) && may_clean_up(work) && delay_has_passed(work, state->next.stored_ms);
 }
 
+/*
+ * It may have begun again once more since, and the restore point may need the backup in between. The wait for
+ * that is limited as in cut.c, or one that keeps falling behind would never delete anything.
+ */
 static bool is_restart_over(const struct backup_work *work)
 {
-    int64_t restarted_ms = backup_state_of(work)->restarted_ms;
-    return restarted_ms && delay_has_passed(work, restarted_ms);
+    const struct backup_state *state = backup_state_of(work);
+    int64_t latest_ms = state->restarted_ms + (tier_segment_count(&state->base.segments) ? DAY_MS : 0);
+    int64_t replaced_ms = state->base.stored_ms < latest_ms ? state->base.stored_ms : latest_ms;
+    return state->restarted_ms && delay_has_passed(work, later(replaced_ms, state->restarted_ms));
 }
 
 /* Records are uploaded well before retention could delete them. */

@@ -258,8 +258,7 @@ static const char *default_complaint(const struct tiers *tiers, int64_t now)
 {
     if (!broker_setting_given(&tiers->view->settings, BACKUP_ENABLE))
         return "this broker's remote.backup.enable=true is gone, and the backup goes on. Set it again; or "
-               "set it "
-               "to false, which deletes the backup once no broker has it";
+               "set it to false, which deletes the backup once no broker has it";
     if (!asks_for_default(tiers))
         return NULL;
     if (!tiers->store)

@@ -172,9 +172,9 @@ static void begin_closing(struct tiers *tiers)
 {
     struct closing *self = &tiers->closing;
 
-    /* Without the final checkpoint the store is down, or the shutdown is not a controlled one. */
-    bool is_due = image_backup_since_ms(tiers->view->image) && tiers->checkpoints.final != FINAL_COLLECTING &&
-                  tiers->checkpoints.has_final;
+    /* Until the final checkpoint has ended, the store hangs or the shutdown is not a controlled one. */
+    bool is_due = image_backup_since_ms(tiers->view->image) && tiers->checkpoints.final == FINAL_DONE &&
+                  tiers->checkpoints.opened;
     self->phase = is_due ? CLOSING_WAITING : CLOSING_DONE;
     self->begun_ms = self->progress_ms = now_of(tiers);
 }

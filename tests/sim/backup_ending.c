@@ -80,21 +80,35 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 
 /* ---- a controlled shutdown ---- */
 
-static void await_stop(struct world *world, const struct machine *machine)
+/* The controllers may stop before a broker has the newest claim. It then must not write to the store. */
+static bool lacks_claim(const struct machine *machine)
 {
+    const struct node *node = broker_node(machine);
+    return node && node->runtime.roles.broker && node->tiers.is_stopping &&
+           node->tiers.fence.view.match == CLAIM_UNKNOWN;
+}
+
+/* Returns whether all brokers that were stopping meanwhile could use the store. */
+static bool await_stop(struct world *world, const struct machine *machine)
+{
+    bool have_claim = true;
     for (int64_t until_us = world->now_us + PATIENCE_US; machine->process;) {
         if (world->now_us > until_us)
             world_fail(world, "P15", "%s does not end its controlled shutdown", machine->host);
+        for (int i = 1; i <= world->plan.nodes; i++)
+            have_claim &= !lacks_claim(&world->machines[i]);
         world_run(world, world->now_us + STEP_US / 10);
     }
+    return have_claim;
 }
 
-/* The clients go on meanwhile. */
-static void stop_all(struct world *world, struct prng *prng)
+/* The clients go on meanwhile. Returns what await_stop() does. */
+static bool stop_all(struct world *world, struct prng *prng)
 {
     int nodes = world->plan.nodes;
     int first = (int)prng_below(prng, (uint64_t)nodes);
     bool is_at_once = prng_below(prng, 2);
+    bool have_claim = true;
     world_say(world, "--- all nodes are shut down %s", is_at_once ? "at once" : "one after another");
 
     for (int i = 0; i < nodes; i++) {
@@ -104,20 +118,21 @@ static void stop_all(struct world *world, struct prng *prng)
         if (is_at_once)
             world_run(world, world->now_us + (int64_t)prng_below(prng, APART_US));
         else
-            await_stop(world, machine);
+            have_claim &= await_stop(world, machine);
     }
 
     for (int i = 1; i <= nodes; i++)
-        await_stop(world, &world->machines[i]);
+        have_claim &= await_stop(world, &world->machines[i]);
+    return have_claim;
 }
 
 static void shut_down(struct world *world, struct prng *prng)
 {
     world->quiet = false;
     world_run(world, world->now_us + (int64_t)prng_below(prng, WRITING_US));
-    stop_all(world, prng);
+    bool have_claim = stop_all(world, prng);
     world->quiet = true;
-    backup_restore(world, RESTORE_SHUT_DOWN);
+    backup_restore(world, have_claim ? RESTORE_SHUT_DOWN : RESTORE_ANY);
 
     for (int i = 1; i <= world->plan.nodes; i++) {
         world->machines[i].stays_down = false;

@@ -1,5 +1,6 @@
 /* backup_truth.c - when things were committed, and V7; see backup.h. */
 #include "broker/replica/backed_up.h"
+#include "broker/tier/backup_work.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
@@ -130,6 +131,10 @@ static void check_purge(const struct machine *machine, const struct partition *p
     bool has_other_reason = plan_has(&world->plan, WITH_RETENTION) || world->plan.tier.is_tiered ||
                             history->mirrored || truth_is_deleted(world, history->place);
     if (has_other_reason || !partition->backup || start <= backup_end(&partition->backup->state))
+        return;
+
+    /* A loop that was blocked may delete the records and then learn of the backup, both in one event. */
+    if (!partition->backup->work->is_examined)
         return;
 
     if (world->now_us - deletions_first_request_us(world, history) < PURGE_WAIT_US)
