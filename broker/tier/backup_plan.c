@@ -31,9 +31,8 @@ static bool store_has_passed(const struct backup_work *work, int64_t wall_ms)
 static bool delay_has_passed(const struct backup_work *work, int64_t replaced_ms)
 {
     int64_t margin_ms = cut_margin_ms(setting(work, "remote.log.upload.interval.ms"));
-    return has_bug(BUG_BASE_SWEPT) ||
-           store_has_passed(work,
-                            replaced_ms + backup_delete_delay_ms(&work->tiers->view->settings) + margin_ms);
+    int64_t needed_until_ms = replaced_ms + backup_delete_delay_ms(&work->tiers->view->settings) + margin_ms;
+    return has_bug(BUG_BASE_SWEPT) || store_has_passed(work, needed_until_ms + 1);
 }
 
 /* Until a restored cluster can be restored itself, its source's objects are the only backup. */

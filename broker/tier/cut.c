@@ -40,10 +40,11 @@ int64_t cut_margin_ms(int64_t interval_ms)
     return ms < MARGIN_MS_MAX ? ms : MARGIN_MS_MAX;
 }
 
-/* A single broker has a single clock. */
+/* A single broker has a single clock. The restore point keeps the margin, as another broker may yet join. */
 int64_t cut_margin(const struct cut *cut)
 {
-    bool has_one_clock = cut->settings.image->brokers.count == 1 && cut->set->writers.count == 1;
+    bool has_one_clock =
+        cut->set->metadata && cut->settings.image->brokers.count == 1 && cut->set->writers.count == 1;
     return has_one_clock ? 0 : cut_margin_ms(cut->stamp.interval_ms);
 }
 
@@ -288,6 +289,7 @@ void cut_choose_time(struct cut *cut)
 
     cut->cut_ms = covered_ms - cut_margin(cut);
     raise_to(&cut->cut_ms, 0);
+    cut->running_cut_ms = cut->cut_ms;
     if (cut->set->metadata)
         cut_take_closings(cut);
     cut_note_coverage(cut);

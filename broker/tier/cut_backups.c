@@ -137,14 +137,17 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
 
 /*
  * A partition whose retention keeps overtaking its uploads has no backup that fits any recent cut. It must
- * not take the transactions of all others far back.
+ * not take the transactions of all others far back, also not in several steps.
  */
 static int64_t earliest_cut_ms(const struct choosing *self)
 {
     const struct cut *cut = self->cut;
     const struct backup_base *base = &self->known->entries.items[0].state->base;
     bool has_only_expired = !tier_segment_count(&base->segments) && !cut_base_fits(cut, base, cut->cut_ms);
-    return has_only_expired ? cut->cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms : 0;
+    int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
+    if (!has_only_expired)
+        return 0;
+    return ms < cut->cut_ms ? ms : cut->cut_ms;
 }
 
 static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *found)

@@ -118,7 +118,6 @@ void cut_take_closings(struct cut *cut)
     for (int32_t i = 0; i < txn_count; i++)
         for (struct cursor in = txn_tails[i]->committing; cursor_left(&in) && !in.bad;)
             vec_push(&cut->committing, (int64_t)cursor_u64(&in));
-    cut->running_cut_ms = cut->cut_ms;
     cut->cut_ms = cut->closed_ms + cut_margin(cut) + 1;
 }
 
