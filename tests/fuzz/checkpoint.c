@@ -3,6 +3,7 @@
 #include "broker/cluster/restored.h"
 #include "broker/tier/encryption.h"
 #include "common/crc32c.h"
+#include "storage/tier_verify.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"
 
@@ -155,6 +156,21 @@ static struct tier_state make_segment(struct one_segment *self, bool has_open_tx
     return state;
 }
 
+/* Whatever `cairn backup verify` rejects, it says why. */
+static void check_verification(struct one_segment *self, const struct remote_segment *segment)
+{
+    struct object_verdict verdicts[SEGMENT_OBJECTS];
+    int64_t bytes_read = 0;
+    struct tier_place place = {0};
+    tier_verify_segment(&(struct tier_verification){&self->store, &place, segment, &bytes_read}, verdicts);
+
+    verify(verdicts[SEGMENT_LOG].err || bytes_read == segment->size);
+    for (int i = 0; i < SEGMENT_OBJECTS; i++) {
+        verify(!verdicts[i].err == !verdicts[i].why);
+        mem_free(verdicts[i].why);
+    }
+}
+
 void fuzz_restore_tail(const uint8_t *data, size_t size)
 {
     static const struct store_ops ops = {.get = get, .list = list};
@@ -169,6 +185,7 @@ void fuzz_restore_tail(const uint8_t *data, size_t size)
     struct tier_state state = make_segment(&self, data[size - 1] == 0);
     struct tier_cut cut = {.cut_ms = 1};
     struct tier_access access;
+    check_verification(&self, &state.head);
     tier_access_init(&access, &self.store, &(struct tier_place){0}, &state);
     if (tier_plan_cut(&access, &cut) == OK && cut.tail.head.sequence) {
         struct tier_tail tail = {.kept = cut.kept, .cut_ms = cut.cut_ms, .leader_epoch = INT32_MAX};
