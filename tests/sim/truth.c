@@ -309,6 +309,12 @@ static void note_leader(const struct world *world, const struct machine *machine
                    (long long)log_end, (long long)history->end);
 }
 
+/* A leader that is cut off may not know of its successor, or of what that has committed. */
+static bool is_latest_leader(const struct history *history, const struct machine *machine)
+{
+    return (size_t)history->leads[machine->number] + 1 == history->leaders.count;
+}
+
 /* ---- watching the nodes ---- */
 
 static void watch_quorum(struct world *world, struct machine *machine, struct quorum *quorum)
@@ -325,7 +331,7 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
         history->leads[machine->number] = -1;
     if (raft->high_watermark > history->agreed[machine->number])
         agree(world, machine, quorum->log, history, raft->high_watermark, leads || led);
-    if (leads && raft->high_watermark > raft->epoch_start)
+    if (leads && raft->high_watermark > raft->epoch_start && is_latest_leader(history, machine))
         history->unseen = false;
     quorum_watch_after(world, machine, quorum);
 }
@@ -374,7 +380,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     if (partition->tier &&
         (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))
         check_remote_producers(world, machine, partition, history);
-    if (leads && watermark >= partition->isr.epoch_start)
+    if (leads && watermark >= partition->isr.epoch_start && is_latest_leader(history, machine))
         history->unseen = false; /* It has all that earlier leaders committed. */
 }
 
