@@ -269,13 +269,16 @@ def test_a_repair_uses_each_disk_up_to_the_limit_and_says_why_it_stops(clusters,
     cluster = with_small_disks(clusters, layer, [[400, 401], [400, 401], [400, 401], [24, 48]], balancer_exclude_topic_names="t")
     cluster.place("t", ",".join(["1:2:3"] * 16))
     writer = fill(cluster, "t", 16, 5000, 500)
+    wait_for(lambda: all(brokers(cluster)[number]["disk_percent"] >= 10 for number in (1, 2)), "reports of the full disks")
+    wait_for(lambda: brokers(cluster)[1]["bytes"] >= 16 * 5000000, "the final sizes")
     cluster.nodes[3].kill()
 
-    wait_for(lambda: brokers(cluster)[4]["replica_count"] == 11 and not status(cluster)["moves"], "all that fits")
-    wait_for(lambda: brokers(cluster)[4]["disk_percent"] >= 70, "the report")
+    # Below 85 % the disks have room for 4 and 8 replicas.
+    wait_for(lambda: brokers(cluster)[4]["replica_count"] == 12 and not status(cluster)["moves"], "all that fits")
+    wait_for(lambda: brokers(cluster)[4]["disk_percent"] >= 80, "the report")
     assert [stall["cause"] for stall in lasting_stalls(cluster)] == ["no_disk_space"]
     assert brokers(cluster)[4]["disk_percent"] < 85
-    assert all(len(list(pathlib.Path(disk).glob("t-*"))) >= 3 for disk in cluster.nodes[4].disks)
+    assert [len(list(pathlib.Path(disk).glob("t-*"))) for disk in cluster.nodes[4].disks] == [4, 8]
     check_complete(cluster, "t", writer, 16)
 
 
