@@ -14,6 +14,48 @@ static void set_cluster_key(struct controller *controller, const char *key, cons
         controller_set_config(controller, RESOURCE_BACKUP, STR(""), str_of(key), str_of(value));
 }
 
+static const char *wall_text(const struct controller *controller, char text[NUMBER_TEXT])
+{
+    snprintf(text, NUMBER_TEXT, "%lld", (long long)(controller->wall_ms > 0 ? controller->wall_ms : 1));
+    return text;
+}
+
+/* ---- topics that join the cut ---- */
+
+void controller_review_cut_role(struct controller *controller, struct str name, enum cut_role before)
+{
+    char text[NUMBER_TEXT];
+    enum cut_role role = topic_cut_role(&controller->settings, name);
+
+    if (role != CUT_ROLE_NONE && role != before && image_backup_since_ms(controller->image))
+        controller_set_config(controller, RESOURCE_BACKUP, name, STR(BACKUP_KEY_JOINED),
+                              str_of(wall_text(controller, text)));
+}
+
+/* The default ends the copy lag of tiered topics. A Config record leaves the topics where they are. */
+static void set_default(struct controller *controller)
+{
+    VEC(const struct topic *) outside = {0};
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        if (topic_reason_outside_cut(&controller->settings, str_of(topic->name)))
+            vec_push(&outside, topic);
+
+    set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
+    for (size_t i = 0; i < outside.count; i++)
+        controller_review_cut_role(controller, str_of(outside.items[i]->name), CUT_ROLE_NONE);
+    vec_free(&outside);
+}
+
+static void forget_joins(struct controller *controller)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        if (image_joined_cut_ms(controller->image, str_of(topic->name)))
+            controller_set_config(controller, RESOURCE_BACKUP, str_of(topic->name), STR(BACKUP_KEY_JOINED),
+                                  STR_NULL);
+}
+
 /* ---- beginning and ending ---- */
 
 static void begin_backup(struct controller *controller)
@@ -24,8 +66,7 @@ static void begin_backup(struct controller *controller)
 
     controller_raise_level(controller, CAIRN_BACKUP);
     controller_ensure_generation(controller);
-    snprintf(text, sizeof text, "%lld", (long long)(controller->wall_ms > 0 ? controller->wall_ms : 1));
-    set_cluster_key(controller, BACKUP_KEY_SINCE, text);
+    set_cluster_key(controller, BACKUP_KEY_SINCE, wall_text(controller, text));
     log_event(controller->logger, LOG_INFO, "backup", "the backup to the remote store begins", "since_ms=%s",
               text);
 }
@@ -132,6 +173,7 @@ void controller_review_backups(struct controller *controller)
 
     clear_cluster_key(controller, BACKUP_KEY_SINCE);
     set_cluster_key(controller, BACKUP_KEY_POINT, NULL);
+    forget_joins(controller);
     log_event(controller->logger, LOG_WARN, "backup",
               "the backup to the remote store ends, as no broker and no topic asks for it", "setting=%s",
               BACKUP_ENABLE);
@@ -160,7 +202,7 @@ static void take_default(struct controller *controller, int32_t broker_id, bool 
 
     if (is_enabled) {
         begin_backup(controller);
-        set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
+        set_default(controller);
     }
     set_cluster_key(controller, backup_broker_key(broker_id, key), is_enabled ? "true" : NULL);
     if (!any_broker_asks(controller->image))

@@ -4,6 +4,7 @@
 
 #include "broker/controller/tiers.h"
 #include "broker/metadata/backups.h"
+#include "broker/metadata/cut_topics.h"
 
 /* The rules for a topic's own remote.backup.enable. Yields Kafka's error code. */
 int16_t controller_check_backup(const struct controller *controller, const struct topic_configs *configs,
@@ -15,6 +16,9 @@ void controller_end_backup(struct controller *controller, struct str name);
 /* After a broker is gone, or a topic's own config. The cluster's backup ends if nothing asks for it any more.
  */
 void controller_review_backups(struct controller *controller);
+
+/* After a change of a topic that had the role `before`: records the time if it has joined the cut. */
+void controller_review_cut_role(struct controller *controller, struct str name, enum cut_role before);
 
 /* Deletes the topic, and has its objects in the store deleted. */
 void controller_remove_topic(struct controller *controller, const struct topic *topic);

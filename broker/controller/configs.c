@@ -458,7 +458,9 @@ static void apply(struct controller *controller, const struct alteration *asked)
     bool was_backed_up = asked->type == RESOURCE_TOPIC && image_is_backed_up(controller->image, asked->name);
     bool had_backup_config = asked->type == RESOURCE_TOPIC &&
                              image_config(controller->image, RESOURCE_TOPIC, asked->name, BACKUP_ENABLE);
+    enum cut_role role = CUT_ROLE_NONE;
     if (asked->type == RESOURCE_TOPIC) {
+        role = topic_cut_role(&controller->settings, asked->name);
         controller_prepare_tiering(controller, &altered.configs);
         controller_prepare_backup(controller, &altered.configs);
         controller_prepare_registry(controller, &altered.configs);
@@ -481,6 +483,8 @@ static void apply(struct controller *controller, const struct alteration *asked)
         controller_end_backup(controller, asked->name);
     if (had_backup_config)
         controller_review_backups(controller);
+    if (asked->type == RESOURCE_TOPIC)
+        controller_review_cut_role(controller, asked->name, role);
 }
 
 /* `replace`: the request states the whole set, and what it does not name falls back to its default. */

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/controller/backups.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/stale_note.h"
 #include "protocol/kafka_error.h"
@@ -137,6 +138,8 @@ static void open_topic(struct controller *controller, struct str mirror, struct 
               mirrored.forced ? "true" : "false");
     set_number(controller, str_of(topic->name), STR(MIRRORED_KEY_PARTITIONS), topic->partition_count);
     begin_phase(controller, topic, STR(MIRRORED_KEY_PROMOTED));
+    controller_review_cut_role(controller, str_of(image_topic_by_id(controller->image, id)->name),
+                               CUT_ROLE_NONE);
 }
 
 /* The first cluster that answers is the source for good. false: this is another one. */

@@ -4,6 +4,7 @@
  * It is kept in Config records of RESOURCE_BACKUP, which no request can name, from cairn.version 7 on:
  *
  *     name: a topic; key: a partition; value: its struct backup_state
+ *     name: a topic; the key of cut_topics.h
  *     no name; the BACKUP_KEY_* below
  *
  * The metadata alone decides which topics are backed up, so that all brokers and a restore agree. Brokers may

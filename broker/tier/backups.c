@@ -1,6 +1,7 @@
 /* backups.c - see backups.h. */
 #include "broker/tier/backup_work.h"
 
+#include "broker/metadata/cut_topics.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 
@@ -225,7 +226,7 @@ void backups_on_record(struct tiers *tiers, const struct meta_record *record)
     struct partition *partition;
     char key[TIER_INDEX_KEY];
 
-    if (record->config.name.size > 0) {
+    if (record->config.name.size > 0 && !str_is(record->config.key, BACKUP_KEY_JOINED)) {
         text_join(key, sizeof key, record->config.key, "");
         partition = replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
         if (partition)
@@ -477,6 +478,7 @@ void backups_free(struct tiers *tiers)
     verify(list_empty(&tiers->backups.all));
 
     checkpoint_set_free(&survey->set);
+    image_free(survey->image);
     vec_free(&survey->keys);
     buf_free(&survey->key_problem);
     buf_free(&survey->why);

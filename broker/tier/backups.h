@@ -20,6 +20,7 @@
 #include "common/env.h"
 #include "common/list.h"
 
+struct checkpoint_round;
 struct partition;
 struct tiers;
 struct update_tier_request;
@@ -33,6 +34,7 @@ struct point_survey {
     struct store *store;
     char prefix[STORE_KEY_MAX];
     struct checkpoint_stamp stamp; /* Of the round that it follows. */
+    struct image *image; /* The metadata that this round has stored; NULL: the broker no longer has it. */
     bool reads_keys;
     key_survey keys;
     struct buf key_problem; /* See key_survey_judge(). */
@@ -65,8 +67,9 @@ bool backups_put_reports(struct tiers *tiers, struct arena *arena, struct update
 int64_t backups_sample(struct tiers *tiers); /* Returns the number of partitions. */
 void backups_add_entries(struct tiers *tiers, struct tier_checkpoint *state);
 void backups_take_over(struct tiers *tiers, const struct tier_checkpoint *last);
-/* After a round that has written the metadata. One broker then reports the restore point. */
-void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *stamp);
+/* After a round that has written the metadata. One broker then reports the restore point, and takes its
+ * image. */
+void restore_point_survey(struct tiers *tiers, struct checkpoint_round *round);
 
 /* Why the partition's uploads, or else its deletions, have failed for some seconds; NULL: they have not. */
 const char *backup_why_stuck(const struct partition *partition, bool uploads);

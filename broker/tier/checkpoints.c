@@ -175,7 +175,7 @@ static void take_written(struct tiers *tiers)
     if (!self->round.has_metadata)
         return;
 
-    restore_point_survey(tiers, &self->round.stamp);
+    restore_point_survey(tiers, &self->round);
     self->written_offset = self->round.stamp.metadata_offset;
     if (self->wants_extra)
         tiers_pass_now(tiers);

@@ -1,8 +1,7 @@
 /* cut.c - the time of the cut, by the checkpoints alone; see cut.h. */
 #include "broker/tier/cut.h"
 
-#include "broker/metadata/copy_lag.h"
-#include "broker/metadata/mirrors.h"
+#include "broker/metadata/cut_topics.h"
 #include "common/bugs.h"
 
 #include <stdlib.h>
@@ -185,17 +184,7 @@ static int compare_entries(const void *a, const void *b)
 
 const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *topic)
 {
-    struct mirrored_topic mirrored = image_mirrored_topic(cut->settings.image, str_of(topic->name));
-    if (mirrored_is_read_only(&mirrored))
-        return "was mirrored from another cluster";
-
-    if (!image_is_tiered(cut->settings.image, topic))
-        return NULL;
-    if (topic_setting_bool(&cut->settings, str_of(topic->name), "remote.log.copy.disable"))
-        return "has remote.log.copy.disable=true";
-    if (copy_lag_delays(topic_copy_lag(&cut->settings, str_of(topic->name))))
-        return "delays its uploads by remote.copy.lag.ms and remote.copy.lag.bytes";
-    return NULL;
+    return topic_reason_outside_cut(&cut->settings, str_of(topic->name));
 }
 
 static bool has_caught_up(const struct cut_partition *known)
@@ -206,10 +195,22 @@ static bool has_caught_up(const struct cut_partition *known)
 static void limit_by_topic(struct cut *cut, const struct topic *topic, int64_t *covered_ms)
 {
     bool has_part = !cut_reason_to_pass_over(cut, topic);
+    int64_t joined_ms = image_joined_cut_ms(cut->settings.image, str_of(topic->name));
     struct cut_partition *known;
+
+    /* The restore point allows for a topic that joins right after this metadata, by a clock that is behind.
+     */
+    int64_t earliest_join_ms = cut->stamp.confirmed_ms - cut_margin(cut);
+    if (!has_part && !cut->set->metadata && earliest_join_ms < *covered_ms) {
+        *covered_ms = earliest_join_ms;
+        cut->slowest = NULL;
+    }
+
     for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
         if (known->entries.count)
             qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
+        if (known->covered_ms || known->untiered_ms)
+            raise_to(&known->untiered_ms, joined_ms);
 
         /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
         int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
@@ -327,13 +328,15 @@ static void name_limit(struct restore_point *point, enum cut_limit limit, const 
 }
 
 /*
- * A restore goes back for a backup that has begun again, so the other partitions have to keep their bases.
- * The wait is limited, as a backup may begin again all the time. cut_backups.c has the limit for retention.
+ * A restore goes back for a backup that has begun again, and for a long first upload once that has reached
+ * its first sample. So the other partitions have to keep their bases. The wait is limited, as a backup may
+ * begin again all the time. cut_backups.c has the limit for retention.
  */
-static void hold_deletions(const struct cut *cut, const struct cut_partition *known,
+static void hold_deletions(const struct cut *cut, const struct cut_partition *known, enum cut_limit limit,
                            struct restore_point *point)
 {
-    bool has_only_expired = !tier_segment_count(&known->entries.items[0].state->base.segments);
+    bool has_only_expired =
+        limit == LIMIT_NEW_BASE && !tier_segment_count(&known->entries.items[0].state->base.segments);
     int64_t ms =
         cut->cut_ms - (has_only_expired ? CUT_INTERVALS_RECENT * cut->stamp.interval_ms : HOLD_MS_MAX);
 
@@ -363,8 +366,8 @@ struct restore_point cut_restore_point(const struct cut *cut)
 
             enum cut_limit limit =
                 cut_reason_to_pass_over(cut, topic) ? LIMIT_CHECKPOINT : obstacle_of(cut, known);
-            if (limit == LIMIT_NEW_BASE)
-                hold_deletions(cut, known, &point);
+            if (limit != LIMIT_CHECKPOINT)
+                hold_deletions(cut, known, limit, &point);
             if (limit == LIMIT_CHECKPOINT || point.limit == LIMIT_FIRST_UPLOAD)
                 continue;
             point.cut_ms = 0;

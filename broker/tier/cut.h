@@ -35,7 +35,7 @@ struct backup_entry { /* What one checkpoint says of a partition's backup. */
 struct cut_partition { /* One that is tiered or backed up. */
     bool is_backup;
     int64_t covered_ms;  /* As its leaders report it. */
-    int64_t untiered_ms; /* When it was not uploaded yet, if that was recent. */
+    int64_t untiered_ms; /* When it was not uploaded yet, if that was recent, or when it joined the cut. */
 
     struct tier_state state;            /* These two are of a tiered one. */
     int64_t metadata_offset;            /* That the state is of. */

@@ -153,6 +153,7 @@ static int64_t earliest_cut_ms(const struct choosing *self)
 static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *found)
 {
     struct cut_partition *known = self->known;
+    int64_t joined_ms = known->untiered_ms - cut_margin(self->cut);
     enum err err = OK;
 
     for (size_t i = 0; !err && !*found && i < known->entries.count; i++) {
@@ -161,6 +162,12 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         int64_t cut_ms = covered_ms < self->cut->cut_ms ? covered_ms : self->cut->cut_ms;
         if (cut_ms <= 0 || cut_ms < earliest_cut_ms(self))
             break;
+
+        /* The cut does not go back beyond the time at which the partition joined it. */
+        if (cut_ms < self->cut->cut_ms && self->cut->cut_ms <= joined_ms)
+            break;
+        if (cut_ms < self->cut->cut_ms && cut_ms < joined_ms)
+            cut_ms = joined_ms;
 
         err = try_entry(self, entry, cut_ms, found);
         if (*found && cut_ms < *whole_ms)

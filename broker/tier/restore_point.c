@@ -27,6 +27,8 @@ static void report_point(struct tiers *tiers)
     const struct restore_point last = image_restore_point(image);
     struct cut cut = {.set = &survey->set, .settings = tiers->view->settings, .stamp = survey->stamp};
 
+    /* A restore knows only the stored metadata, so a topic that was deleted since still holds it back. */
+    cut.settings.image = survey->image;
     cut_choose_time(&cut);
     struct restore_point point = cut_restore_point(&cut);
     cut_free(&cut);
@@ -57,7 +59,7 @@ static void take_survey(struct tiers *tiers)
         log_event(&tiers->runtime->logger, LOG_ERROR, "backup", "the brokers' encryption keys differ",
                   "error=\"%s\"", (const char *)survey->key_problem.data);
 
-    if (image_backup_since_ms(tiers->view->image))
+    if (survey->image && image_backup_since_ms(survey->image))
         report_point(tiers);
 }
 
@@ -71,10 +73,13 @@ static void on_surveyed(struct job *job)
         tiers_note_result(tiers, survey->err, &survey->why);
     else if (!tiers->runtime->closing && strcmp(survey->prefix, tiers->checkpoints.writer.prefix) == 0)
         take_survey(tiers);
+
     checkpoint_set_free(&survey->set);
+    image_free(survey->image);
+    survey->image = NULL;
 }
 
-void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *stamp)
+void restore_point_survey(struct tiers *tiers, struct checkpoint_round *round)
 {
     struct point_survey *survey = &tiers->backups.survey;
     const struct image *image = tiers->view->image;
@@ -90,8 +95,14 @@ void restore_point_survey(struct tiers *tiers, const struct checkpoint_stamp *st
     survey->is_reading = true;
     survey->reads_keys = has_key && image_checkpoint_broker(image) == tiers->runtime->id;
     survey->store = tiers->store;
-    survey->stamp = *stamp;
+    survey->stamp = round->stamp;
     memcpy(survey->prefix, tiers->checkpoints.writer.prefix, sizeof survey->prefix);
+
+    /* A round that only renews the metadata has no image. */
+    survey->image = round->image;
+    round->image = NULL;
+    if (!survey->image && image->next_offset == round->stamp.metadata_offset && image_backup_since_ms(image))
+        survey->image = image_clone(image);
 
     survey->job = (struct job){.work = run_survey, .done = on_surveyed, .lane = survey};
     tiers->runtime->env->ops->submit(tiers->runtime->env, &survey->job);

@@ -1,5 +1,6 @@
 /* backup_restore.c - does what `cairn restore` does with the store, and checks V2, V9 and V10; see backup.h.
  */
+#include "broker/metadata/cut_topics.h"
 #include "storage/tier_batches.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/brokers.h"
@@ -151,7 +152,7 @@ static void check_topics(const struct restoring *self)
     }
 }
 
-/* The point does not speak of topics that were switched since, or of a backup that deletions overtook. */
+/* The point does not speak of topics that were switched or promoted since, or that deletions overtook. */
 static void check_point(const struct restoring *self)
 {
     const struct world *world = self->world;
@@ -168,7 +169,8 @@ static void check_point(const struct restoring *self)
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
             bool is_overtaken = backup_log_of(world, (struct place){topic->id, i})->overtaken_ms >= point_ms;
-            if (known->is_doubtful && is_covered(known) && !is_overtaken)
+            bool has_joined_since = image_joined_cut_ms(cut->settings.image, str_of(topic->name)) >= point_ms;
+            if (known->is_doubtful && is_covered(known) && !is_overtaken && !has_joined_since)
                 world_fail(world, "V9",
                            "the restore point is %lld, and %s-%d has no backup that fits the cut",
                            (long long)point_ms, topic->name, i);

@@ -1,4 +1,5 @@
 /* backup_truth.c - when things were committed, and V7; see backup.h. */
+#include "broker/metadata/cut_topics.h"
 #include "broker/replica/backed_up.h"
 #include "broker/tier/backup_work.h"
 #include "tests/sim/backup.h"
@@ -187,7 +188,7 @@ static void note_state(const struct world *world, const struct meta_record *reco
 static bool switches_uploads(const struct meta_record *record)
 {
     static const char *const keys[] = {BACKUP_KEY_DEFAULT, BACKUP_KEY_SINCE, BACKUP_ENABLE,
-                                       "remote.storage.enable", "remote.log.copy.disable"};
+                                       "remote.storage.enable"};
     if (record->type != META_CONFIG)
         return false;
 
@@ -204,7 +205,9 @@ void backup_note_metadata(struct world *world, const struct meta_record *record)
         return;
 
     bool is_backup = record->type == META_CONFIG && record->config.type == RESOURCE_BACKUP;
-    if (is_backup && record->config.name.size > 0 && record->config.value.size >= 0)
+    bool is_state =
+        is_backup && record->config.name.size > 0 && !str_is(record->config.key, BACKUP_KEY_JOINED);
+    if (is_state && record->config.value.size >= 0)
         note_state(world, record);
     else if (is_backup)
         world_say(world, "the backup of \"%.*s\" has %.*s=%.*s", STR_ARG(record->config.name),
