@@ -12,6 +12,9 @@
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */
 enum { ABANDONED_MS = 2000 };
+/* A report may follow a heartbeat that is under way and the one that is asked for it. Each may take a
+ * session. */
+enum { REPORT_SESSIONS = 3 };
 
 struct command {
     struct balancer *balancer;
@@ -166,13 +169,16 @@ static bool passes_trial(const struct command *command, struct inquiry wanted, e
     if (!inquire(command, wanted) || !inquiry->verdict)
         return false;
 
-    if (inquiry->verdict->changes != balancer->changes) {
+    const struct stall *objection = find_objection(balancer, reason);
+    bool awaits_report =
+        objection && objection->cause == STALL_WAITING_FOR_SIZES &&
+        (command->call->now_ms - inquiry->opened_ms) / REPORT_SESSIONS < command->controller->session_ms;
+    if (inquiry->verdict->changes != balancer->changes || awaits_report) {
         balancer_plan_free(inquiry->verdict);
         inquiry->verdict = NULL;
         return false;
     }
 
-    const struct stall *objection = find_objection(balancer, reason);
     if (objection) {
         struct describe_balancer_response_stall text = {0};
         stall_describe(balancer, objection, command->call->arena, &text);
