@@ -171,6 +171,39 @@ static void check_verification(struct one_segment *self, const struct remote_seg
     }
 }
 
+/* The segment is taken for the backup of __consumer_offsets, in a cluster that also has the topic `t`. */
+static void check_group_offsets(struct one_segment *self, struct tier_state state)
+{
+    static const char *const names[] = {BACKUP_OFFSETS_TOPIC, "t"};
+    const struct uuid ids[] = {{{1}}, {{2}}};
+    struct image *image = image_new();
+    image_apply(image, &(struct meta_record){.type = META_CLUSTER, .cluster.id = STR("cluster")});
+    for (size_t i = 0; i < countof(names); i++) {
+        image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {ids[i], str_of(names[i])}});
+        image_apply(image, &(struct meta_record){
+                               .type = META_PARTITION,
+                               .partition = {.topic_id = ids[i], .leader = -1, .replicas.count = 1}});
+    }
+
+    struct cut cut = {.settings.image = image, .cut_ms = INT64_MAX / 2};
+    struct cut_partition known = {.is_backup = true};
+    vec_push(&known.runs, state);
+    vec_push(&cut.committing, 0);
+    map_put(&cut.topics, &ids[0], sizeof ids[0], &known);
+
+    struct checkpoint_groups groups = {0};
+    struct buf why = {0};
+    verify(cut_group_offsets(&cut, &self->store, 0, &groups, &why) == OK || groups.offsets.count == 0);
+    for (size_t i = 0; i < groups.offsets.count; i++)
+        verify(topic_partition(image_topic_by_id(image, groups.offsets.items[i].topic_id),
+                               groups.offsets.items[i].index));
+
+    buf_free(&why);
+    vec_free(&groups.offsets);
+    cut_free(&cut);
+    image_free(image);
+}
+
 void fuzz_restore_tail(const uint8_t *data, size_t size)
 {
     static const struct store_ops ops = {.get = get, .list = list};
@@ -186,6 +219,7 @@ void fuzz_restore_tail(const uint8_t *data, size_t size)
     struct tier_cut cut = {.cut_ms = 1};
     struct tier_access access;
     check_verification(&self, &state.head);
+    check_group_offsets(&self, state);
     tier_access_init(&access, &self.store, &(struct tier_place){0}, &state);
     if (tier_plan_cut(&access, &cut) == OK && cut.tail.head.sequence) {
         struct tier_tail tail = {.kept = cut.kept, .cut_ms = cut.cut_ms, .leader_epoch = INT32_MAX};
