@@ -82,8 +82,8 @@ struct backup_work {
     struct backup_failure upload_failure, cleanup_failure;
     struct compaction_hold hold;
     struct coverage coverage;
-    struct checkpoint_backup
-        *former; /* The backup before it began again, while a restore needs it; or NULL. */
+    /* The backups before it began again, oldest first, while a restore may need them. */
+    VEC(struct checkpoint_backup) former;
 };
 
 struct backup_task {

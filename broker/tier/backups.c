@@ -14,7 +14,7 @@ enum {
     STUCK_MS = 3000,
     DAY_MS = 86400000
 };
-enum { REPORTS_MAX = 1024, UNANSWERED_MS = 10000, COMPLAIN_MS = 60000 };
+enum { FORMER_MAX = 4, REPORTS_MAX = 1024, UNANSWERED_MS = 10000, COMPLAIN_MS = 60000 };
 
 int64_t backup_now(const struct backup_work *work)
 {
@@ -185,7 +185,7 @@ void backups_on_leave(void *owner, struct partition *partition)
 
     reset_work(work);
     list_unlink(&work->in_all);
-    mem_free(work->former);
+    vec_free(&work->former);
     mem_free(work);
 }
 
@@ -201,11 +201,11 @@ static void keep_if_former(struct backup_work *work, struct checkpoint_backup en
                          taken_ms != entry.state.next.taken_ms;
     if (!has_restarted || !entry.covered_ms)
         return;
-    if (work->former && entry.state.base.taken_ms >= image_restore_point(work->tiers->view->image).cut_ms)
-        return;
 
-    mem_free(work->former);
-    work->former = mem_copy(&entry, sizeof entry);
+    /* The oldest one is that of the restore point, and a point that is on its way may need a later one. */
+    if (work->former.count == FORMER_MAX)
+        vec_remove(&work->former, 1);
+    vec_push(&work->former, entry);
 }
 
 static void refresh_state(struct partition *partition)
@@ -409,17 +409,18 @@ int64_t backups_sample(struct tiers *tiers)
 static void add_former(struct backup_work *work, struct tier_checkpoint *checkpoint)
 {
     const struct backup_state *state = backup_state_of(work);
-    if (!work->former)
-        return;
+    int64_t point_ms = work->former.count ? image_restore_point(work->tiers->view->image).cut_ms : 0;
 
-    bool is_deleted = !state->restarted_ms && backup_size(&work->former->state) > 0;
-    if (!is_deleted && image_restore_point(work->tiers->view->image).cut_ms <= state->base.taken_ms) {
-        vec_push(&checkpoint->backups, *work->former);
-        return;
+    for (size_t i = 0; i < work->former.count;) {
+        const struct checkpoint_backup *entry = &work->former.items[i];
+        const struct backup_state *successor = i + 1 < work->former.count ? &entry[1].state : state;
+        bool is_deleted = !state->restarted_ms && backup_size(&entry->state) > 0;
+
+        if (is_deleted || point_ms > successor->base.taken_ms)
+            vec_remove(&work->former, i);
+        else
+            vec_push(&checkpoint->backups, work->former.items[i++]);
     }
-
-    mem_free(work->former);
-    work->former = NULL;
 }
 
 /* A former leader keeps its entry: the next one may take long to know any time at all. */

@@ -122,13 +122,15 @@ static void begin_uploads(struct tiers *tiers)
         return;
 
     add_parts(tiers);
+    self->progress_ms = now_of(tiers);
+
+    /* The final checkpoint shows this broker in service, and may stay the newest one in the store. */
     if (list_empty(&self->waiting) && metadata_shows_shutdown(tiers) && !may_have_last_schemas(tiers)) {
-        self->phase = CLOSING_DONE;
+        self->phase = fence_may_write(tiers) ? CLOSING_WRITING : CLOSING_DONE;
         return;
     }
 
     self->phase = CLOSING_UPLOADING;
-    self->progress_ms = now_of(tiers);
     tiers->replicas->is_frozen = true;
 }
 
@@ -142,7 +144,7 @@ static void end_closing(struct tiers *tiers, const char *problem)
                   "shutting down without the last uploads; if the whole cluster stops, its backup lacks the "
                   "newest records",
                   "error=\"%s\"", problem);
-    else
+    else if (tiers->replicas->is_frozen)
         log_event(&tiers->runtime->logger, LOG_INFO, "backup",
                   "uploaded the last records of the partitions that no other broker takes over", "ms=%lld",
                   (long long)(now_of(tiers) - self->begun_ms));

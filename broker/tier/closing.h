@@ -14,8 +14,8 @@
  *     IDLE --the final checkpoint is written--> WAITING --the metadata shows the shutdown, or not in time-->
  *     UPLOADING --each part is done or has failed--> WRITING --the checkpoint--> DONE
  *
- * Without parts, as in a rolling restart, it goes from WAITING to DONE. So does any phase after the time
- * limit.
+ * Without parts, as in a rolling restart, it goes from WAITING to WRITING. Any phase goes to DONE after the
+ * time limit.
  *
  * OWNER: struct tiers. THREAD: the control loop.
  */

@@ -137,7 +137,7 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
 
 /*
  * A partition whose retention keeps overtaking its uploads has no backup that fits any recent cut. It must
- * not take the transactions of all others far back, also not in several steps.
+ * not take the transactions of all others far back, also not in several steps, or beyond the restore point.
  */
 static int64_t earliest_cut_ms(const struct choosing *self)
 {
@@ -147,6 +147,10 @@ static int64_t earliest_cut_ms(const struct choosing *self)
     int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
     if (!has_only_expired)
         return 0;
+
+    int64_t point_ms = image_restore_point(cut->settings.image).cut_ms;
+    if (point_ms > ms && point_ms <= cut->cut_ms)
+        ms = point_ms;
     return ms < cut->cut_ms ? ms : cut->cut_ms;
 }
 

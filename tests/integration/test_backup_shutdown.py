@@ -10,6 +10,7 @@ from cluster import GUARD_S, wait_for
 from test_restore import TIERED, restore
 
 HOUR_MS, REGISTRY_PORT = 3600000, 8081
+INTERVAL = "remote.log.upload.interval.ms"
 LAST_UPLOADS = "uploaded the last records"
 
 
@@ -27,6 +28,12 @@ def stop_in_turn(cluster):
 def wait_for_claim(cluster, store):
     wait_for(lambda: any("the backup to the remote store begins" in node.log() for node in cluster.nodes.values()), "the backup")
     wait_for(lambda: list(pathlib.Path(store).glob("*/*/claims/*")), "a claim")
+
+
+def delay_uploads(cluster):
+    """A leader's first upload never waits, so the long interval begins after that."""
+    wait_for_backup(cluster)
+    cluster.cairn("config", "set", f"{INTERVAL}={HOUR_MS}", "--broker", 1)
 
 
 @pytest.mark.parametrize("nodes, stop", [(1, stop_at_once), (3, stop_at_once), (3, stop_in_turn)])
@@ -97,6 +104,14 @@ def test_the_schemas_are_complete(clusters, tmp_path, nodes):
     assert any("the schema registry has 1 versions" in note for note in report["differences"])
 
 
+def test_the_last_broker_may_have_nothing_to_upload(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path))
+    wait_for_claim(cluster, tmp_path)
+    stop_at_once(cluster)
+
+    assert restore(cluster.nodes[1], "--dry-run")["shut_down"]
+
+
 def test_a_rolling_restart_uploads_nothing_and_is_no_shutdown(clusters, tmp_path):
     cluster = clusters(3, **backup_settings(tmp_path))
     cluster.create("orders", 3)
@@ -110,16 +125,16 @@ def test_a_rolling_restart_uploads_nothing_and_is_no_shutdown(clusters, tmp_path
 
 
 def test_a_cluster_that_starts_again_deletes_its_last_uploads(clusters, tmp_path):
-    cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
+    cluster = clusters(1, **backup_settings(tmp_path))
     cluster.create("table", **{**COMPACTED, "segment_ms": HOUR_MS})
-    wait_for_claim(cluster, tmp_path)
     produce(cluster, "table", [("a", "early")])
+    delay_uploads(cluster)
     produce(cluster, "table", [("b", "last-record")])
     stop_at_once(cluster)
     tail, = holding(segments_in(tmp_path), "last-record")
 
-    cluster.settings["remote.log.upload.interval.ms"] = 200
     cluster.start()
+    cluster.cairn("config", "unset", INTERVAL, "--broker", 1)
     produce(cluster, "table", [("c", "later")])
     wait_for(lambda: not tail.exists(), "the tail to be deleted")
     wait_for_backup(cluster)
@@ -132,8 +147,7 @@ def test_a_lost_tail_moves_the_cut_before_the_shutdown(clusters, tmp_path):
     cluster = clusters(1, **backup_settings(tmp_path))
     cluster.create("orders")
     produce(cluster, "orders", [("k", "first")])
-    wait_for_backup(cluster)
-    cluster.cairn("config", "set", f"remote.log.upload.interval.ms={HOUR_MS}", "--broker", 1)
+    delay_uploads(cluster)
     produce(cluster, "orders", [("k", "last-record")])
     stop_at_once(cluster)
     for path in holding(segments_in(tmp_path), "last-record"):
