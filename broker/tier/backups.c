@@ -410,17 +410,20 @@ static void add_former(struct backup_work *work, struct tier_checkpoint *checkpo
 {
     const struct backup_state *state = backup_state_of(work);
     int64_t point_ms = work->former.count ? image_restore_point(work->tiers->view->image).cut_ms : 0;
+    size_t outdated = 0;
 
-    for (size_t i = 0; i < work->former.count;) {
+    for (size_t i = 0; i < work->former.count; i++) {
         const struct checkpoint_backup *entry = &work->former.items[i];
         const struct backup_state *successor = i + 1 < work->former.count ? &entry[1].state : state;
         bool is_deleted = !state->restarted_ms && backup_size(&entry->state) > 0;
-
         if (is_deleted || point_ms > successor->base.taken_ms)
-            vec_remove(&work->former, i);
-        else
-            vec_push(&checkpoint->backups, work->former.items[i++]);
+            outdated = i + 1;
     }
+
+    for (; outdated > 0; outdated--)
+        vec_remove(&work->former, 0);
+    for (size_t i = 0; i < work->former.count; i++)
+        vec_push(&checkpoint->backups, work->former.items[i]);
 }
 
 /* A former leader keeps its entry: the next one may take long to know any time at all. */

@@ -61,6 +61,8 @@ struct cut {
     struct map topics; /* Topic id -> struct cut_partition, one for each partition. */
     int64_t partition_count;
     struct tier_generations generations;
+    /* What the backups that deletions have overtaken do to the cut. */
+    enum { OVERTAKEN_MAY_MOVE_CUT, OVERTAKEN_MOVED_CUT, OVERTAKEN_IGNORED } overtaken;
 
     /* The result: */
     int64_t cut_ms;

@@ -135,19 +135,27 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
     return err;
 }
 
+/* Has it begun again after the cut, because retention or DeleteRecords overtook its uploads? */
+static bool is_overtaken(const struct choosing *self)
+{
+    const struct backup_base *base = &self->known->entries.items[0].state->base;
+    return !tier_segment_count(&base->segments) && !cut_base_fits(self->cut, base, self->cut->cut_ms);
+}
+
 /*
  * A partition whose retention keeps overtaking its uploads has no backup that fits any recent cut. It must
- * not take the transactions of all others far back, also not in several steps, or beyond the restore point.
+ * not take the transactions of all others far back, or beyond the restore point. Its earlier objects do not
+ * stay for long, so their absence is no reason to go further.
  */
 static int64_t earliest_cut_ms(const struct choosing *self)
 {
     const struct cut *cut = self->cut;
-    const struct backup_base *base = &self->known->entries.items[0].state->base;
-    bool has_only_expired = !tier_segment_count(&base->segments) && !cut_base_fits(cut, base, cut->cut_ms);
-    int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
-    if (!has_only_expired)
+    if (!is_overtaken(self))
         return 0;
+    if (cut->overtaken == OVERTAKEN_IGNORED || self->lost.count)
+        return cut->cut_ms;
 
+    int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
     int64_t point_ms = image_restore_point(cut->settings.image).cut_ms;
     if (point_ms > ms && point_ms <= cut->cut_ms)
         ms = point_ms;
@@ -176,6 +184,8 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         err = try_entry(self, entry, cut_ms, found);
         if (*found && cut_ms < *whole_ms)
             *whole_ms = cut_ms;
+        if (*found && cut_ms < self->cut->cut_ms && is_overtaken(self))
+            self->cut->overtaken = OVERTAKEN_MOVED_CUT;
         if (*found && i > 0 && self->lost.count && known->end < backup_end(known->entries.items[0].state))
             known->lost_offset = self->lost.items[0].offset;
     }

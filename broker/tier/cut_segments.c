@@ -210,7 +210,7 @@ static void give_up_shutdown(struct cut *cut)
 }
 
 /* Where a partition lacks its newest segments, their transactions have to be aborted in the others too. */
-enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
+static enum err find_whole_cut(struct cut *cut, struct store *store, struct buf *why)
 {
     int64_t chosen_ms = cut->cut_ms;
     int64_t whole_ms = chosen_ms;
@@ -226,6 +226,32 @@ enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
         for (size_t at = 0; !err && map_next(&cut->settings.image->topics, &at, &topic);)
             err = cut_topic(cut, store, topic, &whole_ms, why);
     } while (!err && whole_ms < cut->cut_ms);
+    return err;
+}
+
+static bool has_doubtful_backup(const struct cut *cut)
+{
+    const struct cut_partition *known;
+    const struct topic *topic;
+
+    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
+        for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
+            if (known->is_doubtful && known->covered_ms > known->untiered_ms)
+                return true;
+    return false;
+}
+
+enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
+{
+    int64_t chosen_ms = cut->cut_ms;
+    enum err err = find_whole_cut(cut, store, why);
+
+    /* Records that were deleted are worth the later transactions only if that makes all partitions agree. */
+    if (!err && cut->overtaken == OVERTAKEN_MOVED_CUT && has_doubtful_backup(cut)) {
+        cut->overtaken = OVERTAKEN_IGNORED;
+        cut->cut_ms = cut->running_cut_ms;
+        err = find_whole_cut(cut, store, why);
+    }
 
     if (!err)
         add_notes(cut, chosen_ms);
