@@ -38,11 +38,27 @@ const char *encryption_key_of(const struct config *config)
     return encryption_choice_of(config) == ENCRYPTION_HAS_KEY ? config_given(config, ENCRYPTION_KEY) : NULL;
 }
 
+/* Kafka leaves a reference to an unknown provider as it is, and such a text is no secret. */
+static bool is_unresolved(const struct config *config, const char *name, struct buf *why)
+{
+    const char *value = config_given(config, name);
+    if (!value || !strstr(value, "${"))
+        return false;
+
+    buf_printf(why,
+               "%s: no config provider resolves its ${...}; add that provider to config.providers, or give "
+               "the key itself",
+               name);
+    return true;
+}
+
 enum err encryption_check_config(const struct config *config, struct buf *why)
 {
     const char *key = encryption_key_of(config);
     const char *faulty = NULL;
     struct str old;
+    if (is_unresolved(config, ENCRYPTION_KEY, why) || is_unresolved(config, ENCRYPTION_OLD_KEYS, why))
+        return ERR_INVALID;
 
     for (const char *at = config_given(config, ENCRYPTION_OLD_KEYS); at && list_next(&at, &old);)
         if (trimmed(old).size < KEY_SIZE_MIN)

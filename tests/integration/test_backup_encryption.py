@@ -157,6 +157,17 @@ def test_a_weak_key_is_refused(clusters, tmp_path, name, value):
         assert "too-short" not in said and FIRST not in said
 
 
+@pytest.mark.parametrize("name", [KEY, OLD_KEYS])
+def test_a_reference_without_its_provider_is_no_key(clusters, tmp_path, name):
+    cluster = clusters(1, start=False, **backup_settings(tmp_path))
+    cluster.settings[name] = "${file:/etc/cairn/secrets.properties:backup.key}"
+    done = subprocess.run(cluster.nodes[1].configure(), capture_output=True, text=True, timeout=GUARD_S)
+
+    assert done.returncode != 0
+    for said in done.stderr, refusal(cluster.nodes[1]):
+        assert name + ": no config provider resolves" in said
+
+
 def test_doctor_names_a_broker_with_another_key(clusters, tmp_path):
     cluster = clusters(3, **backup_settings(tmp_path), **{KEY: FIRST})
     cluster.create("orders")
