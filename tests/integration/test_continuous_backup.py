@@ -9,7 +9,7 @@ import pytest
 from backup_tools import (COMPACTED, Counter, backup_settings, delete_records, holding, lose_and_restore, notes_of, produce,
                           records_of, segments_in, start_of, wait_for_backup)
 from cluster import GUARD_S, wait_for
-from test_restore import lose, restore, settings
+from test_restore import lose, refusal, restore, run, settings
 
 FILLERS = itertools.count()
 
@@ -283,6 +283,20 @@ def test_a_topic_goes_from_the_backup_to_tiered_storage_and_back(clusters, tmp_p
 
     assert notes_of(lose_and_restore(cluster)) == []
     assert records_of(cluster, "orders") == expected
+
+
+def test_acls_are_not_restored_without_an_authorizer(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, super_users="User:ANONYMOUS",
+                                            authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+    cluster.create("private")
+    cluster.cairn("acl", "add", "alice", "read", "--topic", "private")
+    wait_for_backup(cluster)
+    lose(cluster)
+    cluster.settings["authorizer.class.name"] = ""
+
+    assert "set authorizer.class.name" in refusal(cluster.nodes[1])
+    allowed = run(cluster.nodes[1], "--allow-weaker-security")
+    assert allowed.returncode == 0 and "warning: the cluster has ACLs" in allowed.stderr
 
 
 def test_a_backup_without_a_store_is_refused(clusters):

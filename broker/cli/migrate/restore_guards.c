@@ -137,13 +137,29 @@ static void check_definition(struct import *node, const struct map *dynamic, con
                               listener->name));
 }
 
+/* A cluster with tiered topics alone only gets a warning, as earlier releases restore it. */
+static void check_authorizer(struct restore *restore)
+{
+    static const char problem[] = "the cluster has ACLs, which this node would not enforce; set "
+                                  "authorizer.class.name and super.users in the file";
+    if (!restore->plan.metadata.image->acls.count ||
+        config_given(&restore->node.config, "authorizer.class.name"))
+        return;
+
+    if (restore->plan.has_backups)
+        report(&restore->node, str_of(problem));
+    else
+        fprintf(stderr, "cairn: warning: %s\n", problem);
+}
+
 bool restore_guards_check(struct restore *restore)
 {
     struct import *node = &restore->node;
     const struct config_set *own = image_config_set(restore->plan.metadata.image, RESOURCE_BROKER,
                                                     arena_printf(&node->arena, "%d", node->node_id));
+    check_authorizer(restore);
     if (!own || !node->roles.broker)
-        return true;
+        return conclude(node);
 
     const char *at = config_text(&node->config, "listeners");
     for (struct listener listener; listeners_next(&node->config, NULL, &at, &listener);) {
