@@ -37,6 +37,8 @@ void backed_up_refresh(struct partition *partition)
 
     if (!partition->backup)
         partition->backup = mem_zalloc(sizeof *partition->backup);
+    else
+        hooks->on_backup_state(partition, &state);
     partition->backup->state = state;
     if (partition->backup->wanted_start <= backup_end(&partition->backup->state) ||
         partition->role != PARTITION_LEADER)

@@ -19,6 +19,7 @@
 #include "broker/replica/partition.h"
 #include "common/tier_state.h"
 
+struct backup_state;
 struct tier_work;
 
 struct tiered {
@@ -60,6 +61,8 @@ struct tier_hooks {
     /* As on_change and on_leave, for partition->backup. */
     void (*on_backup_change)(void *owner, struct partition *partition);
     void (*on_backup_leave)(void *owner, struct partition *partition);
+    /* Its state is about to be replaced, by a record or by a snapshot of the metadata. */
+    void (*on_backup_state)(struct partition *partition, const struct backup_state *next);
 };
 
 int64_t partition_start_offset(const struct partition *partition);

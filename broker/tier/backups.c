@@ -193,9 +193,9 @@ void backups_on_leave(void *owner, struct partition *partition)
  * Until the restore point has passed a backup that began again, a restore takes the one before. That is in no
  * metadata, and old checkpoints are deleted, so each new one repeats it.
  */
-static void keep_if_former(struct backup_work *work, struct checkpoint_backup entry)
+static void keep_if_former(struct backup_work *work, struct checkpoint_backup entry,
+                           const struct backup_state *state)
 {
-    const struct backup_state *state = backup_state_of(work);
     int64_t taken_ms = state->base.taken_ms;
     bool has_restarted = state->version > entry.state.version && taken_ms != entry.state.base.taken_ms &&
                          taken_ms != entry.state.next.taken_ms;
@@ -208,17 +208,12 @@ static void keep_if_former(struct backup_work *work, struct checkpoint_backup en
     vec_push(&work->former, entry);
 }
 
-static void refresh_state(struct partition *partition)
+void backups_on_state(struct partition *partition, const struct backup_state *next)
 {
-    struct checkpoint_backup old = {.topic_id = partition->topic_id, .index = partition->index};
-    if (partition->backup) {
-        old.covered_ms = partition->backup->work->coverage.covered_ms;
-        old.state = partition->backup->state;
-    }
-
-    backed_up_refresh(partition);
-    if (partition->backup)
-        keep_if_former(partition->backup->work, old);
+    struct backup_work *work = partition->backup->work;
+    const struct checkpoint_backup entry = {partition->topic_id, partition->index, work->coverage.covered_ms,
+                                            partition->backup->state};
+    keep_if_former(work, entry, next);
 }
 
 void backups_on_record(struct tiers *tiers, const struct meta_record *record)
@@ -230,7 +225,7 @@ void backups_on_record(struct tiers *tiers, const struct meta_record *record)
         text_join(key, sizeof key, record->config.key, "");
         partition = replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
         if (partition)
-            refresh_state(partition);
+            backed_up_refresh(partition);
     } else if (str_is(record->config.key, BACKUP_KEY_DEFAULT) ||
                str_is(record->config.key, BACKUP_KEY_SINCE)) {
         for (size_t at = 0; map_next(&tiers->replicas->partitions, &at, &partition);)
@@ -463,7 +458,7 @@ void backups_take_over(struct tiers *tiers, const struct tier_checkpoint *last)
 
         entry.covered_ms = checkpoint_covered_ms(last, entry.covered_ms);
         partition->backup->work->coverage.covered_ms = entry.covered_ms;
-        keep_if_former(partition->backup->work, entry);
+        keep_if_former(partition->backup->work, entry, &partition->backup->state);
     }
 }
 

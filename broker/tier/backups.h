@@ -52,6 +52,7 @@ struct backups {
 
 void backups_init(struct tiers *tiers);
 void backups_on_change(void *tiers, struct partition *partition); /* See struct tier_hooks. */
+void backups_on_state(struct partition *partition, const struct backup_state *next);
 void backups_on_leave(void *tiers, struct partition *partition);
 void backups_on_record(struct tiers *tiers, const struct meta_record *record); /* Of RESOURCE_BACKUP. */
 bool backups_need_passes(const struct tiers *tiers);

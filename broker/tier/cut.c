@@ -192,7 +192,25 @@ static bool has_caught_up(const struct cut_partition *known)
     return known->covered_ms && known->covered_ms >= known->untiered_ms;
 }
 
-static void limit_by_topic(struct cut *cut, const struct topic *topic, int64_t *covered_ms)
+/*
+ * A partition's latest coverage leaves the checkpoints with the replica that knew it, while another may still
+ * repeat an older one. The restore point proves how far the metadata's state, the first entry, is covered.
+ */
+static void cover_until_point(const struct cut *cut, const struct restore_point *point,
+                              struct cut_partition *known)
+{
+    int64_t covered_ms = point->cut_ms + cut_margin(cut);
+    bool is_in_point = has_caught_up(known) && point->cut_ms > known->untiered_ms && !point->uncovered;
+    if (!is_in_point || known->covered_ms >= covered_ms)
+        return;
+
+    known->covered_ms = covered_ms;
+    if (known->is_backup)
+        known->entries.items[0].covered_ms = covered_ms;
+}
+
+static void limit_by_topic(struct cut *cut, const struct topic *topic, const struct restore_point *point,
+                           int64_t *covered_ms)
 {
     bool has_part = !cut_reason_to_pass_over(cut, topic);
     int64_t joined_ms = image_joined_cut_ms(cut->settings.image, str_of(topic->name));
@@ -207,10 +225,12 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, int64_t *
     }
 
     for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
-        if (known->entries.count)
-            qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
         if (known->covered_ms || known->untiered_ms)
             raise_to(&known->untiered_ms, joined_ms);
+        if (has_part)
+            cover_until_point(cut, point, known);
+        if (known->entries.count)
+            qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
 
         /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
         int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
@@ -281,12 +301,13 @@ void cut_note_coverage(struct cut *cut)
 void cut_choose_time(struct cut *cut)
 {
     const struct topic *topic;
+    const struct restore_point point = image_restore_point(cut->settings.image);
     int64_t covered_ms = take_checkpoints(cut);
     cut->generations = image_tier_generations(cut->settings.image);
 
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         if (cut_partition_of(cut, topic->id, 0))
-            limit_by_topic(cut, topic, &covered_ms);
+            limit_by_topic(cut, topic, &point, &covered_ms);
 
     cut->cut_ms = covered_ms - cut_margin(cut);
     raise_to(&cut->cut_ms, 0);

@@ -241,6 +241,7 @@ void tiers_init(struct tiers *tiers)
                                        .keep = tier_chunk_keep,
                                        .is_uploading = work_is_uploading,
                                        .on_backup_change = backups_on_change,
+                                       .on_backup_state = backups_on_state,
                                        .on_backup_leave = backups_on_leave};
     tiers->replicas->tier_hooks = &tiers->hooks;
     tiers->store = tiers->runtime->env->store;

@@ -208,6 +208,9 @@ static void on_task_done(struct job *job)
 static bool plan_sweep(struct tier_work *work, struct task *task)
 {
     bool orphans = task->kind == TASK_ORPHANS;
+    /* Expired segments go oldest first, or a restore from an earlier checkpoint would take them for lost. */
+    if (orphans && work->orphans_from < work->partition->tier->state.first_base)
+        work->orphans_from = 0;
     task->sweep =
         (struct tier_sweep){.leader_epoch = work->leader_epoch,
                             .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,

@@ -283,6 +283,14 @@ bool store_is_settled(const struct world *world)
     return world->store->late.count == 0;
 }
 
+void store_settle(struct world *world)
+{
+    struct sim_store *self = world->store;
+    for (size_t i = 0; i < self->late.count; i++)
+        apply(self, self->late.items[i]);
+    self->late.count = 0;
+}
+
 /* ---- life ---- */
 
 void store_begin(struct world *world)

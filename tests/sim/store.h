@@ -23,6 +23,7 @@ int64_t store_spent_us(const struct world *world); /* By the calls since it was 
 
 void store_set_dead(struct world *world, bool dead); /* For all nodes, also after the faults have ended. */
 bool store_is_settled(const struct world *world);    /* No failed call is still to take effect. */
+void store_settle(struct world *world);              /* Those that are do so now. */
 
 /* ---- for the checkers, without faults ---- */
 

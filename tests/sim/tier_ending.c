@@ -148,6 +148,7 @@ void tier_ending(struct world *world, void (*get_well)(struct world *world))
         world_run(world, world->now_us + STEP_US);
     world_say(world, "--- all nodes are killed, and have to sweep the store");
     kill_all(world);
+    store_settle(world);
     tier_expect_sweep(world);
     get_well(world);
 }
