@@ -12,6 +12,7 @@ enum {
     PURGE_WAIT_MS = 5000,
     SLOW_STORE_MS = 60000,
     STUCK_MS = 3000,
+    BEGIN_WAIT_MS = 2000,
     DAY_MS = 86400000
 };
 enum { FORMER_MAX = 4, REPORTS_MAX = 1024, UNANSWERED_MS = 10000, COMPLAIN_MS = 60000 };
@@ -286,6 +287,27 @@ static void review_default(struct tiers *tiers)
         return;
     self->complain_ms = now + COMPLAIN_MS;
     log_event(&tiers->runtime->logger, LOG_WARN, "backup", complaint, "broker=%d", tiers->runtime->id);
+}
+
+bool backups_delay_stop(struct tiers *tiers)
+{
+    struct backups *self = &tiers->backups;
+    const struct image *image = tiers->view->image;
+    int64_t now = env_now(tiers->runtime->env);
+    bool is_unreported = asks_for_default(tiers) && default_differs(tiers);
+    bool lacks_claim = image_backup_since_ms(image) && image_tier_claim(image).number < 0;
+    if (tiers->is_stopping || !tiers->store || !(is_unreported || lacks_claim))
+        return false;
+
+    if (!self->stop_ms) {
+        self->stop_ms = now + BEGIN_WAIT_MS;
+        tiers_pass_now(tiers);
+    }
+    if (now >= self->stop_ms)
+        log_event(&tiers->runtime->logger, LOG_WARN, "backup",
+                  "shutting down before the backup has begun; the remote store lacks this broker's records",
+                  "url=%s", tiers->store->url);
+    return now < self->stop_ms;
 }
 
 bool backups_need_passes(const struct tiers *tiers)

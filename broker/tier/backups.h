@@ -47,6 +47,7 @@ struct backups {
     bool must_report_default;
     int64_t default_ms;  /* Since when the metadata differs from this broker's config; 0: it does not. */
     int64_t complain_ms; /* That is not logged again before this time. */
+    int64_t stop_ms;     /* Until when a shutdown waits for the backup to begin; 0: none has. */
     struct point_survey survey;
 };
 
@@ -59,6 +60,8 @@ bool backups_need_passes(const struct tiers *tiers);
 void backups_pass(struct tiers *tiers);        /* Finds the partitions that have a task. It pauses no loop. */
 void backups_start_tasks(struct tiers *tiers); /* As far as there are threads and quota. */
 void backups_suspect_all(struct tiers *tiers); /* The store may have been replaced. */
+/* Whether a shutdown has to wait, for a limited time, because the backup is only about to begin. */
+bool backups_delay_stop(struct tiers *tiers);
 
 bool backups_have_report(const struct tiers *tiers);
 /* Returns whether it has added anything. */

@@ -351,6 +351,9 @@ void tiers_refresh(struct tiers *tiers)
 
 enum final_checkpoint tiers_stop(struct tiers *tiers)
 {
+    if (backups_delay_stop(tiers))
+        return FINAL_COLLECTING;
+
     tiers->is_stopping = true;
     enum final_checkpoint progress = checkpoints_finish(tiers);
     return progress == FINAL_DONE && !fence_release(tiers) ? FINAL_WRITING : progress;

@@ -93,6 +93,23 @@ def test_old_keys_open_what_they_encrypted(clusters, tmp_path):
     assert records_of(cluster.start(), "orders") == ["0 0 k v"]
 
 
+def test_the_plan_of_an_earlier_restore_needs_no_key_once_it_is_deleted(clusters, tmp_path):
+    cluster = start(clusters, tmp_path, remote_backup_encryption_key=FIRST)
+    node = cluster.nodes[1]
+    lose(cluster)
+    restore(node)
+    cluster.settings.update({KEY: SECOND, OLD_KEYS: FIRST})
+    wait_for_backup(cluster.start())
+    lose(cluster)
+    del cluster.settings[OLD_KEYS]
+
+    plans, = tmp_path.glob("restores/*")
+    assert f"delete all objects under restores/{plans.name}/" in refusal(node)
+    shutil.rmtree(plans)
+    restore(node)
+    assert records_of(cluster.start(), "orders") == ["0 0 k v"]
+
+
 def test_a_restore_does_not_fall_back_to_clear_text(clusters, tmp_path):
     store = tmp_path / "store"
     cluster = start(clusters, store)

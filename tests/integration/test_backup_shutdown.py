@@ -112,6 +112,16 @@ def test_the_last_broker_may_have_nothing_to_upload(clusters, tmp_path):
     assert restore(cluster.nodes[1], "--dry-run")["shut_down"]
 
 
+def test_a_shutdown_waits_for_the_backup_to_begin(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
+    cluster.create("orders")
+    produce(cluster, "orders", [("k", "first")])
+    stop_at_once(cluster)
+
+    assert lose_and_restore(cluster)["shut_down"]
+    assert records_of(cluster, "orders") == ["0 0 k first"]
+
+
 def test_a_rolling_restart_uploads_nothing_and_is_no_shutdown(clusters, tmp_path):
     cluster = clusters(3, **backup_settings(tmp_path))
     cluster.create("orders", 3)

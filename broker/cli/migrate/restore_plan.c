@@ -144,8 +144,14 @@ static bool read_plan(struct restore *restore, const struct rounds *rounds)
     restore->joined = true;
     enum err err = checkpoint_get(restore->store, &(struct store_object){key, rounds->plan_size},
                                   &restore->plan.bytes, &why);
-    if (!err && encryption_is_applied(&encrypted_plan, &restore->plan.bytes))
+    if (!err && encryption_is_applied(&encrypted_plan, &restore->plan.bytes)) {
         err = encryption_remove(&encrypted_plan, &restore->node.config, key, &restore->plan.bytes, &why);
+        if (err)
+            buf_printf(
+                &why,
+                ". If this plan is of an earlier restore, it is not needed: delete all objects under %s",
+                restore->plans);
+    }
     if (!err && (err = restore_plan_decode(&restore->plan)))
         buf_printf(&why, "the plan %s is %s; delete that object and restore every node again", key,
                    err == ERR_UNSUPPORTED ? "of a later version of Cairn" : "damaged");
