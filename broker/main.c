@@ -1,6 +1,7 @@
 /* main.c - `cairn COMMAND ...`: the table of commands, from which help is printed as well. */
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/client/exit_status.h"
 #include "broker/client/terminal.h"
 #include "broker/server/server.h"
 
@@ -281,7 +282,7 @@ static int run(const struct command *command, const struct args *args)
     return command->run(args);
 }
 
-int main(int argc, char **argv)
+static int dispatch(int argc, char **argv)
 {
     const struct tool *tool = kafka_tool(argv[0]);
     if (tool)
@@ -302,4 +303,9 @@ int main(int argc, char **argv)
     struct args args = {"", argc - 1, argv + 1};
     bool wants_help = args_want_help(&args) || (argc == 3 && strcmp(argv[2], "help") == 0);
     return wants_help ? cli_help(&args) : cli_explain(argv[1]);
+}
+
+int main(int argc, char **argv)
+{
+    return exit_status_note(dispatch(argc, argv));
 }

@@ -12,5 +12,7 @@ void shell_kerberos_use_config(const char *path);
 
 /* Waits up to a second for calls that are under way. false: one still runs, perhaps until a KDC responds. */
 bool shell_kerberos_drain(void);
+/* The status with which the process ends if a call is still running. Only glibc reports that of exit(). */
+void shell_kerberos_note_exit(int status, void *unused);
 
 #endif

@@ -60,9 +60,9 @@ bool shell_kerberos_drain(void)
     return idle;
 }
 
-static void note_exit(int status, void *context)
+void shell_kerberos_note_exit(int status, void *unused)
 {
-    (void)context;
+    (void)unused;
     process.exit_status = status;
 }
 
@@ -138,7 +138,10 @@ const struct kerberos_library *kerberos_load(struct buf *why)
         return NULL;
     }
     open_replay_cache(&process.lib);
-    mem_require(on_exit(note_exit, NULL) == 0);
+    process.exit_status = EXIT_FAILURE;
+#ifdef __GLIBC__
+    mem_require(on_exit(shell_kerberos_note_exit, NULL) == 0);
+#endif
     process.loaded = true;
     return &process.lib;
 }

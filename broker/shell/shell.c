@@ -239,7 +239,8 @@ void shell_turn(struct shell *shell, int64_t until_ms)
 static void init(struct shell *shell, struct job_pool *shared)
 {
     enum { DISK_THREADS = 4 };
-    *shell = (struct shell){.env = {&env_ops, &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
+    *shell =
+        (struct shell){.env = {.ops = &env_ops, .disk = &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
     event_set_mem_functions(mem_alloc, event_table_realloc, mem_free);
     struct event_config *config = event_config_new();
     event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK | EVENT_BASE_FLAG_IGNORE_ENV);
