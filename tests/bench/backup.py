@@ -42,7 +42,8 @@ SETTINGS = {"auto.create.topics.enable": "false", "auto.leader.rebalance.enable"
 # A partition of 8 GiB at the default configs, with sizes divided by 1,024 and times by 750: 4.8 s are an hour.
 KEYS, HOUR_S, COMPACTIONS = 8192, 4.8, 5
 SCALED = {"remote.log.upload.interval.ms": 400, "log.cleaner.backoff.ms": 20, "log.segment.bytes": 1 << 20}
-OVERWRITE_HOURS = {"steady": 2, "hot": 0.25}  # In which each key is written once. The delete delay is one hour.
+# The minutes in which each key is written once, and those of the delete delay.
+OVERWRITES = [(120, 60), (15, 60), (15, 15), (15, 5), (15, 0)]
 
 Settings = dict[str, object]
 Store = Callable[[], contextlib.AbstractContextManager[Settings]]
@@ -205,7 +206,7 @@ def idle() -> None:
 
 
 def sample_sizes(table: Overwriter, overwrite_s: float) -> list[float]:
-    """From the first compaction on, for at least COMPACTIONS more of them and as many delete delays."""
+    """From the first compaction on, for at least COMPACTIONS more of them and as many hours."""
     ratios: list[float] = []
     begin = first = time.monotonic()
     while table.compactions() <= COMPACTIONS or time.monotonic() < first + COMPACTIONS * HOUR_S:
@@ -218,17 +219,19 @@ def sample_sizes(table: Overwriter, overwrite_s: float) -> list[float]:
         time.sleep(0.02)
 
     table.finish()
-    delays = (time.monotonic() - begin) / HOUR_S / (table.written / KEYS - 1)
-    print(f"a compacted topic that is overwritten in {delays:.2f} delete delays: {len(ratios)} samples, {table.compactions()} compactions")
+    hours = (time.monotonic() - begin) / HOUR_S / (table.written / KEYS - 1)
+    print(f"a compacted topic that is overwritten in {60 * hours:.0f} minutes: {len(ratios)} samples, {table.compactions()} compactions")
     return ratios
 
 
 def compacted() -> None:
-    for topic, hours in OVERWRITE_HOURS.items():
-        with three_brokers(directory_store, **SCALED) as cluster:
-            ratios = sample_sizes(Overwriter(cluster, topic), hours * HOUR_S)
+    for minutes, delay_minutes in OVERWRITES:
+        delay_ms = round(1000 * HOUR_S * delay_minutes / 60)
+        with three_brokers(directory_store, **SCALED, remote_backup_delete_delay_ms=delay_ms) as cluster:
+            ratios = sample_sizes(Overwriter(cluster, "table"), HOUR_S * minutes / 60)
             wait_for_backup(cluster)
 
+        show("delete delay", f"{delay_minutes} minutes")
         judge("objects against the local size, median", statistics.median(ratios), most=SIZE_RATIO_MAX)
         judge("objects against the local size, peak", max(ratios), most=SIZE_RATIO_MAX)
 
