@@ -88,16 +88,20 @@ static bool lacks_claim(const struct machine *machine)
            node->tiers.fence.view.match == CLAIM_UNKNOWN;
 }
 
-/* Returns whether all brokers that were stopping meanwhile could use the store. */
+/* Returns whether all brokers that have ended meanwhile could use the store in the end. */
 static bool await_stop(struct world *world, const struct machine *machine)
 {
     bool have_claim = true;
     for (int64_t until_us = world->now_us + PATIENCE_US; machine->process;) {
         if (world->now_us > until_us)
             world_fail(world, "P15", "%s does not end its controlled shutdown", machine->host);
+
+        bool lacked[MACHINES_MAX + 1] = {false};
         for (int i = 1; i <= world->plan.nodes; i++)
-            have_claim &= !lacks_claim(&world->machines[i]);
+            lacked[i] = lacks_claim(&world->machines[i]);
         world_run(world, world->now_us + STEP_US / 10);
+        for (int i = 1; i <= world->plan.nodes; i++)
+            have_claim &= !lacked[i] || world->machines[i].process;
     }
     return have_claim;
 }

@@ -134,8 +134,10 @@ static void check_purge(const struct machine *machine, const struct partition *p
     if (has_other_reason || !partition->backup || start <= backup_end(&partition->backup->state))
         return;
 
-    /* A loop that was blocked may delete the records and then learn of the backup, both in one event. */
-    if (!partition->backup->work->is_examined)
+    /* A loop that was blocked may delete the records and then learn of the backup, both in one event. No pass
+     * has seen the partition then. */
+    const struct backup_work *work = partition->backup->work;
+    if (!work->is_examined && !work->hold.period_end_ms)
         return;
 
     if (world->now_us - deletions_first_request_us(world, history) < PURGE_WAIT_US)
