@@ -32,19 +32,26 @@ void controller_review_cut_role(struct controller *controller, struct str name, 
                               str_of(wall_text(controller, text)));
 }
 
-/* The default ends the copy lag of tiered topics. A Config record leaves the topics where they are. */
-static void set_default(struct controller *controller)
+topics_outside_cut controller_list_outside_cut(const struct controller *controller)
 {
-    VEC(const struct topic *) outside = {0};
+    topics_outside_cut outside = {0};
     const struct topic *topic;
-    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
-        if (topic_reason_outside_cut(&controller->settings, str_of(topic->name)))
-            vec_push(&outside, topic);
+    if (!image_backup_since_ms(controller->image))
+        return outside;
 
-    set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
-    for (size_t i = 0; i < outside.count; i++)
-        controller_review_cut_role(controller, str_of(outside.items[i]->name), CUT_ROLE_NONE);
-    vec_free(&outside);
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        if (topic_cut_role(&controller->settings, str_of(topic->name)) == CUT_ROLE_NONE)
+            vec_push(&outside, topic->id);
+    return outside;
+}
+
+void controller_review_outside_cut(struct controller *controller, topics_outside_cut *outside)
+{
+    for (size_t i = 0; i < outside->count; i++) {
+        const struct topic *topic = image_topic_by_id(controller->image, outside->items[i]);
+        controller_review_cut_role(controller, str_of(topic->name), CUT_ROLE_NONE);
+    }
+    vec_free(outside);
 }
 
 static void forget_joins(struct controller *controller)
@@ -201,8 +208,10 @@ static void take_default(struct controller *controller, int32_t broker_id, bool 
         return;
 
     if (is_enabled) {
+        topics_outside_cut outside = controller_list_outside_cut(controller);
         begin_backup(controller);
-        set_default(controller);
+        set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
+        controller_review_outside_cut(controller, &outside);
     }
     set_cluster_key(controller, backup_broker_key(broker_id, key), is_enabled ? "true" : NULL);
     if (!any_broker_asks(controller->image))

@@ -20,6 +20,12 @@ void controller_review_backups(struct controller *controller);
 /* After a change of a topic that had the role `before`: records the time if it has joined the cut. */
 void controller_review_cut_role(struct controller *controller, struct str name, enum cut_role before);
 
+/* The same for a change of the brokers' defaults: one call before it, and one after it that frees the list.
+ */
+typedef VEC(struct uuid) topics_outside_cut;
+topics_outside_cut controller_list_outside_cut(const struct controller *controller);
+void controller_review_outside_cut(struct controller *controller, topics_outside_cut *outside);
+
 /* Deletes the topic, and has its objects in the store deleted. */
 void controller_remove_topic(struct controller *controller, const struct topic *topic);
 

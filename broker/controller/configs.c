@@ -459,6 +459,9 @@ static void apply(struct controller *controller, const struct alteration *asked)
     bool had_backup_config = asked->type == RESOURCE_TOPIC &&
                              image_config(controller->image, RESOURCE_TOPIC, asked->name, BACKUP_ENABLE);
     enum cut_role role = CUT_ROLE_NONE;
+    topics_outside_cut outside = {0};
+    if (asked->type == RESOURCE_BROKER && str_empty(asked->name))
+        outside = controller_list_outside_cut(controller);
     if (asked->type == RESOURCE_TOPIC) {
         role = topic_cut_role(&controller->settings, asked->name);
         controller_prepare_tiering(controller, &altered.configs);
@@ -485,6 +488,7 @@ static void apply(struct controller *controller, const struct alteration *asked)
         controller_review_backups(controller);
     if (asked->type == RESOURCE_TOPIC)
         controller_review_cut_role(controller, asked->name, role);
+    controller_review_outside_cut(controller, &outside);
 }
 
 /* `replace`: the request states the whole set, and what it does not name falls back to its default. */

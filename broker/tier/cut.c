@@ -195,14 +195,20 @@ static bool has_caught_up(const struct cut_partition *known)
 /*
  * A partition's latest coverage leaves the checkpoints with the replica that knew it, while another may still
  * repeat an older one. The restore point proves how far the metadata's state, the first entry, is covered.
+ * Without that proof, the partition counts as one that has joined the cut at the point.
  */
-static void cover_until_point(const struct cut *cut, const struct restore_point *point,
+static void cover_until_point(const struct cut *cut, bool has_proof, const struct restore_point *point,
                               struct cut_partition *known)
 {
     int64_t covered_ms = point->cut_ms + cut_margin(cut);
-    bool is_in_point = has_caught_up(known) && point->cut_ms > known->untiered_ms && !point->uncovered;
+    bool is_in_point = has_caught_up(known) && point->cut_ms > known->untiered_ms;
     if (!is_in_point || known->covered_ms >= covered_ms)
         return;
+
+    if (!has_proof) {
+        known->untiered_ms = covered_ms;
+        return;
+    }
 
     known->covered_ms = covered_ms;
     if (known->is_backup)
@@ -216,6 +222,9 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, const str
     int64_t joined_ms = image_joined_cut_ms(cut->settings.image, str_of(topic->name));
     struct cut_partition *known;
 
+    /* Other topics may have a copy lag in a broker's file, so that the restore point has passed over them. */
+    bool has_proof = image_wants_backup(cut->settings.image, str_of(topic->name));
+
     /* The restore point allows for a topic that joins right after this metadata, by a clock that is behind.
      */
     int64_t earliest_join_ms = cut->stamp.confirmed_ms - cut_margin(cut);
@@ -228,7 +237,7 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, const str
         if (known->covered_ms || known->untiered_ms)
             raise_to(&known->untiered_ms, joined_ms);
         if (has_part)
-            cover_until_point(cut, point, known);
+            cover_until_point(cut, has_proof, point, known);
         if (known->entries.count)
             qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
 

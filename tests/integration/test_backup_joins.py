@@ -72,3 +72,15 @@ def test_a_tiered_topic_whose_uploads_go_on(clusters, tmp_path, config, change):
     produce(cluster, "late", [("k", "waiting")])
 
     check_join(cluster, blocker, lambda: cluster.cairn("config", "set", change, "--topic", "late"))
+
+
+@pytest.mark.parametrize("brokers", [["--all-brokers"], ["--broker", 1]], ids=["all", "one"])
+def test_a_copy_lag_of_the_brokers_ends(clusters, tmp_path, brokers):
+    cluster = clusters(1, **backup_settings(tmp_path))
+    cluster.cairn("config", "set", f"log.remote.copy.lag.ms={HOUR_MS}", *brokers)
+    cluster.create("late", **TIERED, remote_backup_enable="false")
+    cluster.create("marker")
+    blocker = block_uploads(cluster, tmp_path, "late")
+    produce(cluster, "late", [("k", "waiting")])
+
+    check_join(cluster, blocker, lambda: cluster.cairn("config", "unset", "log.remote.copy.lag.ms", *brokers))

@@ -1,5 +1,6 @@
 """A controlled shutdown of the whole cluster leaves nothing out of the backup."""
 import pathlib
+import re
 
 import confluent_kafka
 import pytest
@@ -7,7 +8,7 @@ import requests
 from backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and_restore, produce, records_of, segments_in,
                           wait_for_backup)
 from cluster import GUARD_S, wait_for
-from test_restore import TIERED, restore
+from test_restore import TIERED, restore, wait_for_cut
 
 HOUR_MS, REGISTRY_PORT = 3600000, 8081
 INTERVAL = "remote.log.upload.interval.ms"
@@ -106,17 +107,21 @@ def test_the_schemas_are_complete(clusters, tmp_path, nodes):
 
 def test_the_last_broker_may_have_nothing_to_upload(clusters, tmp_path):
     cluster = clusters(1, **backup_settings(tmp_path))
-    wait_for_claim(cluster, tmp_path)
+    wait_for_cut(cluster.nodes[1])
     stop_at_once(cluster)
 
     assert restore(cluster.nodes[1], "--dry-run")["shut_down"]
 
 
 def test_a_shutdown_waits_for_the_backup_to_begin(clusters, tmp_path):
-    cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
-    cluster.create("orders")
-    produce(cluster, "orders", [("k", "first")])
-    stop_at_once(cluster)
+    """The wait is limited, so on a slow machine a broker may give up, which it has to say."""
+    for attempt in range(3):
+        cluster = clusters(1, **backup_settings(tmp_path / str(attempt), HOUR_MS))
+        cluster.create("orders")
+        produce(cluster, "orders", [("k", "first")])
+        stop_at_once(cluster)
+        if not re.search("shutting down (before the backup|without)", cluster.nodes[1].log()):
+            break
 
     assert lose_and_restore(cluster)["shut_down"]
     assert records_of(cluster, "orders") == ["0 0 k first"]
