@@ -47,7 +47,8 @@ class Worker:
             with urllib.request.urlopen(request, timeout=GUARD_S) as answer:
                 return json.load(answer)
         except urllib.error.HTTPError as e:
-            assert e.code in (404, 409, 503), "%s: %s" % (path, e.read())
+            said = e.read()  # A worker that is about to rebalance responds with 500.
+            assert e.code in (404, 409, 503) or b"a rebalance is expected" in said, "%s: %s" % (path, said)
         except OSError:
             assert self.process.poll() is None, "the worker has ended"
 
