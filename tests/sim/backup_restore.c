@@ -179,11 +179,19 @@ static void check_point(const struct restoring *self)
 
 /* ---- the whole ---- */
 
+/* A single broker's cut has no margin, and is by its own clock. */
+static int64_t cut_in_world_ms(const struct restoring *self)
+{
+    const struct cut *cut = &self->cut;
+    int64_t ahead_ms = cut_margin(cut) ? 0 : self->world->machines[cut->set->writers.items[0]].skew_ms;
+    return ahead_ms > 0 ? cut->cut_ms - ahead_ms : cut->cut_ms;
+}
+
 /* The cut after a shutdown is a little later than that, and the cluster may have started again by then. */
 static void set_due_time(struct restoring *self)
 {
     const struct cut *cut = &self->cut;
-    self->due_ms = cut->is_shut_down ? cut->closed_ms - self->world->plan.skew_ms : cut->cut_ms;
+    self->due_ms = cut->is_shut_down ? cut->closed_ms - self->world->plan.skew_ms : cut_in_world_ms(self);
     if (self->demand != RESTORE_SHUT_DOWN)
         return;
 
