@@ -210,6 +210,7 @@ enum bug {
     BUG_START_TOO_NEW,     /* V6 with only,backup,delete-records: deletions after the cut are restored. */
     BUG_PURGE_UNHELD,      /* V7 with only,backup,delete-records: DeleteRecords waits for no upload. */
     BUG_BASE_SWEPT,        /* V9 with only,backup,compaction: the older base is deleted at once. */
+    BUG_BASE_UNFINISHED,   /* V11 with only,backup,compaction: a base ends at batches that are not cached. */
 };
 
 #ifndef BUG

@@ -196,28 +196,36 @@ static void examine(struct backup_work *work, const struct partition_figures *fi
 
 /* ---- uploads ---- */
 
-/* false: there is nothing to upload now. */
-static bool plan_upload(struct backup_work *work, struct backup_task *task, const struct list_end *last)
+enum upload_plan {
+    UPLOAD_PLANNED,
+    UPLOAD_WAITS,  /* Its batches are being read into the page cache. */
+    UPLOAD_FAILED, /* They cannot be read. */
+    UPLOAD_EMPTY,  /* The local log has no batch in its range. */
+};
+
+static enum upload_plan plan_upload(struct backup_work *work, struct backup_task *task,
+                                    const struct list_end *last)
 {
     struct partition *partition = work->partition;
     struct tier_upload *upload = &task->upload;
     struct plog_want want = {upload->base, upload->limit, tiers_upload_bytes_max(work->tiers), true, false};
     if (partition_cold_wait_ms(partition, upload->base, 0))
-        return false;
+        return has_bug(BUG_BASE_UNFINISHED) ? UPLOAD_EMPTY : UPLOAD_WAITS;
 
     enum err err = plog_read(partition->log, &want, &upload->slice);
     if (err) {
         tiers_on_local_fault(partition, err, upload->base, !work->upload_failure.why);
         backup_fail(work, &work->upload_failure, STR(TIER_LOCAL_FAULT));
+        return UPLOAD_FAILED;
     }
-    if (err || !upload->slice.size)
-        return false;
+    if (!upload->slice.size)
+        return UPLOAD_EMPTY;
 
     if (last->index && tier_index_segment(last->index)->end == upload->base)
         buf_put(&upload->producers, last->producers.data, last->producers.size);
     tiers_describe_upload(work->tiers, partition, upload);
     shared_rate_take(&work->tiers->copy_rate, upload->slice.size, backup_now(work));
-    return true;
+    return UPLOAD_PLANNED;
 }
 
 static bool plan_log(struct backup_work *work, struct backup_task *task)
@@ -237,7 +245,7 @@ static bool plan_log(struct backup_work *work, struct backup_task *task)
     /* A replica may have copied a compacted log. A mirror always may, and has no part in the cut. */
     task->upload.must_be_dense =
         log->config.compact && partition->mirror.phase == PHASE_LOCAL && !has_bug(BUG_COMPACTION_UNHELD);
-    return plan_upload(work, task, &work->last);
+    return plan_upload(work, task, &work->last) == UPLOAD_PLANNED;
 }
 
 /* ---- drafts ---- */
@@ -382,19 +390,14 @@ static bool plan_base(struct backup_work *work, struct backup_task *task)
     task->access.state = draft->base.segments;
     task->upload.base = draft->base.end;
     task->upload.limit = draft->target;
-    if (draft->base.end < draft->target) {
-        if (partition_cold_wait_ms(work->partition, draft->base.end, 0))
-            return false;
-        if (plan_upload(work, task, &draft->last))
-            return true;
-    }
 
-    /* Without a new error, only a gap is left before the target. */
-    if (backup_now(work) < work->upload_failure.due_ms)
+    enum upload_plan plan =
+        draft->base.end < draft->target ? plan_upload(work, task, &draft->last) : UPLOAD_EMPTY;
+    if (plan == UPLOAD_FAILED)
         backup_drop_draft(work);
-    else
+    else if (plan == UPLOAD_EMPTY) /* At most a gap is left before the target. */
         backup_finish_draft(work);
-    return false;
+    return plan == UPLOAD_PLANNED;
 }
 
 /* ---- the choice ---- */

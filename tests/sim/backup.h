@@ -1,5 +1,5 @@
 /*
- * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V10).
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V11).
  *
  *     backup_truth.c    when each batch was committed and each log start offset reached
  *     backup_objects.c  the objects that the committed states list

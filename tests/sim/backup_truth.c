@@ -1,8 +1,10 @@
-/* backup_truth.c - when things were committed, and V7; see backup.h. */
+/* backup_truth.c - when things were committed, V7 and V11; see backup.h. */
 #include "broker/metadata/cut_topics.h"
 #include "broker/replica/backed_up.h"
+#include "broker/replica/ownership.h"
 #include "broker/tier/backup_work.h"
 #include "tests/sim/backup.h"
+#include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/markers.h"
@@ -163,6 +165,25 @@ void backup_watch(const struct machine *machine, const struct partition *partiti
 
 /* ---- metadata ---- */
 
+/* The leader's log can only have lost batches since the base was taken. */
+static void check_base(const struct world *world, const struct topic *topic, int32_t index,
+                       const struct backup_base *base)
+{
+    const struct meta_partition *state = &topic->partitions[index];
+    const struct machine *machine = &world->machines[state->leader];
+    const struct node *node = broker_node(machine);
+    const struct partition *partition = node ? replicas_peek(&node->replicas, topic->id, index) : NULL;
+    struct log_walk walk;
+    if (!partition || !partition->log || partition->state.leader_epoch != state->leader_epoch ||
+        base->end >= base->clean_offset)
+        return;
+
+    log_walk_init(&walk, machine, partition->log, base->end);
+    if (log_walk_next(&walk) && batch_next_offset(&walk.batch) <= base->clean_offset)
+        world_fail(world, "V11", "%s-%d was compacted up to %lld, and its new base ends at %lld", topic->name,
+                   index, (long long)base->clean_offset, (long long)base->end);
+}
+
 static void note_state(const struct world *world, const struct meta_record *record)
 {
     const struct image *image = brokers_image(world);
@@ -185,6 +206,8 @@ static void note_state(const struct world *world, const struct meta_record *reco
               (long long)next.base.end, (long long)next.base.taken_ms, (long long)next.next.end,
               (long long)next.next.taken_ms);
     backup_note_heads(world, place, &next);
+    if (backup_newest_base(&next)->taken_ms != backup_newest_base(&old)->taken_ms)
+        check_base(world, topic, place.index, backup_newest_base(&next));
 }
 
 static bool switches_uploads(const struct meta_record *record)
