@@ -58,16 +58,38 @@ static bool has_caught_up(const struct world *world, int64_t wanted_ms, struct b
     return backup_has_deleted_replaced(world, why);
 }
 
+static int64_t sum_of_backup_ends(const struct world *world)
+{
+    const struct image *image = brokers_image(world);
+    const struct topic *topic;
+    int64_t sum = 0;
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            struct backup_state state = image_backup_state(image, str_of(topic->name), i);
+            sum += backup_end(&state);
+        }
+    return sum;
+}
+
 void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 {
     int64_t wanted_ms = world_wall_ms(world);
     int64_t until_us = world->now_us + PATIENCE_US;
+    int64_t most_uploaded = 0;
     struct buf why = {0};
     if (!world->truth->backup)
         return;
 
     world_say(world, "--- the backup has to catch up");
     for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
+        /* Some plans upload 1,000 bytes at a time. A backup that keeps beginning again makes no progress. */
+        int64_t uploaded = sum_of_backup_ends(world);
+        if (uploaded > most_uploaded) {
+            most_uploaded = uploaded;
+            until_us = world->now_us + PATIENCE_US;
+        }
+
         if (world->now_us > until_us)
             world_fail(world, "P15", "the backup does not catch up: %.*s", WHY_ARG(why));
         world_run(world, world->now_us + STEP_US);
