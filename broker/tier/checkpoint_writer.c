@@ -142,17 +142,29 @@ static bool is_milestone(const struct checkpoint_writer *writer, size_t number)
     return true;
 }
 
-/* Before the round's objects are written. */
-static void advance_delay(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+static void pass_rounds(struct round_history *history, int64_t until_ms)
 {
-    if (!writer->marks.count ||
-        round->now_ms - vec_last(&writer->marks).ms >= round->delay_ms / ROUNDS_DELAYED)
-        vec_push(&writer->marks, ((struct round_mark){writer->sequence, round->now_ms}));
-
-    while (writer->marks.count && round->now_ms - writer->marks.items[0].ms >= round->delay_ms) {
-        writer->expired_sequence = writer->marks.items[0].sequence;
-        vec_remove(&writer->marks, 0);
+    while (history->marks.count && history->marks.items[0].ms <= until_ms) {
+        history->passed_sequence = history->marks.items[0].sequence;
+        vec_remove(&history->marks, 0);
     }
+}
+
+/* Before the round's objects are written. */
+static void advance_histories(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    struct round_history *delayed = &writer->delayed;
+    struct round_history *unexamined = &writer->unexamined;
+
+    if (!delayed->marks.count ||
+        round->now_ms - vec_last(&delayed->marks).ms >= round->delay_ms / ROUNDS_DELAYED)
+        vec_push(&delayed->marks, ((struct round_mark){writer->sequence, round->now_ms}));
+    pass_rounds(delayed, round->now_ms - round->delay_ms);
+
+    if (unexamined->marks.count == DELAYED_MAX)
+        vec_remove(&unexamined->marks, 0);
+    vec_push(&unexamined->marks, ((struct round_mark){writer->sequence, round->stamp.written_ms}));
+    pass_rounds(unexamined, round->examined_ms);
 }
 
 /* `successor` is the sequence of the next object of its kind. */
@@ -163,7 +175,18 @@ static bool is_delayed(const struct checkpoint_writer *writer, const struct chec
     int64_t spacing = intervals * ROUNDS_IN_INTERVAL / ROUNDS_DELAYED + 1;
     int64_t next_kept_round = (name->sequence + spacing - 1) / spacing * spacing;
 
-    return successor > writer->expired_sequence && (spacing == 1 || next_kept_round < successor);
+    return successor > writer->delayed.passed_sequence && (spacing == 1 || next_kept_round < successor);
+}
+
+/*
+ * The stored metadata has only the restore point before the published one. The proof of that one is in states
+ * and their renewals, and later ones lack a partition that was deleted or has left this broker.
+ */
+static bool may_prove_point(const struct checkpoint_writer *writer, const struct checkpoint_name *name,
+                            int64_t successor)
+{
+    return (name->kind == CHECKPOINT_STATE || name->kind == CHECKPOINT_RENEWAL) &&
+           successor > writer->unexamined.passed_sequence;
 }
 
 static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_round *round)
@@ -175,8 +198,10 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
 
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
         const struct checkpoint_name *name = &writer->names.items[i];
-        bool is_needed =
-            is_delayed(writer, round, name, successors[name->kind]) && delayed[name->kind]++ < DELAYED_MAX;
+        int64_t successor = successors[name->kind];
+        bool is_wanted =
+            is_delayed(writer, round, name, successor) || may_prove_point(writer, name, successor);
+        bool is_needed = is_wanted && delayed[name->kind]++ < DELAYED_MAX;
         successors[name->kind] = name->sequence;
         if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] || is_needed ||
             is_current(writer, name) || is_milestone(writer, i))
@@ -239,7 +264,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         renewal.renews[CHECKPOINT_SCHEMAS] = round->schemas_id;
     writer->why.size = 0;
     enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
-    advance_delay(writer, round);
+    advance_histories(writer, round);
     writer->sequence++;
     if (!err && round->schemas) /* First, so that no other object of the round is without them. */
         err = put_schemas(writer, round);
@@ -266,7 +291,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
 void checkpoint_writer_free(struct checkpoint_writer *writer)
 {
     vec_free(&writer->names);
-    vec_free(&writer->marks);
+    vec_free(&writer->delayed.marks);
+    vec_free(&writer->unexamined.marks);
     buf_free(&writer->last_state);
     buf_free(&writer->why);
 }

@@ -15,8 +15,13 @@ struct schemas_revision { /* The registry is unchanged while both are. */
     int64_t next_offset;
 };
 
-struct round_mark { /* All rounds up to this sequence had ended by this monotonic time. */
+struct round_mark { /* All rounds up to this sequence had ended by this time. */
     int64_t sequence, ms;
+};
+
+struct round_history {
+    VEC(struct round_mark) marks; /* Oldest first. */
+    int64_t passed_sequence;      /* That of the last mark that was dropped. */
 };
 
 struct checkpoint_writer {
@@ -33,9 +38,9 @@ struct checkpoint_writer {
     struct checkpoint_name last[CHECKPOINT_KINDS]; /* That this process has written; id 0: none. */
     struct buf why;                                /* Of the last error. */
 
-    VEC(struct round_mark) marks; /* Those within the delay, oldest first. */
-    int64_t expired_sequence;     /* What this round or an earlier one has replaced is past the delay. */
-    int encrypted_count;          /* Metadata objects that this process has written with its key. */
+    struct round_history delayed;    /* The rounds within the delay, by the monotonic clock. */
+    struct round_history unexamined; /* Those since the restore point was found, by the wall clock. */
+    int encrypted_count;             /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {
@@ -47,8 +52,9 @@ struct checkpoint_round {
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
 
-    int64_t now_ms;             /* Monotonic. */
-    int64_t delay_ms;           /* For how long a replaced object stays. */
+    int64_t now_ms;      /* Monotonic. */
+    int64_t delay_ms;    /* For how long a replaced object stays. */
+    int64_t examined_ms; /* The restore point is from objects that were current at this time or later. */
     const char *encryption_key; /* For the metadata; NULL: it is written in clear text. */
 
     uint64_t schemas_id;               /* The object that has the registry as of the stamp; 0: none has. */

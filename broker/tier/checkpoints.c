@@ -233,6 +233,15 @@ static bool may_write(const struct tiers *tiers)
     return fence_may_write(tiers) && tiers->checkpoints.generation == tiers->fence.view.generation;
 }
 
+/* Another broker has found the restore point, by its own clock. Without a backup there is none. */
+static int64_t earliest_examined_ms(const struct tiers *tiers)
+{
+    const struct image *image = tiers->view->image;
+    if (!image_backup_since_ms(image))
+        return INT64_MAX;
+    return image_restore_point(image).examined_ms - cut_margin_ms(interval_ms(tiers)) - 1;
+}
+
 static void start_writing(struct tiers *tiers)
 {
     struct checkpoints *self = &tiers->checkpoints;
@@ -259,6 +268,7 @@ static void start_writing(struct tiers *tiers)
     round->prunes = fence_may_delete(tiers);
     round->now_ms = env_now(env);
     round->delay_ms = backup_delete_delay_ms(&tiers->view->settings);
+    round->examined_ms = earliest_examined_ms(tiers);
     round->has_metadata = image_checkpoint_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
                           self->wants_extra || self->is_stopping;
     checkpoint_secrets_prepare(tiers, round);

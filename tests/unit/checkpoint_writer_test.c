@@ -1,0 +1,128 @@
+/* checkpoint_writer_test.c - a broker keeps the checkpoints from which the restore point was found. */
+#define _GNU_SOURCE
+#include "broker/shell/store.h"
+#include "broker/tier/checkpoint_set.h"
+#include "broker/tier/checkpoint_writer.h"
+
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { ROUND_MS = 100, INTERVAL_MS = 4 * ROUND_MS, RENEWALS = 20, MANY_ROUNDS = 300, KEPT_MAX = 512 };
+
+static char root[] = "/dev/shm/cairn-checkpoints-XXXXXX";
+static struct checkpoint_writer writer;
+static int64_t now_ms;
+static int64_t delay_ms;
+
+static void begin(void)
+{
+    cr_assert(mkdtemp(root));
+    writer = (struct checkpoint_writer){.store = &store_dir_open(root, false)->store, .broker_id = 1};
+    checkpoint_prefix("cluster", 1, writer.prefix);
+    cr_assert_eq(checkpoint_writer_open(&writer), OK);
+}
+
+static void end(void)
+{
+    char key[STORE_KEY_MAX];
+    const char *const keys[] = {key};
+    for (size_t i = 0; i < writer.names.count; i++) {
+        checkpoint_key(writer.prefix, &writer.names.items[i], key);
+        cr_expect_eq(writer.store->ops->remove(writer.store, keys, 1, &writer.why), OK);
+    }
+
+    rmdir(root);
+    shell_store_close(writer.store);
+    checkpoint_writer_free(&writer);
+}
+
+TestSuite(checkpoint_writer, .init = begin, .fini = end);
+
+struct content {
+    int32_t partition;   /* The only one that the broker has. It is covered until the round. */
+    int64_t examined_ms; /* Of the restore point that the broker knows. */
+};
+
+static void write_round(struct content content)
+{
+    now_ms += ROUND_MS;
+    struct checkpoint_round round = {.stamp = {now_ms, 1, now_ms, INTERVAL_MS},
+                                     .id = (uint64_t)now_ms,
+                                     .prunes = true,
+                                     .now_ms = now_ms,
+                                     .delay_ms = delay_ms,
+                                     .examined_ms = content.examined_ms};
+    struct tier_checkpoint state = {.kind = CHECKPOINT_STATE, .stamp = round.stamp};
+
+    vec_push(&state.backups,
+             ((struct checkpoint_backup){.index = content.partition, .covered_ms = COVERED_UNTIL_STAMP}));
+    checkpoint_encode(&state, &round.state);
+    cr_assert_eq(checkpoint_writer_write(&writer, &round), OK);
+
+    checkpoint_free(&state);
+    buf_free(&round.state);
+}
+
+struct stored {
+    int64_t covered_ms; /* Of partition 0, as a restore finds it. */
+    size_t count;
+};
+
+static struct stored load(void)
+{
+    struct checkpoint_set set = {0};
+    cr_assert_eq(checkpoint_set_load(&set, writer.store, writer.prefix, LOAD_ALL, &writer.why), OK);
+
+    struct stored stored = {.count = set.checkpoints.count};
+    for (size_t i = 0; i < set.checkpoints.count; i++) {
+        const struct tier_checkpoint *state = &set.checkpoints.items[i].content;
+        if (state->backups.count && state->backups.items[0].index == 0 &&
+            state->stamp.confirmed_ms > stored.covered_ms)
+            stored.covered_ms = state->stamp.confirmed_ms;
+    }
+
+    checkpoint_set_free(&set);
+    return stored;
+}
+
+/* Partition 0 is idle until the restore point is found, and then leaves the broker. */
+static void check_proof_stays(int rounds_per_state)
+{
+    for (int i = 0; i <= RENEWALS; i++)
+        write_round((struct content){0, now_ms});
+    int64_t examined_ms = now_ms;
+
+    for (int i = 0; i < MANY_ROUNDS; i++)
+        write_round((struct content){1 + i / rounds_per_state, examined_ms});
+    cr_expect_eq(load().covered_ms, examined_ms);
+
+    for (int64_t until_ms = now_ms + delay_ms + MANY_ROUNDS * ROUND_MS; now_ms < until_ms;)
+        write_round((struct content){MANY_ROUNDS + 1 + (int32_t)(now_ms / ROUND_MS), now_ms});
+    cr_expect_eq(load().covered_ms, 0, "later restore points do not free it");
+}
+
+Test(checkpoint_writer, the_renewal_that_the_restore_point_is_from_stays)
+{
+    check_proof_stays(RENEWALS);
+}
+
+Test(checkpoint_writer, the_state_that_the_restore_point_is_from_stays)
+{
+    check_proof_stays(1);
+}
+
+Test(checkpoint_writer, they_stay_with_a_delay_that_keeps_only_some_rounds)
+{
+    delay_ms = 100 * INTERVAL_MS;
+    check_proof_stays(3);
+}
+
+Test(checkpoint_writer, their_number_is_limited_while_no_restore_point_is_found)
+{
+    for (int32_t i = 0; i < KEPT_MAX + MANY_ROUNDS; i++)
+        write_round((struct content){i, 0});
+
+    cr_expect_eq(load().count, KEPT_MAX + 1, "besides the current one");
+    cr_expect_leq(writer.unexamined.marks.count, KEPT_MAX);
+}
