@@ -20,7 +20,7 @@ enum backup_exclusion backup_exclusion_of(const struct settings *settings, const
     if (topic_is_internal(name))
         return BACKUP_INCLUDED;
 
-    if (str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, name, "remote.storage.enable")), "true"))
+    if (image_is_tiered(image, name))
         return exclusion_of_tiered(settings, name);
 
     /* The checkpoints have the schemas, and are written once the cluster has a generation. */

@@ -43,11 +43,8 @@ bool image_wants_backup(const struct image *image, struct str topic)
 
 bool image_is_backed_up(const struct image *image, struct str topic)
 {
-    if (!image_wants_backup(image, topic))
-        return false;
-
-    const char *tiered = image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable");
-    return !str_is_any_case(str_of(tiered), "true") && !topic_is_registry_managed(image, topic);
+    return image_wants_backup(image, topic) && !image_is_tiered(image, topic) &&
+           !topic_is_registry_managed(image, topic);
 }
 
 struct backup_state image_backup_state(const struct image *image, struct str topic, int32_t index)

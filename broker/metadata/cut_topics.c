@@ -4,12 +4,7 @@
 #include "broker/metadata/backups.h"
 #include "broker/metadata/copy_lag.h"
 #include "broker/metadata/mirrors.h"
-
-static bool is_tiered(const struct image *image, struct str topic)
-{
-    return str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable")),
-                           "true");
-}
+#include "broker/metadata/tiers.h"
 
 const char *topic_reason_outside_cut(const struct settings *settings, struct str topic)
 {
@@ -17,7 +12,7 @@ const char *topic_reason_outside_cut(const struct settings *settings, struct str
     if (mirrored_is_read_only(&mirrored))
         return "was mirrored from another cluster";
 
-    if (!is_tiered(settings->image, topic))
+    if (!image_is_tiered(settings->image, topic))
         return NULL;
     if (topic_setting_bool(settings, topic, "remote.log.copy.disable"))
         return "has remote.log.copy.disable=true";
@@ -30,7 +25,7 @@ enum cut_role topic_cut_role(const struct settings *settings, struct str topic)
 {
     if (topic_reason_outside_cut(settings, topic))
         return CUT_ROLE_NONE;
-    if (is_tiered(settings->image, topic))
+    if (image_is_tiered(settings->image, topic))
         return CUT_ROLE_TIERED;
     return image_is_backed_up(settings->image, topic) ? CUT_ROLE_BACKED_UP : CUT_ROLE_NONE;
 }

@@ -6,6 +6,12 @@
 
 enum { HEX = 16 };
 
+bool image_is_tiered(const struct image *image, struct str topic)
+{
+    return str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable")),
+                           "true");
+}
+
 struct tier_generations image_tier_generations(const struct image *image)
 {
     struct tier_generations all = {0};

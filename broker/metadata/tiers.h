@@ -34,6 +34,7 @@ struct tier_generations {
     int count;                          /* 0: no topic has been tiered yet. */
 };
 
+bool image_is_tiered(const struct image *image, struct str topic);
 struct tier_generations image_tier_generations(const struct image *image);
 /* Appends the value of TIER_KEY_INHERITED for the next generation, with a NUL. */
 void tier_generations_print(const struct tier_generations *generations, struct buf *out);

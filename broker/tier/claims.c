@@ -213,9 +213,7 @@ bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image 
         if (!topic || image_config(image, RESOURCE_TIER_DELETED, STR(""), uuid_print(topic->id, id)))
             continue;
 
-        const char *tiered =
-            image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.storage.enable");
-        if (str_is_any_case(str_of(tiered), "true") &&
+        if (image_is_tiered(image, str_of(topic->name)) &&
             entry->state.head.end > image_tier_state(image, str_of(topic->name), entry->index).head.end)
             return true;
     }

@@ -8,15 +8,9 @@
 
 enum { MARGINS_IN_INTERVAL = 8, MARGIN_MS_MAX = 10000, INTERVALS_EXPECTED = 2, HOLD_MS_MAX = 86400000 };
 
-bool image_is_tiered(const struct image *image, const struct topic *topic)
-{
-    return str_is_any_case(
-        str_of(image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.storage.enable")), "true");
-}
-
 bool image_is_uploaded(const struct image *image, const struct topic *topic)
 {
-    return image_is_tiered(image, topic) || image_is_backed_up(image, str_of(topic->name));
+    return image_is_tiered(image, str_of(topic->name)) || image_is_backed_up(image, str_of(topic->name));
 }
 
 struct cut_partition *cut_partition_of(const struct cut *cut, struct uuid topic_id, int32_t index)
@@ -63,7 +57,7 @@ static void take_topic(struct cut *cut, const struct topic *topic)
 {
     const struct image *image = cut->settings.image;
     struct cut_partition *all = arena_zalloc(&cut->arena, (size_t)topic->partition_count * sizeof *all);
-    bool is_backup = !image_is_tiered(image, topic);
+    bool is_backup = !image_is_tiered(image, str_of(topic->name));
 
     for (int32_t i = 0; i < topic->partition_count; i++) {
         all[i] = (struct cut_partition){.is_backup = is_backup,

@@ -79,7 +79,6 @@ struct cut {
 
 /* Within so much the brokers' clocks must agree. */
 int64_t cut_margin_ms(int64_t interval_ms);
-bool image_is_tiered(const struct image *image, const struct topic *topic);
 bool image_is_uploaded(const struct image *image, const struct topic *topic); /* Tiered, or backed up. */
 
 /* The first four fields are set, and the others zero. The set and the metadata must outlive the cut. */

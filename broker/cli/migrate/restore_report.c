@@ -37,7 +37,7 @@ static struct totals count(const struct restore_plan *plan)
         if (topic_is_internal(str_of(topic->name)))
             continue;
         totals.topics++;
-        totals.tiered += image_is_tiered(image, topic);
+        totals.tiered += image_is_tiered(image, str_of(topic->name));
         totals.backed_up += image_is_backed_up(image, str_of(topic->name));
         bool has_schemas =
             plan->schemas.kind == CHECKPOINT_SCHEMAS && uuid_eq(topic->id, plan->schemas.schemas_topic);

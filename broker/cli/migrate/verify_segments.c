@@ -106,7 +106,7 @@ static int64_t expired_before_ms(const struct verification *self, const struct t
 {
     const struct cut *cut = &self->draft.cut;
     int64_t retention_ms = topic_setting_int(&cut->settings, str_of(topic->name), "retention.ms");
-    bool expires = retention_ms >= 0 && image_is_tiered(cut->settings.image, topic);
+    bool expires = retention_ms >= 0 && image_is_tiered(cut->settings.image, str_of(topic->name));
     return expires ? self->restore.now_ms - retention_ms : INT64_MIN;
 }
 
