@@ -135,11 +135,13 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
     return err;
 }
 
-/* Has it begun again after the cut, because retention or DeleteRecords overtook its uploads? */
-static bool is_overtaken(const struct choosing *self)
+/* How the backup has begun again after the cut, if it has. */
+static enum cut_restarts restart_of(const struct choosing *self)
 {
     const struct backup_base *base = &self->known->entries.items[0].state->base;
-    return !tier_segment_count(&base->segments) && !cut_base_fits(self->cut, base, self->cut->cut_ms);
+    if (cut_base_fits(self->cut, base, self->cut->cut_ms))
+        return RESTARTS_NONE;
+    return tier_segment_count(&base->segments) ? RESTARTS_WITH_BASE : RESTARTS_ALL;
 }
 
 /*
@@ -150,10 +152,11 @@ static bool is_overtaken(const struct choosing *self)
 static int64_t earliest_cut_ms(const struct choosing *self)
 {
     const struct cut *cut = self->cut;
-    if (!is_overtaken(self))
-        return 0;
-    if (cut->overtaken == OVERTAKEN_IGNORED || self->lost.count)
+    enum cut_restarts restart = restart_of(self);
+    if (restart > cut->allowed_restarts || (restart == RESTARTS_ALL && self->lost.count))
         return cut->cut_ms;
+    if (restart != RESTARTS_ALL)
+        return 0;
 
     int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
     int64_t point_ms = image_restore_point(cut->settings.image).cut_ms;
@@ -184,8 +187,8 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         err = try_entry(self, entry, cut_ms, found);
         if (*found && cut_ms < *whole_ms)
             *whole_ms = cut_ms;
-        if (*found && cut_ms < self->cut->cut_ms && is_overtaken(self))
-            self->cut->overtaken = OVERTAKEN_MOVED_CUT;
+        if (*found && cut_ms < self->cut->cut_ms && restart_of(self) > self->cut->followed_restarts)
+            self->cut->followed_restarts = restart_of(self);
         if (*found && i > 0 && self->lost.count && known->end < backup_end(known->entries.items[0].state))
             known->lost_offset = self->lost.items[0].offset;
     }
