@@ -1,0 +1,210 @@
+/* backup_cut_test.c - how far a restore goes back for a backup that has begun again, or is still behind. */
+#define _GNU_SOURCE
+#include "broker/shell/store.h"
+#include "broker/tier/cut.h"
+#include "tests/unit/memory_disk.h"
+
+#include <criterion/criterion.h>
+#include <unistd.h>
+
+/* The cut has no margin with an interval of 1 ms. Both partitions have had a backup since FIRST_MS. */
+enum { INTERVAL_MS = 1, FIRST_MS = 10, POINT_MS = 400, BEFORE_RESTART_MS = 500, NOW_MS = 1000 };
+enum { RESTARTED, OTHER, PARTITIONS };
+
+static char root[] = "/dev/shm/cairn-cut-XXXXXX";
+static struct store *store;
+static struct memory_disk disk;
+static struct plog *local;
+static struct image *image;
+static struct config config;
+static struct checkpoint_set set;
+static struct cut cut;
+static struct buf why;
+static const struct uuid topic_id = {{1}};
+
+static void set_key(const char *key, const char *value)
+{
+    image_apply(image, &(struct meta_record){.type = META_CONFIG,
+                                             .config = {.type = RESOURCE_BACKUP,
+                                                        .name = STR(""),
+                                                        .key = str_of(key),
+                                                        .value = str_of(value)}});
+}
+
+static void make_image(void)
+{
+    struct buf point = {0};
+    image = image_new();
+    image_apply(image, &(struct meta_record){.type = META_CLUSTER, .cluster.id = STR("cluster")});
+    image_apply(image,
+                &(struct meta_record){.type = META_TOPIC, .topic = {.id = topic_id, .name = STR("t")}});
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        image_apply(image, &(struct meta_record){.type = META_PARTITION,
+                                                 .partition = {.topic_id = topic_id, .index = i}});
+
+    restore_point_print(&(struct restore_point){.examined_ms = NOW_MS, .cut_ms = POINT_MS}, &point);
+    buf_put_u8(&point, 0);
+    set_key(BACKUP_KEY_POINT, (const char *)point.data);
+    set_key(BACKUP_KEY_SINCE, "1");
+    set_key(BACKUP_KEY_DEFAULT, "true");
+    buf_free(&point);
+}
+
+static void make_log(void)
+{
+    static const struct logger silent;
+    static const struct plog_config limits = {.segment_bytes = 1 << 20,
+                                              .segment_ms = INT64_MAX,
+                                              .index_interval_bytes = 4096,
+                                              .segment_index_bytes = 1 << 20};
+    const struct plog_how how = {.disk = &disk.disk, .logger = &silent, .dir = "t-0", .config = &limits};
+    struct batch_writer writer = {0};
+    struct buf batch = {0};
+
+    memory_disk_init(&disk);
+    cr_assert_eq(plog_open(&how, &local), OK);
+    batch_add(&writer, &(struct record_data){0});
+    batch_finish(&writer, &(struct batch_meta){.producer_id = -1}, &batch);
+    batch_stamp(batch.data, 0, 1);
+    cr_assert_eq(plog_append(local, batch.data, batch.size, 0), OK);
+
+    buf_free(&writer.records);
+    buf_free(&batch);
+}
+
+static void begin(void)
+{
+    cr_assert(mkdtemp(root));
+    store = &store_dir_open(root, false)->store;
+    make_image();
+    make_log();
+}
+
+static bool remove_object(void *context, const struct store_object *object)
+{
+    (void)context;
+    cr_assert_eq(store->ops->remove(store, &object->key, 1, &why), OK);
+    return true;
+}
+
+static void empty_store(void)
+{
+    cr_assert_eq(store->ops->list(store, "", "", remove_object, NULL, &why), OK);
+}
+
+static void end(void)
+{
+    empty_store();
+    rmdir(root);
+    shell_store_close(store);
+
+    cut_free(&cut);
+    checkpoint_set_free(&set);
+    config_free(&config);
+    image_free(image);
+    plog_close(local);
+    memory_disk_free(&disk);
+    buf_free(&why);
+}
+
+TestSuite(backup_cut, .init = begin, .fini = end);
+
+/* Returns a backup whose base is the one batch of the log. The lower half of an id is a checksum. */
+static struct backup_state upload_base(int32_t index, int64_t taken_ms)
+{
+    struct tier_place place = {"cluster", topic_id, index};
+    struct tier_upload upload = {.limit = 1,
+                                 .disk = &disk.disk,
+                                 .chunk_bytes = 100,
+                                 .page_segments = 3,
+                                 .name.id = (uint64_t)taken_ms << 32};
+    struct tier_access access;
+
+    cr_assert_eq(plog_read(local, &(struct plog_want){0, 1, 1000, true, false}, &upload.slice), OK);
+    epochs_note(&upload.epochs, 1, 0);
+    tier_access_init(&access, store, &place, &(struct tier_state){0});
+    cr_assert_eq(tier_upload(&access, &upload), OK);
+    struct backup_state state = {.version = taken_ms,
+                                 .base = {.segments = upload.next, .end = 1, .taken_ms = taken_ms},
+                                 .log.start = 1};
+
+    tier_upload_free(&upload);
+    tier_access_free(&access);
+    return state;
+}
+
+static void add_entry(int32_t index, struct backup_state state, int64_t covered_ms)
+{
+    struct loaded_checkpoint *loaded = vec_add(&set.checkpoints);
+    loaded->content = (struct tier_checkpoint){
+        .kind = CHECKPOINT_STATE, .stamp = {.confirmed_ms = NOW_MS, .metadata_offset = covered_ms}};
+    vec_push(&loaded->content.backups, ((struct checkpoint_backup){topic_id, index, covered_ms, state}));
+    set.newest_ms = NOW_MS;
+}
+
+static void choose_time(const char *configs)
+{
+    cr_assert_eq(config_parse(&config, str_of(configs), &why), OK);
+    cut = (struct cut){.set = &set,
+                       .settings = {&config, image, -1},
+                       .stamp = {.confirmed_ms = NOW_MS, .interval_ms = INTERVAL_MS}};
+    cut_choose_time(&cut);
+}
+
+static bool is_doubtful(int32_t index)
+{
+    return cut_partition_of(&cut, topic_id, index)->is_doubtful;
+}
+
+/* One backup begins again at the last moment. The other has got a new base since the one before that. */
+static void plan(bool has_older_base, const char *configs)
+{
+    add_entry(OTHER, (struct backup_state){0}, FIRST_MS);
+    add_entry(OTHER, upload_base(OTHER, POINT_MS - 1), BEFORE_RESTART_MS);
+    if (!has_older_base)
+        empty_store();
+    add_entry(OTHER, upload_base(OTHER, BEFORE_RESTART_MS + 1), NOW_MS);
+
+    add_entry(RESTARTED, (struct backup_state){0}, BEFORE_RESTART_MS);
+    add_entry(RESTARTED, upload_base(RESTARTED, NOW_MS), NOW_MS);
+
+    choose_time(configs);
+    cr_assert_eq(cut.cut_ms, NOW_MS);
+    cr_assert_eq(cut_plan(&cut, store, &why), OK);
+    cr_expect(!is_doubtful(OTHER));
+}
+
+Test(backup_cut, it_goes_back_to_the_earlier_backup)
+{
+    plan(true, "remote.backup.delete.delay.ms=0");
+    cr_expect_eq(cut.cut_ms, BEFORE_RESTART_MS);
+    cr_expect(!is_doubtful(RESTARTED));
+}
+
+Test(backup_cut, it_stays_if_the_others_have_deleted_their_objects_of_that_time)
+{
+    plan(false, "remote.backup.delete.delay.ms=0");
+    cr_expect_eq(cut.cut_ms, NOW_MS);
+    cr_expect(is_doubtful(RESTARTED));
+    cr_expect_eq(cut_partition_of(&cut, topic_id, OTHER)->lost_offset, -1);
+}
+
+Test(backup_cut, it_goes_before_the_restore_point_if_a_slow_copy_may_have_missed_them)
+{
+    plan(false, "remote.backup.delete.delay.ms=1000");
+    cr_expect_eq(cut.cut_ms, FIRST_MS);
+    cr_expect(!is_doubtful(RESTARTED));
+}
+
+/* Once that upload has reached its first sample, a restore cuts at the time of the sample. */
+Test(backup_cut, no_base_is_deleted_during_a_first_upload)
+{
+    add_entry(OTHER, upload_base(OTHER, FIRST_MS), NOW_MS);
+    add_entry(RESTARTED, (struct backup_state){0}, 0);
+    choose_time("");
+
+    struct restore_point point = cut_restore_point(&cut);
+    cr_expect_eq(point.limit, LIMIT_FIRST_UPLOAD);
+    cr_expect_eq(point.cut_ms, 0);
+    cr_expect_eq(point.covered_ms, 0);
+}
