@@ -3,6 +3,7 @@
 #include "broker/tier/closing_part.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/tier/cut.h"
 
 enum { METADATA_WAIT_MS = 500, STALL_MS = 10000 };
 
@@ -20,9 +21,8 @@ static bool metadata_shows_shutdown(const struct tiers *tiers)
     return self && self->epoch == tiers->replicas->broker_epoch && (self->in_shutdown || self->fenced);
 }
 
-static bool may_be_last(const struct tiers *tiers, const struct partition *partition)
+static bool may_be_last(const struct tiers *tiers, const struct meta_partition *state)
 {
-    const struct meta_partition *state = &partition->state;
     int32_t id = tiers->runtime->id;
     bool has_all = ids_has(&state->isr, id) || ids_has(&state->eligible, id);
     bool has_no_successor = state->leader == id || state->leader < 0 || !metadata_shows_shutdown(tiers);
@@ -34,7 +34,7 @@ static bool may_have_last_schemas(const struct tiers *tiers)
 {
     const struct partition *partition = replicas_peek_named(tiers->replicas, STR(REGISTRY_TOPIC), 0);
     return partition && topic_is_registry_managed(tiers->view->image, STR(REGISTRY_TOPIC)) &&
-           may_be_last(tiers, partition);
+           may_be_last(tiers, &partition->state);
 }
 
 /* All loops are paused. */
@@ -42,7 +42,7 @@ static void add_parts(struct tiers *tiers)
 {
     const struct partition *partition;
     for (size_t at = 0; map_next(&tiers->replicas->partitions, &at, &partition);) {
-        if (!may_be_last(tiers, partition) || !closing_part_is_wanted(partition))
+        if (!may_be_last(tiers, &partition->state) || !closing_part_is_wanted(partition))
             continue;
 
         struct closing_part *part = mem_zalloc(sizeof *part);
@@ -50,6 +50,23 @@ static void add_parts(struct tiers *tiers)
         part->key = (struct partition_key){partition->topic_id, partition->index};
         part->reads_transactions = !partition->tier && !partition->backup;
         list_push(&tiers->closing.waiting, &part->link);
+    }
+}
+
+/* A shutdown leaves replicas uncreated (replica/backlog.h). A restore has to know that they are empty. */
+static void add_empty_parts(struct tiers *tiers, const struct topic *topic)
+{
+    if (!image_is_uploaded(tiers->view->image, topic) && strcmp(topic->name, CLOSING_TXN_TOPIC) != 0)
+        return;
+
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        if (!backlog_has_creation(tiers->replicas, topic->id, i) ||
+            !may_be_last(tiers, &topic->partitions[i]))
+            continue;
+
+        struct closing_part *part = mem_zalloc(sizeof *part);
+        part->tail = (struct checkpoint_tail){.topic_id = topic->id, .index = i, .last_epoch = -1};
+        list_push(&tiers->closing.done, &part->link);
     }
 }
 
@@ -117,15 +134,19 @@ static void start_parts(struct tiers *tiers)
 static void begin_uploads(struct tiers *tiers)
 {
     struct closing *self = &tiers->closing;
+    const struct topic *topic;
     bool has_waited = now_of(tiers) - self->begun_ms >= METADATA_WAIT_MS;
     if ((!metadata_shows_shutdown(tiers) && !has_waited) || !loops_try_pause(tiers->loops, ALL_LOOPS))
         return;
 
     add_parts(tiers);
+    for (size_t at = 0; map_next(&tiers->view->image->topics, &at, &topic);)
+        add_empty_parts(tiers, topic);
     self->progress_ms = now_of(tiers);
 
     /* The final checkpoint shows this broker in service, and may stay the newest one in the store. */
-    if (list_empty(&self->waiting) && metadata_shows_shutdown(tiers) && !may_have_last_schemas(tiers)) {
+    bool has_parts = !list_empty(&self->waiting) || !list_empty(&self->done);
+    if (!has_parts && metadata_shows_shutdown(tiers) && !may_have_last_schemas(tiers)) {
         self->phase = fence_may_write(tiers) ? CLOSING_WRITING : CLOSING_DONE;
         return;
     }

@@ -7,6 +7,8 @@
  */
 #include "broker/tier/cut.h"
 
+#include "broker/metadata/cut_topics.h"
+
 /* The checkpoints are in order, so a broker's first state is its newest. */
 const struct tier_checkpoint *cut_closing_of(const struct cut *cut, int32_t broker_id)
 {
@@ -74,6 +76,27 @@ static void take_tails(struct cut *cut, const struct map *closings, int32_t brok
         cut->closed_ms = closing->stamp.written_ms;
 }
 
+/*
+ * A partition that is created while its brokers shut down gets no leader, and so no records. A restored one
+ * begins in the same state, so an earlier checkpoint has to show that it is new.
+ */
+static bool was_never_written(const struct cut *cut, const struct topic *topic, int32_t index)
+{
+    const struct image *image = cut->settings.image;
+    const struct meta_partition *state = &topic->partitions[index];
+    const struct cut_partition *known = cut_partition_of(cut, topic->id, index);
+    bool is_new = !known || (known->untiered_ms && !image_joined_cut_ms(image, str_of(topic->name)));
+
+    return is_new && state->leader < 0 && state->partition_epoch == 0;
+}
+
+static const struct checkpoint_tail *empty_tail(struct cut *cut, const struct topic *topic, int32_t index)
+{
+    struct checkpoint_tail *tail = arena_alloc(&cut->arena, sizeof *tail);
+    *tail = (struct checkpoint_tail){.topic_id = topic->id, .index = index, .last_epoch = -1};
+    return tail;
+}
+
 static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_tails)
 {
     const struct topic *topic;
@@ -83,8 +106,13 @@ static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_ta
             continue;
 
         for (int32_t i = 0; i < topic->partition_count; i++) {
-            if (is_of_txns ? txn_tails[i] : cut_partition_of(cut, topic->id, i)->tail)
+            const struct checkpoint_tail **tail =
+                is_of_txns ? &txn_tails[i] : &cut_partition_of(cut, topic->id, i)->tail;
+            if (!*tail && was_never_written(cut, topic, i))
+                *tail = empty_tail(cut, topic, i);
+            if (*tail)
                 continue;
+
             vec_push(&cut->notes,
                      arena_printf(&cut->arena,
                                   "the cluster was shut down without the last uploads of %s-%d, so "

@@ -8,6 +8,7 @@ import requests
 from backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and_restore, produce, records_of, segments_in,
                           wait_for_backup)
 from cluster import GUARD_S, wait_for
+from confluent_kafka.admin import AdminClient, NewTopic
 from test_restore import TIERED, restore, wait_for_cut
 
 HOUR_MS, REGISTRY_PORT = 3600000, 8081
@@ -172,3 +173,30 @@ def test_a_lost_tail_moves_the_cut_before_the_shutdown(clusters, tmp_path):
 
     assert not report["shut_down"] and any("orders-0" in note for note in report["missing"])
     assert records_of(cluster, "orders") == ["0 0 k first"]
+
+
+def test_a_partition_that_never_had_a_leader_does_not_hold_the_cut_back(clusters, tmp_path):
+    cluster = clusters(3, **backup_settings(tmp_path, HOUR_MS))
+    counter = Counter(cluster, inputs=20)
+    wait_for_claim(cluster, tmp_path)
+    counter.run()
+
+    assert cluster.nodes[3].stop() == 0
+    cluster.cairn("kafka-topics", "--create", "--topic", "new", "--replica-assignment", "3")
+    assert [cluster.nodes[number].stop() for number in (1, 2)] == [0, 0]
+
+    assert lose_and_restore(cluster)["shut_down"] and counter.check_restored() == counter.done
+    assert records_of(cluster, "new") == []
+
+
+def test_nor_do_replicas_that_are_not_created_yet(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
+    wait_for_claim(cluster, tmp_path)
+
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("new", 10000, 1)])  # Its response would wait for the replicas.
+    wait_for(lambda: 'created a topic" topic=new ' in cluster.nodes[1].log(), "the topic")
+    stop_at_once(cluster)
+
+    report = restore(cluster.nodes[1], "--dry-run")
+    assert report["shut_down"] and report["backed_up_topics"]
