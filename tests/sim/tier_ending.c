@@ -43,8 +43,12 @@ static void lose_store(struct world *world)
     struct buf why = {0};
     store_set_dead(world, true);
     write_for(world, WRITING_US);
-    int64_t until_us = world->now_us + PATIENCE_US;
+    int64_t until_us = world->now_us + PATIENCE_US, most_read = 0;
     for (; !writers_are_done(world, &why) || !tail_readers_are_done(world, &why); why.size = 0) {
+        if (readers_offset_sum(world) > most_read) { /* Some plans fetch one batch at a time. */
+            most_read = readers_offset_sum(world);
+            until_us = world->now_us + PATIENCE_US;
+        }
         if (world->now_us > until_us)
             world_fail(world, "P15", "the store is down, and %.*s", (int)why.size, (char *)why.data);
         world_run(world, world->now_us + STEP_US);
