@@ -26,6 +26,7 @@ void backup_truth_end(struct world *world);
 void backup_note_batch(struct world *world, const struct history *history, const struct record_batch *batch);
 /* The record is committed, and brokers_image() does not have it yet. */
 void backup_note_metadata(struct world *world, const struct meta_record *record);
+/* `history` is NULL for the partition with unclean elections. */
 void backup_watch(const struct machine *machine, const struct partition *partition,
                   const struct history *history);
 

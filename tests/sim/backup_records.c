@@ -192,6 +192,15 @@ static bool is_same_batch(const struct record_batch *a, const struct record_batc
            a->producer_id == b->producer_id && (is_compacted || a->crc == b->crc);
 }
 
+/* An unclean election may bring back records that an earlier leader has deleted, also from the backup. */
+static int64_t first_due_offset(const struct restored_log *log, const struct plog *local)
+{
+    bool may_have_returned = unclean_is_at(log->restoring->world, log->place) && log->noted->starts.count;
+    int64_t deleted = may_have_returned ? vec_last(&log->noted->starts).offset : 0;
+
+    return log->start > local->start_offset && log->start <= deleted ? log->start : local->start_offset;
+}
+
 /* For a partition without a single history. Its base may be of a replica that has compacted more or less. */
 static void compare_with_leader(const struct restored_log *log)
 {
@@ -201,15 +210,16 @@ static void compare_with_leader(const struct restored_log *log)
     const struct plog *local =
         replicas_find(&broker_node(machine)->replicas, topic->id, log->place.index)->log;
     bool is_compacted = local->config.compact || local->clean_offset > local->start_offset;
+    int64_t start = first_due_offset(log, local);
     struct record_batch batch = {.base_offset = -1};
     struct log_walk walk;
     size_t at = 0;
-    if (log->known->end != local->end_offset || log->start > local->start_offset)
+    if (log->known->end != local->end_offset || log->start > start)
         world_fail(world, "V2", "%s-%d is restored from %lld to %lld, and its leader has %lld to %lld",
                    topic->name, log->place.index, (long long)log->start, (long long)log->known->end,
                    (long long)local->start_offset, (long long)local->end_offset);
 
-    for (log_walk_init(&walk, machine, local, local->start_offset); log_walk_next(&walk);) {
+    for (log_walk_init(&walk, machine, local, start); log_walk_next(&walk);) {
         while (batch.base_offset < walk.batch.base_offset && next_batch(log, &at, &batch))
             continue;
 

@@ -155,11 +155,12 @@ void backup_watch(const struct machine *machine, const struct partition *partiti
     if (!world->truth->backup || start == 0)
         return;
 
-    struct noted_log *noted = backup_log_of(world, history->place);
+    struct noted_log *noted = backup_log_of(world, (struct place){partition->topic_id, partition->index});
     if (noted->starts.count && start <= vec_last(&noted->starts).offset)
         return;
 
-    check_purge(machine, partition, history);
+    if (history)
+        check_purge(machine, partition, history);
     vec_push(&noted->starts, ((struct noted_start){world_wall_ms(world), start}));
 }
 

@@ -2,6 +2,7 @@
 #include "broker/metadata/tiers.h"
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
+#include "tests/sim/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/commits.h"
@@ -390,6 +391,7 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     struct unclean_replica *was = &unclean->replicas[machine->number];
     const struct plog *log = partition->log;
     plog_check(log);
+    backup_watch(machine, partition, NULL);
     unclean_note_leader(machine, partition);
     if (partition->role == PARTITION_LEADER)
         watch_leader(machine, partition);
