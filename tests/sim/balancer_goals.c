@@ -52,6 +52,18 @@ static bool has_spare(const struct balancer_truth *truth, const struct meta_part
     return false;
 }
 
+/* A move never leaves too few replicas in sync for writes, and a balancer that is off repairs none. */
+static bool awaits_repair(const struct balancer_truth *truth, const struct meta_partition *state)
+{
+    const struct plan *plan = &truth->world->plan;
+    int32_t min_isr = plan->min_isr + plan->uneven; /* The highest in any controller's file. */
+    int32_t staying = state->isr.count;
+    for (int32_t i = 0; i < state->removing.count; i++)
+        staying -= ids_has(&state->isr, state->removing.ids[i]);
+
+    return !plan->balancer.is_enabled && staying < min_isr && staying < meta_target(state).count;
+}
+
 /* Returns NULL if nothing is left that the cluster can do for the partition. */
 static const char *find_lack(const struct balancer_truth *truth, const struct topic *topic,
                              const struct meta_partition *state)
@@ -70,7 +82,7 @@ static const char *find_lack(const struct balancer_truth *truth, const struct to
     if (state->isr.count + out < state->replicas.count)
         return "has a replica that is not in sync";
     if (meta_is_moving(state))
-        return out && !has_spare(truth, state) ? NULL : "is still moving";
+        return out && (!has_spare(truth, state) || awaits_repair(truth, state)) ? NULL : "is still moving";
     if (wanted && wanted < state->replicas.count)
         return "has more replicas than a client has asked for";
 
