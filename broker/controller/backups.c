@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+enum { CLOCK_SKEW_MS = 10000 };
+
 static void set_cluster_key(struct controller *controller, const char *key, const char *value)
 {
     const char *now = image_config(controller->image, RESOURCE_BACKUP, STR(""), key);
@@ -240,9 +242,14 @@ static void take_point(struct controller *controller, struct str text)
 {
     struct restore_point point;
     int64_t since_ms = image_backup_since_ms(controller->image);
+    int64_t stored_ms = image_restore_point(controller->image).examined_ms;
 
     /* A report from before the backup was switched off and on again is about objects that are deleted. */
-    if (since_ms && restore_point_parse(text, &point) && point.examined_ms >= since_ms)
+    if (!since_ms || !restore_point_parse(text, &point) || point.examined_ms < since_ms)
+        return;
+
+    /* A late report must not replace a newer one, unless a clock has been set back since that. */
+    if (point.examined_ms >= stored_ms || stored_ms > controller->wall_ms + CLOCK_SKEW_MS)
         controller_set_config(controller, RESOURCE_BACKUP, STR(""), STR(BACKUP_KEY_POINT), text);
 }
 

@@ -1,5 +1,6 @@
 /* tier_controller_test.c - a tiered topic's configs and UpdateTier at the controller, and cairn.version. */
 #include "broker/controller/tiers.h"
+#include "broker/metadata/backups.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/tiers.h"
 #include "tests/unit/cluster.h"
@@ -196,4 +197,28 @@ Test(tier_controller, disabling_fences_uploads_and_is_remembered_until_its_sweep
     update(1, (struct update_tier_request){.swept = {&swept, 1}});
     cr_expect_null(image_config(image, RESOURCE_TIER_DELETED, STR(""), id));
     cluster_end();
+}
+
+/* Returns the time of the restore point that is stored afterwards. */
+static int64_t report_point(int64_t examined_ms)
+{
+    struct buf text = {0};
+    restore_point_print(&(struct restore_point){.examined_ms = examined_ms}, &text);
+    struct update_tier_request request = {.backup_default = 1,
+                                          .restore_point = {(char *)text.data, (int32_t)text.size}};
+
+    cr_assert_eq(update(1, request), KE_NONE);
+    buf_free(&text);
+    return image_restore_point(cluster.controller->image).examined_ms;
+}
+
+Test(tier_controller, a_late_restore_point_replaces_only_one_from_the_future)
+{
+    begin();
+    cluster.controller->wall_ms = 1000;
+    cr_expect_eq(report_point(2000), 2000);
+    cr_expect_eq(report_point(1999), 2000);
+
+    cr_expect_eq(report_point(900000), 900000);
+    cr_expect_eq(report_point(2001), 2001);
 }
