@@ -51,13 +51,6 @@ struct cut_partition { /* One that is tiered or backed up. */
     bool is_doubtful;         /* No backup of it fits the cut, so it may not agree with other partitions. */
 };
 
-/* The backups that have begun again for which the cut goes back. Each includes those before it. */
-enum cut_restarts {
-    RESTARTS_NONE,
-    RESTARTS_WITH_BASE, /* The new base has records. */
-    RESTARTS_ALL,       /* It is empty, because retention or DeleteRecords overtook the uploads. */
-};
-
 struct cut {
     const struct checkpoint_set *set;
     struct settings settings;      /* With the source's metadata. */
@@ -68,8 +61,8 @@ struct cut {
     struct map topics; /* Topic id -> struct cut_partition, one for each partition. */
     int64_t partition_count;
     struct tier_generations generations;
-    enum cut_restarts allowed_restarts;
-    enum cut_restarts followed_restarts; /* Those that have moved the cut. */
+    /* What the backups that deletions have overtaken do to the cut. */
+    enum { OVERTAKEN_MAY_MOVE_CUT, OVERTAKEN_MOVED_CUT, OVERTAKEN_IGNORED } overtaken;
 
     /* The result: */
     int64_t cut_ms;

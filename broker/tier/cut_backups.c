@@ -20,6 +20,7 @@ struct choosing {
     struct tier_access *access;
     bool needs_indexes; /* Its batches are read by cut_group_offsets(). */
     bool is_closed;     /* All that was deleted before the shutdown stays deleted. */
+    bool is_overtaken;  /* See note_restart(). */
     VEC(struct lost_part) lost;
 };
 
@@ -135,13 +136,17 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
     return err;
 }
 
-/* How the backup has begun again after the cut, if it has. */
-static enum cut_restarts restart_of(const struct choosing *self)
+static bool has_begun_again(const struct choosing *self)
 {
-    const struct backup_base *base = &self->known->entries.items[0].state->base;
-    if (cut_base_fits(self->cut, base, self->cut->cut_ms))
-        return RESTARTS_NONE;
-    return tier_segment_count(&base->segments) ? RESTARTS_WITH_BASE : RESTARTS_ALL;
+    return !cut_base_fits(self->cut, &self->known->entries.items[0].state->base, self->cut->cut_ms);
+}
+
+/* A backup may begin again many times. If its base is ever empty, deletions have overtaken its uploads. */
+static void note_restart(struct choosing *self, const struct backup_base *base, int64_t cut_ms)
+{
+    if (has_begun_again(self) && !tier_segment_count(&base->segments) &&
+        !cut_base_fits(self->cut, base, cut_ms))
+        self->is_overtaken = true;
 }
 
 /*
@@ -149,20 +154,29 @@ static enum cut_restarts restart_of(const struct choosing *self)
  * not take the transactions of all others far back, or beyond the restore point. Its earlier objects do not
  * stay for long, so their absence is no reason to go further.
  */
-static int64_t earliest_cut_ms(const struct choosing *self)
+static int64_t earliest_when_overtaken_ms(const struct choosing *self)
 {
     const struct cut *cut = self->cut;
-    enum cut_restarts restart = restart_of(self);
-    if (restart > cut->allowed_restarts || (restart == RESTARTS_ALL && self->lost.count))
+    if (cut->overtaken == OVERTAKEN_IGNORED || self->lost.count)
         return cut->cut_ms;
-    if (restart != RESTARTS_ALL)
-        return 0;
 
     int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
     int64_t point_ms = image_restore_point(cut->settings.image).cut_ms;
     if (point_ms > ms && point_ms <= cut->cut_ms)
         ms = point_ms;
     return ms < cut->cut_ms ? ms : cut->cut_ms;
+}
+
+/* The brokers delete what only a cut before covered_ms needs, so only a lost object leads there. */
+static int64_t earliest_cut_ms(const struct choosing *self)
+{
+    if (self->is_overtaken)
+        return earliest_when_overtaken_ms(self);
+    if (self->lost.count || !has_begun_again(self))
+        return 0;
+
+    int64_t covered_ms = image_restore_point(self->cut->settings.image).covered_ms;
+    return covered_ms <= self->cut->cut_ms ? covered_ms : 0;
 }
 
 static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *found)
@@ -175,6 +189,7 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         const struct backup_entry *entry = &known->entries.items[i];
         int64_t covered_ms = entry->covered_ms - cut_margin(self->cut);
         int64_t cut_ms = covered_ms < self->cut->cut_ms ? covered_ms : self->cut->cut_ms;
+        note_restart(self, &entry->state->base, cut_ms);
         if (cut_ms <= 0 || cut_ms < earliest_cut_ms(self))
             break;
 
@@ -187,8 +202,8 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         err = try_entry(self, entry, cut_ms, found);
         if (*found && cut_ms < *whole_ms)
             *whole_ms = cut_ms;
-        if (*found && cut_ms < self->cut->cut_ms && restart_of(self) > self->cut->followed_restarts)
-            self->cut->followed_restarts = restart_of(self);
+        if (*found && cut_ms < self->cut->cut_ms && self->is_overtaken)
+            self->cut->overtaken = OVERTAKEN_MOVED_CUT;
         if (*found && i > 0 && self->lost.count && known->end < backup_end(known->entries.items[0].state))
             known->lost_offset = self->lost.items[0].offset;
     }

@@ -38,12 +38,6 @@ static bool lists_partition(const struct tier_checkpoint *state, const struct to
     return false;
 }
 
-/* May a copy of the store that has the newest checkpoint have begun at this time? */
-static bool is_within_copy(const struct cut *cut, int64_t ms)
-{
-    return cut->set->newest_ms - ms <= backup_delete_delay_ms(&cut->settings) + cut->stamp.interval_ms;
-}
-
 /*
  * A copy of the store may have the checkpoints of a partition that began during it, and none of its objects.
  * Returns until when a checkpoint shows that it had not begun; 0: none within the time for a copy does.
@@ -59,7 +53,8 @@ static int64_t absent_until(const struct cut *cut, const struct topic *topic, in
             ms = state->stamp.confirmed_ms;
     }
 
-    bool is_recent = is_within_copy(cut, ms);
+    bool is_recent =
+        cut->set->newest_ms - ms <= backup_delete_delay_ms(&cut->settings) + cut->stamp.interval_ms;
     return is_recent && ms - cut_margin(cut) > image_backup_since_ms(cut->settings.image) ? ms : 0;
 }
 
@@ -246,51 +241,17 @@ static bool has_doubtful_backup(const struct cut *cut)
     return false;
 }
 
-static bool is_before_point(const struct cut *cut)
-{
-    return cut->cut_ms < image_restore_point(cut->settings.image).cut_ms;
-}
-
-static enum err cut_again(struct cut *cut, enum cut_restarts allowed, struct store *store, struct buf *why)
-{
-    struct cut_partition *known;
-    const struct topic *topic;
-    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
-        for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
-            known->lost_offset = -1;
-
-    cut->allowed_restarts = allowed;
-    cut->followed_restarts = RESTARTS_NONE;
-    cut->cut_ms = cut->running_cut_ms;
-    return find_whole_cut(cut, store, why);
-}
-
-/*
- * The other partitions keep their objects for a backup that has begun again only for a limited time. After
- * that, their absence would take the cut back to some ancient checkpoint. A cut before the restore point
- * stays if a slow copy of the store explains it, or if lost objects cause it in any case.
- */
-static enum err return_to_point(struct cut *cut, struct store *store, struct buf *why)
-{
-    enum cut_restarts allowed = cut->allowed_restarts;
-    if (is_within_copy(cut, cut->cut_ms) && !has_doubtful_backup(cut))
-        return OK;
-
-    enum err err = cut_again(cut, RESTARTS_NONE, store, why);
-    return err || !is_before_point(cut) ? err : cut_again(cut, allowed, store, why);
-}
-
 enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
 {
     int64_t chosen_ms = cut->cut_ms;
-    cut->allowed_restarts = RESTARTS_ALL;
     enum err err = find_whole_cut(cut, store, why);
 
     /* Records that were deleted are worth the later transactions only if that makes all partitions agree. */
-    if (!err && cut->followed_restarts == RESTARTS_ALL && (has_doubtful_backup(cut) || is_before_point(cut)))
-        err = cut_again(cut, RESTARTS_WITH_BASE, store, why);
-    if (!err && cut->followed_restarts != RESTARTS_NONE && is_before_point(cut))
-        err = return_to_point(cut, store, why);
+    if (!err && cut->overtaken == OVERTAKEN_MOVED_CUT && has_doubtful_backup(cut)) {
+        cut->overtaken = OVERTAKEN_IGNORED;
+        cut->cut_ms = cut->running_cut_ms;
+        err = find_whole_cut(cut, store, why);
+    }
 
     if (!err)
         add_notes(cut, chosen_ms);

@@ -16,7 +16,7 @@ static struct store *store;
 static struct memory_disk disk;
 static struct plog *local;
 static struct image *image;
-static struct config config;
+static const struct config config;
 static struct checkpoint_set set;
 static struct cut cut;
 static struct buf why;
@@ -33,7 +33,6 @@ static void set_key(const char *key, const char *value)
 
 static void make_image(void)
 {
-    struct buf point = {0};
     image = image_new();
     image_apply(image, &(struct meta_record){.type = META_CLUSTER, .cluster.id = STR("cluster")});
     image_apply(image,
@@ -42,12 +41,18 @@ static void make_image(void)
         image_apply(image, &(struct meta_record){.type = META_PARTITION,
                                                  .partition = {.topic_id = topic_id, .index = i}});
 
-    restore_point_print(&(struct restore_point){.examined_ms = NOW_MS, .cut_ms = POINT_MS}, &point);
-    buf_put_u8(&point, 0);
-    set_key(BACKUP_KEY_POINT, (const char *)point.data);
     set_key(BACKUP_KEY_SINCE, "1");
     set_key(BACKUP_KEY_DEFAULT, "true");
-    buf_free(&point);
+}
+
+static void set_point(int64_t covered_ms)
+{
+    struct buf text = {0};
+    restore_point_print(
+        &(struct restore_point){.examined_ms = NOW_MS, .cut_ms = POINT_MS, .covered_ms = covered_ms}, &text);
+    buf_put_u8(&text, 0);
+    set_key(BACKUP_KEY_POINT, (const char *)text.data);
+    buf_free(&text);
 }
 
 static void make_log(void)
@@ -100,7 +105,6 @@ static void end(void)
 
     cut_free(&cut);
     checkpoint_set_free(&set);
-    config_free(&config);
     image_free(image);
     plog_close(local);
     memory_disk_free(&disk);
@@ -142,9 +146,8 @@ static void add_entry(int32_t index, struct backup_state state, int64_t covered_
     set.newest_ms = NOW_MS;
 }
 
-static void choose_time(const char *configs)
+static void choose_time(void)
 {
-    cr_assert_eq(config_parse(&config, str_of(configs), &why), OK);
     cut = (struct cut){.set = &set,
                        .settings = {&config, image, -1},
                        .stamp = {.confirmed_ms = NOW_MS, .interval_ms = INTERVAL_MS}};
@@ -157,7 +160,7 @@ static bool is_doubtful(int32_t index)
 }
 
 /* One backup begins again at the last moment. The other has got a new base since the one before that. */
-static void plan(bool has_older_base, const char *configs)
+static void plan(bool has_older_base)
 {
     add_entry(OTHER, (struct backup_state){0}, FIRST_MS);
     add_entry(OTHER, upload_base(OTHER, POINT_MS - 1), BEFORE_RESTART_MS);
@@ -168,7 +171,7 @@ static void plan(bool has_older_base, const char *configs)
     add_entry(RESTARTED, (struct backup_state){0}, BEFORE_RESTART_MS);
     add_entry(RESTARTED, upload_base(RESTARTED, NOW_MS), NOW_MS);
 
-    choose_time(configs);
+    choose_time();
     cr_assert_eq(cut.cut_ms, NOW_MS);
     cr_assert_eq(cut_plan(&cut, store, &why), OK);
     cr_expect(!is_doubtful(OTHER));
@@ -176,24 +179,36 @@ static void plan(bool has_older_base, const char *configs)
 
 Test(backup_cut, it_goes_back_to_the_earlier_backup)
 {
-    plan(true, "remote.backup.delete.delay.ms=0");
+    set_point(POINT_MS);
+    plan(true);
     cr_expect_eq(cut.cut_ms, BEFORE_RESTART_MS);
     cr_expect(!is_doubtful(RESTARTED));
 }
 
-Test(backup_cut, it_stays_if_the_others_have_deleted_their_objects_of_that_time)
+Test(backup_cut, it_goes_further_if_an_object_of_that_time_is_lost)
 {
-    plan(false, "remote.backup.delete.delay.ms=0");
-    cr_expect_eq(cut.cut_ms, NOW_MS);
-    cr_expect(is_doubtful(RESTARTED));
-    cr_expect_eq(cut_partition_of(&cut, topic_id, OTHER)->lost_offset, -1);
-}
-
-Test(backup_cut, it_goes_before_the_restore_point_if_a_slow_copy_may_have_missed_them)
-{
-    plan(false, "remote.backup.delete.delay.ms=1000");
+    set_point(POINT_MS);
+    plan(false);
     cr_expect_eq(cut.cut_ms, FIRST_MS);
     cr_expect(!is_doubtful(RESTARTED));
+}
+
+Test(backup_cut, it_stays_if_the_brokers_may_have_deleted_the_objects_of_that_time)
+{
+    set_point(BEFORE_RESTART_MS + 1);
+    plan(false);
+    cr_expect_eq(cut.cut_ms, NOW_MS);
+    cr_expect(is_doubtful(RESTARTED));
+}
+
+/* The stored metadata does not have the restore point by which they have deleted them. */
+Test(backup_cut, it_stays_if_retention_has_overtaken_the_backup_in_between)
+{
+    set_point(POINT_MS);
+    add_entry(RESTARTED, (struct backup_state){.base = {.end = 1, .taken_ms = NOW_MS - 1}}, NOW_MS - 1);
+    plan(false);
+    cr_expect_eq(cut.cut_ms, NOW_MS);
+    cr_expect(is_doubtful(RESTARTED));
 }
 
 /* Once that upload has reached its first sample, a restore cuts at the time of the sample. */
@@ -201,7 +216,7 @@ Test(backup_cut, no_base_is_deleted_during_a_first_upload)
 {
     add_entry(OTHER, upload_base(OTHER, FIRST_MS), NOW_MS);
     add_entry(RESTARTED, (struct backup_state){0}, 0);
-    choose_time("");
+    choose_time();
 
     struct restore_point point = cut_restore_point(&cut);
     cr_expect_eq(point.limit, LIMIT_FIRST_UPLOAD);
