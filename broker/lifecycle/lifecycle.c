@@ -3,6 +3,7 @@
  *
  * STARTING --registered--> FENCED --has the metadata, controller agrees--> RUNNING
  * RUNNING --SIGTERM--> LEAVING --others lead what they can--> STOPPED
+ * With a backup, FENCED goes the same way.
  * Whenever the controller does not know it any more, it registers again.
  *
  * A node that is only a controller is RUNNING at once. What it says of itself is in enrol.c.
@@ -13,6 +14,7 @@
 #include "broker/cluster/limits.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
+#include "broker/metadata/backups.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
@@ -480,7 +482,12 @@ void lifecycle_leave(struct registration *registration)
 {
     if (is_ending(registration))
         return;
-    bool hand_over = registration->runtime->roles.broker && registration->runtime->state == NODE_RUNNING &&
+
+    /* A fenced broker may have the only complete replica, which a backup needs. */
+    bool has_last_uploads = registration->runtime->state == NODE_FENCED && registration->runtime->published &&
+                            image_backup_since_ms(registration->view->image);
+    bool hand_over = registration->runtime->roles.broker &&
+                     (registration->runtime->state == NODE_RUNNING || has_last_uploads) &&
                      config_bool(registration->runtime->config, "controlled.shutdown.enable");
     registration->runtime->state = NODE_LEAVING;
     registration->leaving_ms = env_now(registration->runtime->env);
