@@ -49,6 +49,18 @@ bool checkpoint_key_parse(const char *prefix, const char *key, struct checkpoint
     return false;
 }
 
+uint64_t checkpoint_make_id(const struct checkpoint_stamp *stamp, uint32_t random)
+{
+    uint32_t high = random ? random : 1;
+    uint32_t low = (uint32_t)stamp->written_ms << 1;
+    return (uint64_t)high << 32 | low;
+}
+
+bool checkpoint_id_fits(uint64_t id, const struct checkpoint_stamp *stamp)
+{
+    return id % 2 || (uint32_t)id == (uint32_t)checkpoint_make_id(stamp, 0);
+}
+
 /* ---- writing ---- */
 
 /* Of what was appended after four bytes of room at `start`. */

@@ -124,6 +124,13 @@ void checkpoint_prefix(const char *cluster_id, uint64_t generation, char prefix[
 void checkpoint_key(const char *prefix, const struct checkpoint_name *name, char key[STORE_KEY_MAX]);
 bool checkpoint_key_parse(const char *prefix, const char *key, struct checkpoint_name *name);
 
+/*
+ * An even id names the stamp of its round, so that the bytes of another checkpoint do not pass for this one.
+ * Earlier releases wrote odd ones, which fit any stamp.
+ */
+uint64_t checkpoint_make_id(const struct checkpoint_stamp *stamp, uint32_t random);
+bool checkpoint_id_fits(uint64_t id, const struct checkpoint_stamp *stamp);
+
 void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out); /* Appends. */
 /* ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Texts point into `data`. Free the checkpoint in any case. */
 NODISCARD enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint);

@@ -148,7 +148,8 @@ static enum err load_one(struct loading *self, const struct listed_checkpoint *l
         checkpoint_get(self->store, &(struct store_object){key, listed->size}, &loaded.bytes, self->why);
     if (!err)
         err = decode(self, key, &loaded, &key_problem);
-    bool is_intact = !err && loaded.content.kind == listed->name.kind;
+    bool is_intact = !err && loaded.content.kind == listed->name.kind &&
+                     (key_problem.size || checkpoint_id_fits(listed->name.id, &loaded.content.stamp));
     if (is_intact)
         vec_push(&self->set->checkpoints, loaded);
     if (is_intact && listed->name.kind == CHECKPOINT_METADATA)

@@ -66,6 +66,11 @@ enum err checkpoint_writer_open(struct checkpoint_writer *writer)
     checkpoint_key(writer->prefix, &listing.state, key);
     err = checkpoint_get(writer->store, &(struct store_object){key, listing.state_size}, &writer->last_state,
                          &writer->why);
+
+    struct checkpoint_stamp stamp;
+    if (!err && checkpoint_read_stamp(&writer->last_state, &stamp) &&
+        !checkpoint_id_fits(listing.state.id, &stamp))
+        writer->last_state.size = 0;
     return err == ERR_MISSING || err == ERR_CORRUPT ? OK : err;
 }
 
@@ -161,6 +166,9 @@ static void advance_histories(struct checkpoint_writer *writer, const struct che
         vec_push(&delayed->marks, ((struct round_mark){writer->sequence, round->now_ms}));
     pass_rounds(delayed, round->now_ms - round->delay_ms);
 
+    if (round->point_ms != writer->proof.cut_ms)
+        writer->proof = (struct point_proof){round->point_ms, unexamined->passed_sequence, writer->sequence};
+
     if (unexamined->marks.count == DELAYED_MAX)
         vec_remove(&unexamined->marks, 0);
     vec_push(&unexamined->marks, ((struct round_mark){writer->sequence, round->stamp.written_ms}));
@@ -179,14 +187,26 @@ static bool is_delayed(const struct checkpoint_writer *writer, const struct chec
 }
 
 /*
- * The stored metadata has only the restore point before the published one. The proof of that one is in states
- * and their renewals, and later ones lack a partition that was deleted or has left this broker.
+ * The proof of a restore point is in the states and renewals from which it was found. Later ones lack a
+ * partition that was deleted or has left this broker. Those since the last examination may prove the next
+ * point.
  */
 static bool may_prove_point(const struct checkpoint_writer *writer, const struct checkpoint_name *name,
                             int64_t successor)
 {
+    const struct point_proof *proof = &writer->proof;
+    bool proves_point =
+        proof->cut_ms && successor > proof->first_sequence && name->sequence <= proof->last_sequence;
+
     return (name->kind == CHECKPOINT_STATE || name->kind == CHECKPOINT_RENEWAL) &&
-           successor > writer->unexamined.passed_sequence;
+           (proves_point || successor > writer->unexamined.passed_sequence);
+}
+
+/* A renewal would hide since when the state has lacked a topic that was created and deleted in between. */
+static bool may_renew_state(const struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    return may_renew(writer, CHECKPOINT_STATE) && round->fresh_epoch == writer->last_fresh_epoch &&
+           checkpoint_same_content(&round->state, &writer->last_state);
 }
 
 static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_round *round)
@@ -226,6 +246,7 @@ static enum err put_state(struct checkpoint_writer *writer, struct checkpoint_ro
         return err;
     buf_free(&writer->last_state);
     writer->last_state = round->state;
+    writer->last_fresh_epoch = round->fresh_epoch;
     round->state = (struct buf){0};
     return OK;
 }
@@ -258,7 +279,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
     verify(implies(round->image, round->has_metadata));
     if (round->has_metadata && !round->image)
         renewal.renews[CHECKPOINT_METADATA] = writer->last[CHECKPOINT_METADATA].id;
-    if (may_renew(writer, CHECKPOINT_STATE) && checkpoint_same_content(&round->state, &writer->last_state))
+    if (may_renew_state(writer, round))
         renewal.renews[CHECKPOINT_STATE] = writer->last[CHECKPOINT_STATE].id;
     if (!round->schemas)
         renewal.renews[CHECKPOINT_SCHEMAS] = round->schemas_id;

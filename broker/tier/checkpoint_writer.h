@@ -24,6 +24,11 @@ struct round_history {
     int64_t passed_sequence;      /* That of the last mark that was dropped. */
 };
 
+struct point_proof { /* The rounds between the last restore point and this one. */
+    int64_t cut_ms;
+    int64_t first_sequence, last_sequence;
+};
+
 struct checkpoint_writer {
     struct store *store;
     char prefix[STORE_KEY_MAX];
@@ -33,6 +38,7 @@ struct checkpoint_writer {
     VEC(struct checkpoint_name) names; /* Oldest first. */
     int64_t sequence;                  /* The highest so far. */
     struct buf last_state;             /* The newest state object that was written or found. */
+    int32_t last_fresh_epoch;          /* Of the last round that wrote a state. */
     int64_t last_metadata_offset;
     struct schemas_revision last_schemas_revision;
     struct checkpoint_name last[CHECKPOINT_KINDS]; /* That this process has written; id 0: none. */
@@ -40,7 +46,8 @@ struct checkpoint_writer {
 
     struct round_history delayed;    /* The rounds within the delay, by the monotonic clock. */
     struct round_history unexamined; /* Those since the restore point was found, by the wall clock. */
-    int encrypted_count;             /* Metadata objects that this process has written with its key. */
+    struct point_proof proof;
+    int encrypted_count; /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {
@@ -52,9 +59,11 @@ struct checkpoint_round {
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
 
-    int64_t now_ms;      /* Monotonic. */
-    int64_t delay_ms;    /* For how long a replaced object stays. */
-    int64_t examined_ms; /* The restore point is from objects that were current at this time or later. */
+    int64_t now_ms;             /* Monotonic. */
+    int64_t delay_ms;           /* For how long a replaced object stays. */
+    int64_t point_ms;           /* The cut of the restore point... */
+    int64_t examined_ms;        /* ...which was last examined at this time or later. */
+    int32_t fresh_epoch;        /* Of the metadata. It rises when a topic is deleted. */
     const char *encryption_key; /* For the metadata; NULL: it is written in clear text. */
 
     uint64_t schemas_id;               /* The object that has the registry as of the stamp; 0: none has. */

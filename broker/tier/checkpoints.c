@@ -248,10 +248,11 @@ static void start_writing(struct tiers *tiers)
     struct checkpoint_round *round = &self->round;
     const struct image *image = tiers->view->image;
     struct env *env = tiers->runtime->env;
+    uint64_t random;
     round->stamp =
         (struct checkpoint_stamp){self->confirmed_ms, image->next_offset, wall_ms(tiers), interval_ms(tiers)};
-    env->ops->random(env, &round->id, sizeof round->id);
-    round->id |= 1;
+    env->ops->random(env, &random, sizeof random);
+    round->id = checkpoint_make_id(&round->stamp, (uint32_t)random);
     schema_backup_take(tiers, round);
 
     struct tier_checkpoint state = {
@@ -268,6 +269,8 @@ static void start_writing(struct tiers *tiers)
     round->prunes = fence_may_delete(tiers);
     round->now_ms = env_now(env);
     round->delay_ms = backup_delete_delay_ms(&tiers->view->settings);
+    round->point_ms = image_restore_point(image).cut_ms;
+    round->fresh_epoch = image->fresh_epoch;
     round->examined_ms = earliest_examined_ms(tiers);
     round->has_metadata = image_checkpoint_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
                           self->wants_extra || self->is_stopping;

@@ -41,20 +41,25 @@ TestSuite(checkpoint_writer, .init = begin, .fini = end);
 
 struct content {
     int32_t partition;   /* The only one that the broker has. It is covered until the round. */
-    int64_t examined_ms; /* Of the restore point that the broker knows. */
+    int64_t examined_ms; /* These two are of the restore point that the broker knows. */
+    int64_t point_ms;
+    int32_t fresh_epoch;
 };
 
 static void write_round(struct content content)
 {
     now_ms += ROUND_MS;
     struct checkpoint_round round = {.stamp = {now_ms, 1, now_ms, INTERVAL_MS},
-                                     .id = (uint64_t)now_ms,
+
                                      .prunes = true,
                                      .now_ms = now_ms,
                                      .delay_ms = delay_ms,
-                                     .examined_ms = content.examined_ms};
+                                     .point_ms = content.point_ms,
+                                     .examined_ms = content.examined_ms,
+                                     .fresh_epoch = content.fresh_epoch};
     struct tier_checkpoint state = {.kind = CHECKPOINT_STATE, .stamp = round.stamp};
 
+    round.id = checkpoint_make_id(&round.stamp, 0);
     vec_push(&state.backups,
              ((struct checkpoint_backup){.index = content.partition, .covered_ms = COVERED_UNTIL_STAMP}));
     checkpoint_encode(&state, &round.state);
@@ -90,15 +95,16 @@ static struct stored load(void)
 static void check_proof_stays(int rounds_per_state)
 {
     for (int i = 0; i <= RENEWALS; i++)
-        write_round((struct content){0, now_ms});
+        write_round((struct content){.partition = 0, .examined_ms = now_ms});
     int64_t examined_ms = now_ms;
 
     for (int i = 0; i < MANY_ROUNDS; i++)
-        write_round((struct content){1 + i / rounds_per_state, examined_ms});
+        write_round((struct content){.partition = 1 + i / rounds_per_state, .examined_ms = examined_ms});
     cr_expect_eq(load().covered_ms, examined_ms);
 
     for (int64_t until_ms = now_ms + delay_ms + MANY_ROUNDS * ROUND_MS; now_ms < until_ms;)
-        write_round((struct content){MANY_ROUNDS + 1 + (int32_t)(now_ms / ROUND_MS), now_ms});
+        write_round((struct content){.partition = MANY_ROUNDS + 1 + (int32_t)(now_ms / ROUND_MS),
+                                     .examined_ms = now_ms});
     cr_expect_eq(load().covered_ms, 0, "later restore points do not free it");
 }
 
@@ -118,11 +124,56 @@ Test(checkpoint_writer, they_stay_with_a_delay_that_keeps_only_some_rounds)
     check_proof_stays(3);
 }
 
+Test(checkpoint_writer, only_they_stay_while_the_restore_point_does_not_move)
+{
+    for (int i = 0; i <= RENEWALS; i++)
+        write_round((struct content){.examined_ms = now_ms, .point_ms = now_ms});
+    int64_t point_ms = now_ms;
+
+    for (int32_t i = 1; i <= 2 * KEPT_MAX; i++)
+        write_round((struct content){.partition = i, .examined_ms = now_ms, .point_ms = point_ms});
+    cr_expect_eq(load().covered_ms, point_ms);
+    cr_expect_lt(load().count, 30);
+}
+
+Test(checkpoint_writer, a_state_is_not_renewed_across_the_deletion_of_a_topic)
+{
+    write_round((struct content){0});
+    write_round((struct content){0});
+    cr_expect_eq(vec_last(&writer.names).kind, CHECKPOINT_RENEWAL);
+
+    write_round((struct content){.fresh_epoch = 1});
+    cr_expect_eq(vec_last(&writer.names).kind, CHECKPOINT_STATE);
+}
+
 Test(checkpoint_writer, their_number_is_limited_while_no_restore_point_is_found)
 {
     for (int32_t i = 0; i < KEPT_MAX + MANY_ROUNDS; i++)
-        write_round((struct content){i, 0});
+        write_round((struct content){.partition = i, .examined_ms = 0});
 
     cr_expect_eq(load().count, KEPT_MAX + 1, "besides the current one");
     cr_expect_leq(writer.unexamined.marks.count, KEPT_MAX);
+}
+
+/* A later renewal would make the coverage in the earlier bytes look recent. */
+Test(checkpoint_writer, the_bytes_of_another_checkpoint_count_as_damage)
+{
+    struct checkpoint_set set = {0};
+    struct buf first = {0};
+    char key[STORE_KEY_MAX];
+    write_round((struct content){0});
+    buf_put(&first, writer.last_state.data, writer.last_state.size);
+
+    write_round((struct content){.partition = 1});
+    checkpoint_key(writer.prefix, &vec_last(&writer.names), key);
+    cr_assert_eq(checkpoint_put(writer.store, key, &first, &writer.why), OK);
+
+    cr_assert_eq(checkpoint_set_load(&set, writer.store, writer.prefix, LOAD_ALL, &writer.why), OK);
+    cr_assert_eq(set.damaged.count, 1);
+    cr_expect_str_eq(set.damaged.items[0], key);
+    cr_assert_eq(checkpoint_writer_open(&writer), OK);
+    cr_expect_eq(writer.last_state.size, 0);
+
+    checkpoint_set_free(&set);
+    buf_free(&first);
 }
