@@ -132,7 +132,8 @@ def test_a_restore_does_not_fall_back_to_clear_text(clusters, tmp_path):
     assert "was changed or renamed after it was encrypted" in refusal(node)
 
     newest.write_bytes(changed)
-    assert any(newest.name + " is damaged" in note for note in restore(node)["missing"])
+    assert newest.name + " is damaged, and the metadata of" in refusal(node)
+    assert any(newest.name + " is damaged" in note for note in restore(node, "--allow-weaker-security")["missing"])
 
 
 def test_brokers_get_the_key_one_by_one_and_none_goes_back_in_silence(clusters, tmp_path):

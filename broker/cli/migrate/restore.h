@@ -9,7 +9,7 @@
  *   restore_missing.c  what the store lacks, in words
  *   restore_schemas.c  the schema registry
  *   restore_image.c    the new cluster's metadata
- *   restore_guards.c   the protection that dynamic configs gave the listeners
+ *   restore_guards.c   the protection that listeners, users and ACLs had
  *   restore_plan.c     how all nodes come to use the same plan
  *   restore_history.c  what has happened since the last plan
  *   restore_format.c   the plan's bytes
@@ -141,10 +141,12 @@ void restore_image_set(struct image *image, int32_t type, const char *name, cons
 bool restore_image_make(struct restore *restore, struct restore_draft *draft); /* After the cut. */
 struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const char *role);
 
-/* ---- restore_guards.c; both need `plan` ---- */
+/* ---- restore_guards.c; all need `plan` ---- */
 bool restore_guards_check(struct restore *restore);
 /* For the brokers that the plan leaves out, whose dynamic configs only `source` has. */
 bool restore_guards_check_dropped(struct restore *restore, const struct image *source);
+/* For the newest metadata checkpoints, if earlier ones are used in their place. */
+bool restore_guards_check_damaged(struct restore *restore, const struct checkpoint_set *set);
 
 /* ---- restore_plan.c ---- */
 /* Chooses the source and the cut, and only reads. Both are zero at first; free both in any case. */

@@ -1,5 +1,5 @@
 /*
- * restore_guards.c - does the node's file protect its listeners as the dynamic configs did? See restore.h.
+ * restore_guards.c - is the restored cluster as protected as the lost one was? See restore.h.
  *
  * The checks do not change the plan, so the nodes have the same metadata whichever of them skip them.
  */
@@ -7,6 +7,7 @@
 #include "broker/cluster/listener_plan.h"
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
+#include "broker/tier/encryption.h"
 
 #define FLAG "--allow-weaker-security"
 #define CLIENT_AUTH "ssl.client.auth"
@@ -197,4 +198,26 @@ bool restore_guards_check_dropped(struct restore *restore, const struct image *s
         }
     }
     return conclude(node);
+}
+
+/* Earlier releases restore a cluster with tiered topics alone and without a key, so that is only reported. */
+bool restore_guards_check_damaged(struct restore *restore, const struct checkpoint_set *set)
+{
+    struct import *node = &restore->node;
+    char time[TIME_TEXT];
+    bool is_guarded = restore->plan.has_backups || set->is_encrypted || encryption_key_of(&node->config);
+
+    for (size_t i = 0; is_guarded && i < set->damaged.count; i++)
+        if (text_ends_with(set->damaged.items[i], ".metadata"))
+            report(node, arena_printf(&node->arena,
+                                      "checkpoint %s is damaged, and the metadata of %s may have users and "
+                                      "ACLs that were removed since",
+                                      set->damaged.items[i],
+                                      restore_time_print(set->metadata->stamp.written_ms, time)));
+    if (node->findings.refusals.count == 0)
+        return true;
+
+    findings_refuse(&node->findings, "put an intact copy of it back; or add " FLAG
+                                     ", and check the users and ACLs before clients connect");
+    return false;
 }

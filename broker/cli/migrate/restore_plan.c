@@ -222,7 +222,8 @@ static bool make_plan(struct restore *restore)
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
-        good = restore_guards_check_dropped(restore, source.set.metadata->image) &&
+        good = restore_guards_check_damaged(restore, &source.set) &&
+               restore_guards_check_dropped(restore, source.set.metadata->image) &&
                restore_guards_check(restore);
     }
 
