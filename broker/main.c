@@ -177,8 +177,8 @@ const struct command commands[] = {
      "Download and check all that a restore would need, from the remote store that a node's\n"
      "      server.properties FILE names; exits with status 1 unless all of it was read and is intact"},
     {"restore", cli_restore,
-     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--allow-weaker-security] "
-     "[--override KEY=VALUE]...",
+     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--latest-cut] "
+     "[--allow-weaker-security] [--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
      "      while its directories are empty"},
     {"export", cli_export,

@@ -75,7 +75,7 @@ static bool is_promotion_due(const struct backup_work *work)
 static bool is_restart_over(const struct backup_work *work)
 {
     const struct backup_state *state = backup_state_of(work);
-    int64_t latest_ms = state->restarted_ms + (tier_segment_count(&state->base.segments) ? DAY_MS : 0);
+    int64_t latest_ms = state->restarted_ms + DAY_MS;
     int64_t replaced_ms = state->base.stored_ms < latest_ms ? state->base.stored_ms : latest_ms;
     return state->restarted_ms && delay_has_passed(work, later(replaced_ms, state->restarted_ms));
 }

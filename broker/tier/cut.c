@@ -261,7 +261,7 @@ static void note_topic(struct cut *cut, const struct topic *topic)
         cut->uncovered++;
         vec_push(&cut->notes, arena_printf(&cut->arena,
                                            "the uploads of %s-%d had not caught up in any checkpoint, so it "
-                                           "may lack older records, and its part of a transaction",
+                                           "may lack records, and its part of a transaction",
                                            topic->name, i)
                                   .data);
     }
@@ -354,19 +354,11 @@ static void name_limit(struct restore_point *point, enum cut_limit limit, const 
 /*
  * A restore goes back for a backup that has begun again, and for a long first upload once that has reached
  * its first sample. So the other partitions have to keep their bases. The wait is limited, as a backup may
- * begin again all the time. cut_backups.c has the limit for retention.
+ * begin again all the time.
  */
-static void hold_deletions(const struct cut *cut, const struct cut_partition *known, enum cut_limit limit,
-                           struct restore_point *point)
+static void hold_deletions(const struct cut *cut, struct restore_point *point)
 {
-    bool has_only_expired =
-        limit == LIMIT_NEW_BASE && !tier_segment_count(&known->entries.items[0].state->base.segments);
-    int64_t ms =
-        cut->cut_ms - (has_only_expired ? CUT_INTERVALS_RECENT * cut->stamp.interval_ms : HOLD_MS_MAX);
-
-    raise_to(&ms, 0);
-    if (ms < point->covered_ms)
-        point->covered_ms = ms;
+    point->covered_ms = cut->cut_ms > HOLD_MS_MAX ? cut->cut_ms - HOLD_MS_MAX : 0;
 }
 
 struct restore_point cut_restore_point(const struct cut *cut)
@@ -391,7 +383,7 @@ struct restore_point cut_restore_point(const struct cut *cut)
             enum cut_limit limit =
                 cut_reason_to_pass_over(cut, topic) ? LIMIT_CHECKPOINT : obstacle_of(cut, known);
             if (limit != LIMIT_CHECKPOINT)
-                hold_deletions(cut, known, limit, &point);
+                hold_deletions(cut, &point);
             if (limit == LIMIT_CHECKPOINT || point.limit == LIMIT_FIRST_UPLOAD)
                 continue;
             point.cut_ms = 0;

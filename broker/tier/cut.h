@@ -48,6 +48,7 @@ struct cut_partition { /* One that is tiered or backed up. */
     tier_runs runs;           /* All that is copied into its local log, one after another. */
     int64_t start, end;       /* Its offsets, without the abort markers that are appended. */
     int64_t lost_offset;      /* From here on its newest backup lacks an object; -1: it does not. */
+    bool has_moved_cut;       /* Its backup has begun again, and the cut has gone back to the one before. */
     bool is_doubtful;         /* No backup of it fits the cut, so it may not agree with other partitions. */
 };
 
@@ -56,13 +57,12 @@ struct cut {
     struct settings settings;      /* With the source's metadata. */
     struct checkpoint_stamp stamp; /* Of that metadata. */
     bool after_gaps;               /* See struct tier_cut. */
+    bool is_latest;                /* It does not go back for a backup that has begun again. */
 
     struct arena arena;
     struct map topics; /* Topic id -> struct cut_partition, one for each partition. */
     int64_t partition_count;
     struct tier_generations generations;
-    /* What the backups that deletions have overtaken do to the cut. */
-    enum { OVERTAKEN_MAY_MOVE_CUT, OVERTAKEN_MOVED_CUT, OVERTAKEN_IGNORED } overtaken;
 
     /* The result: */
     int64_t cut_ms;
@@ -81,7 +81,7 @@ struct cut {
 int64_t cut_margin_ms(int64_t interval_ms);
 bool image_is_uploaded(const struct image *image, const struct topic *topic); /* Tiered, or backed up. */
 
-/* The first four fields are set, and the others zero. The set and the metadata must outlive the cut. */
+/* The first five fields are set, and the others zero. The set and the metadata must outlive the cut. */
 void cut_choose_time(struct cut *cut);
 /* After that. Its cut_ms is 0 unless the checkpoints have a fitting backup of every partition. */
 struct restore_point cut_restore_point(const struct cut *cut);
@@ -109,6 +109,7 @@ const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *t
 bool cut_base_fits(const struct cut *cut, const struct backup_base *base, int64_t cut_ms);
 void cut_note_coverage(struct cut *cut); /* Adds the notes on what holds a cut back, or is left out of it. */
 void cut_take_closings(struct cut *cut);
+bool cut_takes_newer(const struct cut *cut); /* Segments that were uploaded after the checkpoints. */
 /* Appends the partition's tail to its runs. *is_whole: they then have all that its broker had. */
 NODISCARD enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, bool *is_whole);
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs);

@@ -20,7 +20,6 @@ struct choosing {
     struct tier_access *access;
     bool needs_indexes; /* Its batches are read by cut_group_offsets(). */
     bool is_closed;     /* All that was deleted before the shutdown stays deleted. */
-    bool is_overtaken;  /* See note_restart(). */
     VEC(struct lost_part) lost;
 };
 
@@ -87,7 +86,7 @@ static enum err plan_option(struct choosing *self, const struct backup_option *o
 
     enum err err = plan_list(self, list_from(option->base->segments, start), false, &known->base);
     if (!err)
-        err = plan_list(self, log, true, &known->segments);
+        err = plan_list(self, log, cut_takes_newer(self->cut), &known->segments);
 
     int64_t log_loss = first_loss(self, &known->segments);
     if (!err && log_loss >= log.head.end && log_loss != INT64_MAX)
@@ -141,42 +140,17 @@ static bool has_begun_again(const struct choosing *self)
     return !cut_base_fits(self->cut, &self->known->entries.items[0].state->base, self->cut->cut_ms);
 }
 
-/* A backup may begin again many times. If its base is ever empty, deletions have overtaken its uploads. */
-static void note_restart(struct choosing *self, const struct backup_base *base, int64_t cut_ms)
-{
-    if (has_begun_again(self) && !tier_segment_count(&base->segments) &&
-        !cut_base_fits(self->cut, base, cut_ms))
-        self->is_overtaken = true;
-}
-
-/*
- * A partition whose retention keeps overtaking its uploads has no backup that fits any recent cut. It must
- * not take the transactions of all others far back, or beyond the restore point. Its earlier objects do not
- * stay for long, so their absence is no reason to go further.
- */
-static int64_t earliest_when_overtaken_ms(const struct choosing *self)
-{
-    const struct cut *cut = self->cut;
-    if (cut->overtaken == OVERTAKEN_IGNORED || self->lost.count)
-        return cut->cut_ms;
-
-    int64_t ms = cut->running_cut_ms - CUT_INTERVALS_RECENT * cut->stamp.interval_ms;
-    int64_t point_ms = image_restore_point(cut->settings.image).cut_ms;
-    if (point_ms > ms && point_ms <= cut->cut_ms)
-        ms = point_ms;
-    return ms < cut->cut_ms ? ms : cut->cut_ms;
-}
-
 /* The brokers delete what only a cut before covered_ms needs, so only a lost object leads there. */
 static int64_t earliest_cut_ms(const struct choosing *self)
 {
-    if (self->is_overtaken)
-        return earliest_when_overtaken_ms(self);
-    if (self->lost.count || !has_begun_again(self))
+    const struct cut *cut = self->cut;
+    if (!has_begun_again(self))
         return 0;
+    if (cut->is_latest)
+        return cut->cut_ms;
 
-    int64_t covered_ms = image_restore_point(self->cut->settings.image).covered_ms;
-    return covered_ms <= self->cut->cut_ms ? covered_ms : 0;
+    int64_t covered_ms = image_restore_point(cut->settings.image).covered_ms;
+    return !self->lost.count && covered_ms <= cut->cut_ms ? covered_ms : 0;
 }
 
 static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *found)
@@ -189,7 +163,6 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         const struct backup_entry *entry = &known->entries.items[i];
         int64_t covered_ms = entry->covered_ms - cut_margin(self->cut);
         int64_t cut_ms = covered_ms < self->cut->cut_ms ? covered_ms : self->cut->cut_ms;
-        note_restart(self, &entry->state->base, cut_ms);
         if (cut_ms <= 0 || cut_ms < earliest_cut_ms(self))
             break;
 
@@ -202,12 +175,20 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
         err = try_entry(self, entry, cut_ms, found);
         if (*found && cut_ms < *whole_ms)
             *whole_ms = cut_ms;
-        if (*found && cut_ms < self->cut->cut_ms && self->is_overtaken)
-            self->cut->overtaken = OVERTAKEN_MOVED_CUT;
+        if (*found && cut_ms < self->cut->cut_ms && has_begun_again(self) && !self->lost.count)
+            known->has_moved_cut = true;
         if (*found && i > 0 && self->lost.count && known->end < backup_end(known->entries.items[0].state))
             known->lost_offset = self->lost.items[0].offset;
     }
     return err;
+}
+
+/* A checkpoint may also repeat earlier states of the same backup. */
+static bool is_newer(const struct backup_entry *entry, const struct backup_entry *other)
+{
+    if (entry->metadata_offset != other->metadata_offset)
+        return entry->metadata_offset > other->metadata_offset;
+    return entry->state->version > other->state->version;
 }
 
 /* Takes what is left of the newest state. With its older base, compaction has removed less. */
@@ -215,7 +196,7 @@ static enum err choose_newest(struct choosing *self, int64_t cut_ms)
 {
     const struct backup_entry *newest = &self->known->entries.items[0];
     for (size_t i = 1; i < self->known->entries.count; i++)
-        if (self->known->entries.items[i].metadata_offset > newest->metadata_offset)
+        if (is_newer(&self->known->entries.items[i], newest))
             newest = &self->known->entries.items[i];
 
     struct backup_option option = {newest->state, &newest->state->base, cut_ms};

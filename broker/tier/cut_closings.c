@@ -149,6 +149,16 @@ void cut_take_closings(struct cut *cut)
     cut->cut_ms = cut->closed_ms + cut_margin(cut) + 1;
 }
 
+/*
+ * After a shutdown they are from the next start. Its first transactions may be decided within the cut's
+ * margin, or have a producer whose commit the closing names, and would stay committed in only some
+ * partitions.
+ */
+bool cut_takes_newer(const struct cut *cut)
+{
+    return !cut->is_shut_down;
+}
+
 enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, bool *is_whole)
 {
     const struct checkpoint_tail *tail = known->tail;

@@ -82,10 +82,11 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
     struct tier_cut *segments = &known->segments;
 
     tier_cut_free(segments);
-    *segments = (struct tier_cut){
-        .cut_ms = cut->cut_ms,
-        .after_gaps = cut->after_gaps,
-        .survey = {.generations = cut->generations.ids, .generation_count = cut->generations.count}};
+    *segments =
+        (struct tier_cut){.cut_ms = cut->cut_ms,
+                          .after_gaps = cut->after_gaps,
+                          .survey = {.generations = cut->generations.ids,
+                                     .generation_count = cut_takes_newer(cut) ? cut->generations.count : 0}};
     if (!image_mirrored_topic(image, str_of(topic->name)).set) /* A promotion forgets producers. */
         segments->producers_kept_ms = broker_setting_int(&cut->settings, "producer.id.expiration.ms");
 
@@ -172,6 +173,15 @@ static void note_backup(struct cut *cut, const struct topic *topic, int32_t inde
                               "restored, which ends at offset %lld",
                               topic->name, index, (long long)known->lost_offset, (long long)known->end)
                      .data);
+    if (known->has_moved_cut)
+        vec_push(
+            &cut->notes,
+            arena_printf(&cut->arena,
+                         "the backup of %s-%d had begun again, so the cut is at its earlier backup. With "
+                         "--latest-cut, later transactions stay committed, and this partition may lack "
+                         "its part of them",
+                         topic->name, index)
+                .data);
     if (known->is_doubtful && known->covered_ms)
         vec_push(
             &cut->notes,
@@ -229,29 +239,10 @@ static enum err find_whole_cut(struct cut *cut, struct store *store, struct buf 
     return err;
 }
 
-static bool has_doubtful_backup(const struct cut *cut)
-{
-    const struct cut_partition *known;
-    const struct topic *topic;
-
-    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
-        for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
-            if (known->is_doubtful && known->covered_ms > known->untiered_ms)
-                return true;
-    return false;
-}
-
 enum err cut_plan(struct cut *cut, struct store *store, struct buf *why)
 {
     int64_t chosen_ms = cut->cut_ms;
     enum err err = find_whole_cut(cut, store, why);
-
-    /* Records that were deleted are worth the later transactions only if that makes all partitions agree. */
-    if (!err && cut->overtaken == OVERTAKEN_MOVED_CUT && has_doubtful_backup(cut)) {
-        cut->overtaken = OVERTAKEN_IGNORED;
-        cut->cut_ms = cut->running_cut_ms;
-        err = find_whole_cut(cut, store, why);
-    }
 
     if (!err)
         add_notes(cut, chosen_ms);

@@ -41,12 +41,6 @@ static void report_point(struct tiers *tiers)
         point.cut_ms = last.cut_ms;
     if (point.limit == LIMIT_NEW_BASE && point.covered_ms < point.cut_ms)
         point.covered_ms = point.cut_ms;
-
-    /* Objects may be gone by the last report, so a restore has to know of it: see cut_backups.c. */
-    int64_t passed_ms = last.covered_ms < cut.cut_ms ? last.covered_ms : cut.cut_ms;
-    if (point.limit != LIMIT_FIRST_UPLOAD && point.covered_ms < passed_ms)
-        point.covered_ms = passed_ms;
-
     point.examined_ms = survey->stamp.written_ms;
 
     survey->unreported.size = 0;

@@ -75,7 +75,7 @@ struct noted_log {
     VEC(size_t) open;                /* Those without a marker. */
     VEC(struct noted_start) starts;  /* The highest log start offset of any replica, whenever it rose. */
     struct map commits;              /* "GROUP TOPIC PARTITION" -> struct noted_commits */
-    int64_t overtaken_ms;            /* When its backup last began again without a base; 0: it never has. */
+    int64_t first_record_ms; /* Without a history: when a replica first had a committed record, or 0. */
 };
 
 struct backup_truth {

@@ -32,6 +32,9 @@ static bool follows_leader(const struct world *world, const struct topic *topic,
             (long long)state.base.clean_offset);
     else if (backup_has_next(&state) || state.restarted_ms)
         buf_printf(why, "%s-%d keeps an earlier base", topic->name, index);
+    else if (state.base.taken_ms + cut_margin_ms(world->plan.tier.upload_ms) >=
+             image_restore_point(brokers_image(world)).cut_ms)
+        buf_printf(why, "%s-%d has begun again since the restore point", topic->name, index);
     return !why->size;
 }
 

@@ -5,6 +5,7 @@
 #include "tests/sim/backup.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/store.h"
+#include "tests/sim/unclean.h"
 
 static void expect(const struct restoring *self, enum err err, const char *what, const struct buf *why)
 {
@@ -152,7 +153,15 @@ static void check_topics(const struct restoring *self)
     }
 }
 
-/* The point does not speak of topics that were switched or promoted since, or that deletions overtook. */
+static bool was_empty_at(const struct world *world, struct place place, int64_t ms)
+{
+    const struct noted_log *noted = backup_log_of(world, place);
+    if (unclean_is_at(world, place))
+        return noted->first_record_ms == 0 || noted->first_record_ms > ms;
+    return !noted->batches.count || noted->batches.items[0].at_ms > ms;
+}
+
+/* The point does not speak of topics that were switched or promoted since, or that had no records. */
 static void check_point(const struct restoring *self)
 {
     const struct world *world = self->world;
@@ -168,9 +177,9 @@ static void check_point(const struct restoring *self)
                    (long long)cut->cut_ms);
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
-            bool is_overtaken = backup_log_of(world, (struct place){topic->id, i})->overtaken_ms >= point_ms;
+            bool is_new = was_empty_at(world, (struct place){topic->id, i}, point_ms);
             bool has_joined_since = image_joined_cut_ms(cut->settings.image, str_of(topic->name)) >= point_ms;
-            if (known->is_doubtful && is_covered(known) && !is_overtaken && !has_joined_since)
+            if (known->is_doubtful && is_covered(known) && !is_new && !has_joined_since)
                 world_fail(world, "V9",
                            "the restore point is %lld, and %s-%d has no backup that fits the cut",
                            (long long)point_ms, topic->name, i);

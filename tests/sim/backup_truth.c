@@ -152,10 +152,14 @@ void backup_watch(const struct machine *machine, const struct partition *partiti
 {
     const struct world *world = machine->world;
     int64_t start = partition->log->start_offset;
-    if (!world->truth->backup || start == 0)
+    if (!world->truth->backup || (start == 0 && history))
         return;
 
     struct noted_log *noted = backup_log_of(world, (struct place){partition->topic_id, partition->index});
+    if (!history && !noted->first_record_ms && partition->isr.high_watermark > 0)
+        noted->first_record_ms = world_wall_ms(world);
+    if (start == 0)
+        return;
     if (noted->starts.count && start <= vec_last(&noted->starts).offset)
         return;
 
@@ -199,8 +203,6 @@ static void note_state(const struct world *world, const struct meta_record *reco
     struct place place = {topic->id, (int32_t)strtol(key, NULL, 10)};
     struct backup_state old = image_backup_state(image, record->config.name, place.index);
     bool restarts = next.base.taken_ms != old.base.taken_ms && next.base.taken_ms != old.next.taken_ms;
-    if (restarts && !tier_segment_count(&next.base.segments))
-        backup_log_of(world, place)->overtaken_ms = world_wall_ms(world);
 
     world_say(world, "%s-%s is backed up from %lld to %lld%s; base to %lld of %lld, next to %lld of %lld",
               topic->name, key, (long long)next.start, (long long)backup_end(&next), restarts ? ", anew" : "",

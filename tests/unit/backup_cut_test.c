@@ -201,14 +201,16 @@ Test(backup_cut, it_stays_if_the_brokers_may_have_deleted_the_objects_of_that_ti
     cr_expect(is_doubtful(RESTARTED));
 }
 
-/* The stored metadata does not have the restore point by which they have deleted them. */
-Test(backup_cut, it_stays_if_retention_has_overtaken_the_backup_in_between)
+Test(backup_cut, it_goes_back_however_often_deletions_have_overtaken_the_uploads)
 {
     set_point(POINT_MS);
-    add_entry(RESTARTED, (struct backup_state){.base = {.end = 1, .taken_ms = NOW_MS - 1}}, NOW_MS - 1);
-    plan(false);
-    cr_expect_eq(cut.cut_ms, NOW_MS);
-    cr_expect(is_doubtful(RESTARTED));
+    for (int64_t ms = BEFORE_RESTART_MS + 2; ms <= NOW_MS; ms += 2)
+        add_entry(RESTARTED,
+                  (struct backup_state){.version = ms + NOW_MS, .base = {.end = 1, .taken_ms = ms}}, ms);
+
+    plan(true);
+    cr_expect_eq(cut.cut_ms, BEFORE_RESTART_MS);
+    cr_expect(!is_doubtful(RESTARTED));
 }
 
 /* Once that upload has reached its first sample, a restore cuts at the time of the sample. */

@@ -68,7 +68,8 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
     *cut = (struct cut){.set = set,
                         .settings = {&restore->node.config, set->metadata->image, -1},
                         .stamp = set->metadata->stamp,
-                        .after_gaps = arg_flag(restore->node.args, "--after-gaps")};
+                        .after_gaps = arg_flag(restore->node.args, "--after-gaps"),
+                        .is_latest = arg_flag(restore->node.args, "--latest-cut")};
 
     restore_missing_checkpoints(&draft->findings, draft->source);
     cut_choose_time(cut);

@@ -152,7 +152,12 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
     }
 
     check_topics(findings, source->set.metadata->image, newest);
-    if (newest != source->set.metadata)
+
+    /* With a backup the metadata changes in every round, and brokers do not write at the same time. */
+    const struct checkpoint_stamp *stamp = &source->set.metadata->stamp;
+    bool is_usual = image_backup_since_ms(source->set.metadata->image) &&
+                    newest->stamp.confirmed_ms - stamp->confirmed_ms <= stamp->interval_ms / 2;
+    if (newest != source->set.metadata && !is_usual)
         findings_differ(findings, "the metadata is that of %s; later changes are missing from the store",
                         restore_time_print(source->set.metadata->stamp.written_ms, time));
 }

@@ -131,16 +131,33 @@ bool restore_source_is_wanted(const struct restore *restore, const char *cluster
     return (!given || is_spelled(given, cluster_id)) && (!from || strcmp(from, digits) == 0);
 }
 
-static int64_t remote_bytes(const struct image *image)
+static struct cut cut_of(const struct restore *restore, const struct restore_source *source)
 {
+    const struct tier_checkpoint *metadata = source->set.metadata;
+    return (struct cut){.set = &source->set,
+                        .settings = {&restore->node.config, metadata->image, -1},
+                        .stamp = metadata->stamp};
+}
+
+/* With the last uploads of a shutdown, which are in no metadata. */
+static int64_t remote_bytes(const struct restore *restore, const struct restore_source *source)
+{
+    const struct image *image = source->set.metadata->image;
+    struct cut cut = cut_of(restore, source);
     const struct topic *topic;
     int64_t bytes = 0;
+
+    cut_choose_time(&cut);
     for (size_t at = 0; map_next(&image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count && bytes < INT64_MAX / 2; i++) {
             struct tier_state state = image_tier_state(image, str_of(topic->name), i);
             struct backup_state backup = image_backup_state(image, str_of(topic->name), i);
+            const struct cut_partition *known = cut_partition_of(&cut, topic->id, i);
             bytes += tier_size(&state) + backup_size(&backup);
+            bytes += known && known->tail ? tier_size(&known->tail->segments) : 0;
         }
+
+    cut_free(&cut);
     return bytes;
 }
 
@@ -156,14 +173,11 @@ static int64_t restored_ms(const struct restore_source *source, const struct res
     return -1;
 }
 
-/* A restored cluster uploads the topics of a backup again. Until then it has less than its original. */
-static bool has_whole_backup(const struct restore *restore, const struct restore_source *source)
+/* Has its backup ever had all partitions, or all up to a shutdown? */
+static bool has_caught_up(const struct restore *restore, const struct restore_source *source)
 {
-    const struct tier_checkpoint *metadata = source->set.metadata;
-    struct cut cut = {.set = &source->set,
-                      .settings = {&restore->node.config, metadata->image, -1},
-                      .stamp = metadata->stamp};
-    if (!image_backup_since_ms(metadata->image))
+    struct cut cut = cut_of(restore, source);
+    if (image_restore_point(source->set.metadata->image).cut_ms)
         return true;
 
     cut_choose_time(&cut);
@@ -172,11 +186,20 @@ static bool has_whole_backup(const struct restore *restore, const struct restore
     return is_whole;
 }
 
+/* A restored cluster uploads the topics of a backup again. Until then it has less than its original. */
+static bool has_whole_backup(const struct restore *restore, const struct restore_source *source,
+                             const struct restore_source *original)
+{
+    if (image_backup_since_ms(source->set.metadata->image))
+        return has_caught_up(restore, source);
+    return !original->set.metadata || !image_backup_since_ms(original->set.metadata->image);
+}
+
 /* A restored cluster replaces an original that had stopped. An original replaces a copy that it outlived. */
 static bool replaces(const struct restore *restore, const struct restore_source *source,
                      const struct restore_source *other)
 {
-    return (restored_ms(source, other) >= other->set.newest_ms && has_whole_backup(restore, source)) ||
+    return (restored_ms(source, other) >= other->set.newest_ms && has_whole_backup(restore, source, other)) ||
            (restored_ms(other, source) >= 0 && source->set.newest_ms > other->set.newest_ms &&
             source->set.newest_ms - other->set.newest_ms > source->set.metadata->stamp.interval_ms);
 }
@@ -191,7 +214,7 @@ static bool check_key(struct restore *restore, const source_list *sources,
     for (const struct restore_source *other = sources->items; other < sources->items + sources->count;
          other++)
         if (other->set.metadata && restored_ms(other, source) >= source->set.newest_ms &&
-            has_whole_backup(restore, other))
+            has_whole_backup(restore, other, source))
             return true;
 
     restore_source_refuse_key(restore, source);
@@ -210,7 +233,7 @@ static bool is_candidate(const struct restore *restore, const source_list *sourc
 {
     if (!source->set.metadata)
         return false;
-    bool is_empty = remote_bytes(source->set.metadata->image) == 0;
+    bool is_empty = remote_bytes(restore, source) == 0;
     for (const struct restore_source *other = sources->items; other < sources->items + sources->count;
          other++) {
         if (other == source || !other->set.metadata)
@@ -218,10 +241,38 @@ static bool is_candidate(const struct restore *restore, const source_list *sourc
         if (replaces(restore, other, source))
             return false;
         /* As one that was started on empty directories by mistake. */
-        if (is_empty && restored_ms(source, other) < 0 && remote_bytes(other->set.metadata->image) > 0)
+        if (is_empty && restored_ms(source, other) < 0 && remote_bytes(restore, other) > 0)
             return false;
     }
     return true;
+}
+
+/* What an operator has to know to choose. Without it, the newest or the largest may look best. */
+static const char *describe_standing(struct restore *restore, const source_list *sources,
+                                     const struct restore_source *source)
+{
+    const struct restore_source *end = sources->items + sources->count;
+    const struct restore_source *lacked = NULL;
+
+    for (const struct restore_source *other = sources->items; other < end; other++) {
+        if (other == source || !other->set.metadata)
+            continue;
+        if (replaces(restore, other, source))
+            return arena_printf(&restore->node.arena, "; replaced by %016llx",
+                                (unsigned long long)other->generation)
+                .data;
+        if (restored_ms(source, other) >= 0 && !has_whole_backup(restore, source, other) &&
+            (!lacked || other->set.newest_ms > lacked->set.newest_ms))
+            lacked = other;
+    }
+
+    if (!lacked)
+        return "";
+    return arena_printf(
+               &restore->node.arena,
+               "; INCOMPLETE: restored from %016llx, and its own backup had not caught up or was off",
+               (unsigned long long)lacked->generation)
+        .data;
 }
 
 static void refuse_choice(struct restore *restore, const source_list *sources, size_t candidates)
@@ -244,12 +295,11 @@ static void refuse_choice(struct restore *restore, const source_list *sources, s
     for (size_t i = 0; i < sources->count; i++) {
         const struct restore_source *source = &sources->items[i];
         if (source->set.metadata)
-            findings_refuse(findings,
-                            "  --from %016llx: cluster %s, %zu topics, %lld remote bytes, last checkpoint %s",
-                            (unsigned long long)source->generation, source->cluster,
-                            source->set.metadata->image->topics.count,
-                            (long long)remote_bytes(source->set.metadata->image),
-                            restore_time_print(source->set.newest_ms, time));
+            findings_refuse(
+                findings, "  --from %016llx: cluster %s, %zu topics, %lld remote bytes, last checkpoint %s%s",
+                (unsigned long long)source->generation, source->cluster,
+                source->set.metadata->image->topics.count, (long long)remote_bytes(restore, source),
+                restore_time_print(source->set.newest_ms, time), describe_standing(restore, sources, source));
     }
 }
 
