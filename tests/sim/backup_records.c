@@ -192,11 +192,10 @@ static bool is_same_batch(const struct record_batch *a, const struct record_batc
            a->producer_id == b->producer_id && (is_compacted || a->crc == b->crc);
 }
 
-/* An unclean election may bring back records that an earlier leader has deleted, also from the backup. */
+/* An unclean election or a crash may bring back records that a leader has deleted, also from the backup. */
 static int64_t first_due_offset(const struct restored_log *log, const struct plog *local)
 {
-    bool may_have_returned = unclean_is_at(log->restoring->world, log->place) && log->noted->starts.count;
-    int64_t deleted = may_have_returned ? vec_last(&log->noted->starts).offset : 0;
+    int64_t deleted = log->noted->starts.count ? vec_last(&log->noted->starts).offset : 0;
 
     return log->start > local->start_offset && log->start <= deleted ? log->start : local->start_offset;
 }
