@@ -115,29 +115,39 @@ static bool keep_if_early(void *context, const struct store_object *object)
     return true;
 }
 
-/* The objects with records that an unclean election has lost stay for the operator. */
-static void add_lost_records(const struct world *world, struct map *keys)
+/* The objects with records that the partition has lost stay for the operator. */
+static void add_lost_records(const struct world *world, struct place place, struct map *keys)
 {
     const struct image *image = brokers_image(world);
+    const struct topic *topic = image_topic_by_id(image, place.topic_id);
     struct store *store = store_direct(world);
-    struct keeping keeping = {keys, image_backup_state(image, STR(UNCLEAN_TOPIC), 0).kept_epoch};
     char prefix[STORE_KEY_MAX];
+    if (!topic)
+        return;
+
+    struct keeping keeping = {keys, image_backup_state(image, str_of(topic->name), place.index).kept_epoch};
+    struct tier_place in_store = place_in_store(world, place);
     if (!keeping.kept_epoch)
         return;
 
-    struct tier_place place = place_in_store(world, world->truth->unclean->place);
-    tier_prefix(&place, image_tier_generations(image).ids[0], prefix);
+    tier_prefix(&in_store, image_tier_generations(image).ids[0], prefix);
     enum err err = store->ops->list(store, prefix, "", keep_if_early, &keeping, &(struct buf){0});
     verify(!err);
 }
 
+/* Records are lost only by an unclean election, or by the source of a mirror. */
 void backup_add_kept_keys(const struct world *world, struct map *keys)
 {
+    const struct history *history;
     if (!world->truth->backup)
         return;
 
     add_listed_keys(world, NULL, keys);
-    add_lost_records(world, keys);
+    if (world->truth->unclean)
+        add_lost_records(world, world->truth->unclean->place, keys);
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (history->mirrored)
+            add_lost_records(world, history->place, keys);
 }
 
 /* Unlike the object of a failed upload, one that was listed cannot arrive after its leader's sweep. */
