@@ -193,7 +193,10 @@ static void explain_limit(const struct judging *self)
                                 "wait for the upload; if it does not end, check the leader's log, open "
                                 "transactions and remote.log.manager.copy.max.bytes.per.second"},
         [LIMIT_NEW_BASE] = {"has begun its backup again, and the other partitions have not passed that time",
-                            "wait for the next uploads; the leader's log says why the backup began again"}};
+                            "wait for the next uploads; the leader's log says why the backup began again. If "
+                            "it keeps doing so, "
+                            "raise the topic's retention or remote.log.manager.copy.max.bytes.per.second, or "
+                            "set remote.backup.enable=false on the topic"}};
     struct backup_status *status = self->status;
     const struct describe_node_response_backup *facts = status->facts;
 

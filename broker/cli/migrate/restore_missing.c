@@ -158,6 +158,8 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
     bool is_usual = image_backup_since_ms(source->set.metadata->image) &&
                     newest->stamp.confirmed_ms - stamp->confirmed_ms <= stamp->interval_ms / 2;
     if (newest != source->set.metadata && !is_usual)
-        findings_differ(findings, "the metadata is that of %s; later changes are missing from the store",
-                        restore_time_print(source->set.metadata->stamp.written_ms, time));
+        findings_differ(
+            findings,
+            "the metadata, with its users and ACLs, is that of %s; later changes are missing from the store",
+            restore_time_print(source->set.metadata->stamp.written_ms, time));
 }
