@@ -4,6 +4,7 @@
 #include "tests/sim/brokers.h"
 
 enum { STEP_US = 200000, APART_US = 5000, WRITING_US = 1500000, PATIENCE_US = 120000000 };
+enum { SEGMENT_BYTES_MIN = 1000, LAST_PROGRESS_MS = 1000 };
 
 /* Has the base caught up with the compaction and the deletions of the leader's log? */
 static bool follows_leader(const struct world *world, const struct topic *topic, int32_t index,
@@ -113,22 +114,36 @@ static bool lacks_claim(const struct machine *machine)
            node->tiers.fence.view.match == CLAIM_UNKNOWN;
 }
 
-/* Returns whether all brokers that have ended meanwhile could use the store in the end. */
+/* With the smallest segments, steady uploads may take longer than remote.backup.shutdown.timeout.ms. */
+static bool lacks_time(const struct machine *machine)
+{
+    const struct node *node = broker_node(machine);
+    if (!node || machine->world->plan.tier.segment_bytes > SEGMENT_BYTES_MIN)
+        return false;
+
+    const struct closing *closing = &node->tiers.closing;
+    int64_t timeout_ms = broker_setting_int(&node->view.settings, "remote.backup.shutdown.timeout.ms");
+    return closing->phase == CLOSING_DONE &&
+           !(list_empty(&closing->waiting) && list_empty(&closing->running)) &&
+           closing->progress_ms - closing->begun_ms >= timeout_ms - LAST_PROGRESS_MS;
+}
+
+/* Returns whether all brokers that have ended meanwhile had the claim and the time for their last uploads. */
 static bool await_stop(struct world *world, const struct machine *machine)
 {
-    bool have_claim = true;
+    bool could_upload = true;
     for (int64_t until_us = world->now_us + PATIENCE_US; machine->process;) {
         if (world->now_us > until_us)
             world_fail(world, "P15", "%s does not end its controlled shutdown", machine->host);
 
         bool lacked[MACHINES_MAX + 1] = {false};
         for (int i = 1; i <= world->plan.nodes; i++)
-            lacked[i] = lacks_claim(&world->machines[i]);
+            lacked[i] = lacks_claim(&world->machines[i]) || lacks_time(&world->machines[i]);
         world_run(world, world->now_us + STEP_US / 10);
         for (int i = 1; i <= world->plan.nodes; i++)
-            have_claim &= !lacked[i] || world->machines[i].process;
+            could_upload &= !lacked[i] || world->machines[i].process;
     }
-    return have_claim;
+    return could_upload;
 }
 
 /* The clients go on meanwhile. Returns what await_stop() does. */
@@ -137,7 +152,7 @@ static bool stop_all(struct world *world, struct prng *prng)
     int nodes = world->plan.nodes;
     int first = (int)prng_below(prng, (uint64_t)nodes);
     bool is_at_once = prng_below(prng, 2);
-    bool have_claim = true;
+    bool could_upload = true;
     world_say(world, "--- all nodes are shut down %s", is_at_once ? "at once" : "one after another");
 
     for (int i = 0; i < nodes; i++) {
@@ -147,21 +162,21 @@ static bool stop_all(struct world *world, struct prng *prng)
         if (is_at_once)
             world_run(world, world->now_us + (int64_t)prng_below(prng, APART_US));
         else
-            have_claim &= await_stop(world, machine);
+            could_upload &= await_stop(world, machine);
     }
 
     for (int i = 1; i <= nodes; i++)
-        have_claim &= await_stop(world, &world->machines[i]);
-    return have_claim;
+        could_upload &= await_stop(world, &world->machines[i]);
+    return could_upload;
 }
 
 static void shut_down(struct world *world, struct prng *prng)
 {
     world->quiet = false;
     world_run(world, world->now_us + (int64_t)prng_below(prng, WRITING_US));
-    bool have_claim = stop_all(world, prng);
+    bool could_upload = stop_all(world, prng);
     world->quiet = true;
-    backup_restore(world, have_claim ? RESTORE_SHUT_DOWN : RESTORE_ANY);
+    backup_restore(world, could_upload ? RESTORE_SHUT_DOWN : RESTORE_ANY);
 
     for (int i = 1; i <= world->plan.nodes; i++) {
         world->machines[i].stays_down = false;
