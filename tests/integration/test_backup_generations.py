@@ -63,9 +63,9 @@ def test_deletions_that_overtake_the_uploads_leave_the_restore_point_whole(clust
 def test_a_restored_cluster_without_a_backup_does_not_replace_its_source(clusters, tmp_path):
     cluster, first = restored_cluster(clusters, tmp_path, **{"remote.backup.enable": "false"})
     wait_for(lambda: "the backup to the remote store ends" in cluster.nodes[1].log(), "the end of the backup")
-    written = len(checkpoints(tmp_path, "metadata", first["generation"]))
+    earlier = set(checkpoints(tmp_path, "metadata", first["generation"]))
     cluster.create("later")
-    wait_for(lambda: len(checkpoints(tmp_path, "metadata", first["generation"])) > written + 1, "checkpoints")
+    wait_for(lambda: len(set(checkpoints(tmp_path, "metadata", first["generation"])) - earlier) > 1, "checkpoints")
     lose(cluster)
     cluster.settings["remote.backup.enable"] = "true"
 
