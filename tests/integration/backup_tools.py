@@ -4,12 +4,13 @@ import contextlib
 import json
 import pathlib
 import re
+import subprocess
 import threading
 import time
 
 import confluent_kafka
 from clients import Writer, lines_of
-from cluster import GUARD_S, wait_for
+from cluster import CAIRN, GUARD_S, wait_for
 from confluent_kafka import TopicPartition
 from test_restore import lose, offsets_of, restore, run, settings
 from mirror_tools import ask_leader
@@ -69,10 +70,14 @@ def start_of(cluster, topic):
     return answer["offset"]
 
 
-def delete_records(cluster, topic, offset):
+def deletion_arguments(cluster, topic, offset):
     path = pathlib.Path(cluster.directory, "offsets.json")
     path.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": offset}]}))
-    return cluster.run("kafka-delete-records", "--offset-json-file", path)
+    return ["kafka-delete-records", "--offset-json-file", path]
+
+
+def delete_records(cluster, topic, offset):
+    return cluster.run(*deletion_arguments(cluster, topic, offset))
 
 
 def topic_id(cluster, topic):
@@ -105,6 +110,7 @@ class Counter(threading.Thread):
         super().__init__(daemon=True)
         self.cluster, self.inputs, self.done, self.lost = cluster, inputs, 0, False
         self.expects_outage = False  # An error then ends it.
+        self.deletion, self.deletion_lock = None, threading.Lock()
         cluster.create("input")
         cluster.create("counts", 3, **COMPACTED)
         produce(cluster, "input", [(None, str(number)) for number in range(inputs)])
@@ -136,15 +142,35 @@ class Counter(threading.Thread):
             self.patiently(self.producer.abort_transaction if aborts else self.producer.commit_transaction)
 
             self.done += not aborts and not self.lost
-            if attempt % 20 == 0 and not self.lost and not self.expects_outage:
-                delete_records(self.cluster, "input", self.done)
+            if attempt % 20 == 0 and not self.expects_outage:
+                self.delete_input()
+
+    def delete_input(self):
+        with self.deletion_lock:
+            if self.lost:
+                return
+            self.deletion = subprocess.Popen([CAIRN, *deletion_arguments(self.cluster, "input", self.done),
+                                              "--bootstrap-server", self.cluster.bootstrap], stdout=subprocess.DEVNULL)
+
+        self.deletion.wait()
 
     def stop(self):
-        self.lost = True
-        self.join(GUARD_S)
+        """Kills a running deletion, which would retry on the restored cluster with an offset from after the cut.
+
+        It does not wait for the thread, as librdkafka may ignore a call's timeout while no broker runs.
+        """
+        with self.deletion_lock:
+            self.lost = True
+
+        if self.deletion:
+            self.deletion.kill()
+            self.deletion.wait()
 
     def check_restored(self):
         """The counts are exactly those of the input before the group's offset, and the rest is there. Returns the offset."""
+        if self.is_alive():
+            self.join(GUARD_S)
+
         offset, = offsets_of(self.cluster, "counter", ("input", 0))
         counts = {}
         for line in lines_of(self.cluster, "counts", "%k %s", isolation_level="read_committed", fetch_wait_max_ms=10):

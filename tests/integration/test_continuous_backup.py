@@ -62,11 +62,10 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, nodes):
     done = counter.done
     wait_for_backup(cluster)
     wait_for(lambda: re.search("compacted a partition.*topic=counts", cluster.nodes[1].log()), "compaction")
-    counter.lost = True
+    counter.stop()
 
     report = lose_and_restore(cluster)
 
-    counter.stop()
     assert notes_of(report) == []
     assert done <= counter.check_restored() <= counter.done + 1
 
