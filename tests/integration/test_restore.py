@@ -254,6 +254,7 @@ def test_deleted_segments_and_damaged_checkpoints(single, tmp_path):
     done = run(node)
     assert done.returncode == 0 and " s ago" in done.stdout and "events-0 begins at offset 1 instead of 0" in done.stdout
     assert all(os.path.relpath(path, tmp_path) + " is damaged" in done.stdout for path in newest)
+    assert done.stdout.index("Stop all clients") < done.stdout.index("Start the node")
     assert values_of(single.start(), "events") in (["two"], ["two", "three"])
 
 

@@ -175,6 +175,8 @@ static void print_text(const struct restore *restore, const struct totals *total
         "Restored as generation %016llx: downloaded %s of %lld partitions, and wrote %lld abort markers.\n",
         (unsigned long long)plan->generation, size_print(restore->tail_bytes, size),
         (long long)restore->tail_count, (long long)restore->aborted);
+    printf("Stop all clients of the lost cluster before a node starts: with their later offsets they could "
+           "skip or delete restored records.\n");
     printf("%s with:\n  cairn server %s\n",
            image->brokers.count > 1 || plan->metadata.voter_count > 1
                ? "Run the same command on the other nodes, and start each"
