@@ -4,6 +4,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import time
 
 import pytest
 from backup_tools import (COMPACTED, Counter, backup_settings, delete_records, holding, lose_and_restore, notes_of, produce,
@@ -54,8 +55,10 @@ def test_all_topics_come_back_at_their_offsets(clusters, tmp_path):
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
-def test_exactly_once_holds_across_a_restore(clusters, tmp_path, nodes):
-    cluster = clusters(nodes, **backup_settings(tmp_path, 600, remote_backup_delete_delay_ms=0, offsets_topic_segment_bytes=4096))
+def test_exactly_once_holds_across_a_restore(clusters, tmp_path, time_limit, nodes):
+    interval_ms = 600
+    cluster = clusters(nodes, **backup_settings(tmp_path, interval_ms, remote_backup_delete_delay_ms=0,
+                                                offsets_topic_segment_bytes=4096))
     counter = Counter(cluster)
     counter.start()
     wait_for(lambda: counter.done > 100, "transactions")
@@ -63,11 +66,13 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, nodes):
     wait_for_backup(cluster)
     wait_for(lambda: re.search("compacted a partition.*topic=counts", cluster.nodes[1].log()), "compaction")
     counter.stop()
+    lost_at = time.time()
 
     report = lose_and_restore(cluster)
 
     assert notes_of(report) == []
     assert done <= counter.check_restored() <= counter.done + 1
+    time_limit("age of a backup's cut", lost_at - report["cut_ms"] / 1000, 2 * interval_ms / 1000)
 
 
 def test_a_deleted_key_leaves_the_store(clusters, tmp_path):
