@@ -6,6 +6,7 @@
  *     cut_backups.c   the same for a partition with a backup
  *     cut_closings.c  the last uploads of a cluster that was shut down
  *     cut_offsets.c   the group offsets in the backup of __consumer_offsets
+ *     cut_shares.c    share groups' start offsets, by the checkpoints
  *
  * THE CUT is the earliest time that any partition is covered until (coverage.h), less a margin, as the
  * markers' times are by the coordinator's clock. storage/tier_cut.h applies it. A backup's base and log start

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/levels.h"
 #include "broker/share/ledger.h"
+#include "broker/tier/cut_shares.h"
 
 #include <stdlib.h>
 
@@ -10,72 +11,17 @@ enum { GROUP_EPOCH = 1 }; /* Of the restored groups and of their states. */
 
 /* ---- the choice ---- */
 
-struct shares_version { /* One partition of __share_group_state in one checkpoint. */
-    const struct checkpoint_groups *shares;
-    int64_t written_ms;
+struct choosing {
+    struct restore_draft *draft;
+    struct cut_shares shares;
+    struct map taken; /* The ids of the restored consumer groups. */
+    struct map noted; /* The ids of the share groups that have a note on an estimated start offset. */
 };
 
-typedef VEC(struct shares_version) version_list;
-
-static int compare_versions(const void *a, const void *b)
+static void add_offsets(struct choosing *self, const struct checkpoint_groups *newest,
+                        struct checkpoint_groups *out)
 {
-    const struct shares_version *first = a;
-    const struct shares_version *second = b;
-    if (first->shares->leader_epoch != second->shares->leader_epoch)
-        return first->shares->leader_epoch > second->shares->leader_epoch ? -1 : 1;
-    return (first->written_ms < second->written_ms) - (first->written_ms > second->written_ms);
-}
-
-/* The newest first. */
-static version_list list_versions(const struct checkpoint_set *set, int32_t index)
-{
-    version_list versions = {0};
-
-    for (size_t c = 0; c < set->checkpoints.count; c++) {
-        const struct tier_checkpoint *state = &set->checkpoints.items[c].content;
-        for (size_t i = 0; i < state->shares.count; i++)
-            if (state->shares.items[i].index == index)
-                vec_push(&versions,
-                         ((struct shares_version){&state->shares.items[i], state->stamp.written_ms}));
-    }
-
-    if (versions.count)
-        qsort(versions.items, versions.count, sizeof *versions.items, compare_versions);
-    return versions;
-}
-
-static size_t key_of(const struct checkpoint_offset *offset, uint8_t key[SHARE_KEY_MAX])
-{
-    return share_map_key((struct share_id){offset->group, offset->topic_id, offset->index}, key);
-}
-
-/*
- * Each start offset becomes the lowest since the last checkpoint before the cut, so a group that began or was
- * reset after the cut skips nothing either. A negative one means that the group had not read yet.
- */
-static void lower_to_cut(const version_list *versions, int64_t cut_ms, struct checkpoint_groups *out)
-{
-    uint8_t key[SHARE_KEY_MAX];
-    struct map chosen = {0};
-    for (size_t i = 0; i < out->offsets.count; i++)
-        map_put(&chosen, key, key_of(&out->offsets.items[i], key), &out->offsets.items[i]);
-
-    for (size_t v = 1; v < versions->count && versions->items[v - 1].written_ms >= cut_ms; v++) {
-        const struct checkpoint_groups *earlier = versions->items[v].shares;
-        for (size_t i = 0; i < earlier->offsets.count; i++) {
-            int64_t start = earlier->offsets.items[i].offset;
-            struct checkpoint_offset *offset = map_get(&chosen, key, key_of(&earlier->offsets.items[i], key));
-            if (offset && start >= 0 && start < offset->offset)
-                offset->offset = start;
-        }
-    }
-    map_free(&chosen);
-}
-
-/* `taken` has the ids of the restored consumer groups. */
-static void add_offsets(struct restore_draft *draft, const struct checkpoint_groups *newest,
-                        const struct map *taken, struct checkpoint_groups *out)
-{
+    struct restore_draft *draft = self->draft;
     const struct image *image = draft->cut.settings.image;
 
     for (size_t i = 0; i < newest->offsets.count; i++) {
@@ -83,16 +29,23 @@ static void add_offsets(struct restore_draft *draft, const struct checkpoint_gro
         const struct topic *topic = image_topic_by_id(image, offset.topic_id);
         if (!topic_partition(topic, offset.index))
             continue;
-        if (map_get_str(taken, offset.group)) {
+        if (map_get_str(&self->taken, offset.group)) {
             findings_differ(&draft->findings,
                             "share group %.*s has no start offset in %s-%d, as a consumer group had its id",
                             STR_ARG(offset.group), topic->name, offset.index);
             continue;
         }
 
-        const struct cut_partition *known = cut_partition_of(&draft->cut, offset.topic_id, offset.index);
-        int64_t end = known ? known->end : 0;
-        offset.offset = offset.offset < end ? offset.offset : end;
+        struct cut_share_start start = cut_shares_start(&self->shares, &offset);
+        if (start.is_estimate && !map_put_str(&self->noted, offset.group, self))
+            findings_differ(
+                &draft->findings,
+                "share group %.*s has partitions without a start offset from before the cut, such as "
+                "%s-%d, and may get older records there than it has read. Check its offsets with "
+                "kafka-share-groups before its consumers start",
+                STR_ARG(offset.group), topic->name, offset.index);
+
+        offset.offset = start.offset;
         vec_push(&out->offsets, offset);
     }
 }
@@ -125,23 +78,25 @@ void restore_shares_choose(struct restore_draft *draft)
     if (!states || !groups || !groups->partition_count)
         return;
 
-    struct map taken = list_consumer_groups(locals);
+    struct choosing self = {.draft = draft, .taken = list_consumer_groups(locals)};
+    cut_shares_init(&self.shares, &draft->cut, states->partition_count);
     for (int32_t index = 0; index < states->partition_count; index++) {
-        version_list versions = list_versions(&draft->source->set, index);
+        const struct checkpoint_groups *newest = self.shares.newest[index];
         struct checkpoint_groups out = {.index = index};
-        lacking += !versions.count;
-        if (versions.count)
-            add_offsets(draft, versions.items[0].shares, &taken, &out);
-        lower_to_cut(&versions, draft->plan.cut_ms, &out);
+        lacking += !newest;
+        if (newest)
+            add_offsets(&self, newest, &out);
 
         for (size_t i = 0; i < out.offsets.count; i++)
             add_coordinator(locals,
                             coordinator_partition(out.offsets.items[i].group, groups->partition_count));
         if (out.offsets.count)
             vec_push(&locals->shares, out);
-        vec_free(&versions);
     }
-    map_free(&taken);
+
+    cut_shares_free(&self.shares);
+    map_free(&self.taken);
+    map_free(&self.noted);
 
     if (image_feature(image, CAIRN_FEATURE) < CAIRN_BACKUP)
         findings_differ(&draft->findings, "share groups are not restored: that needs cairn.version %d",
