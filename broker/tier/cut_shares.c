@@ -13,7 +13,7 @@ struct shares_version { /* One partition of __share_group_state in one checkpoin
 
 typedef VEC(struct shares_version) version_list;
 
-struct share_history { /* Of one group in one partition, since the last checkpoint before the cut. */
+struct share_history { /* Of one group in one partition, since the checkpoint that stands for the cut. */
     int64_t lowest;
     bool was_listed;  /* That checkpoint has it. */
     bool had_read;    /* That checkpoint has a start offset for it. */
@@ -65,7 +65,7 @@ static version_list list_versions(const struct checkpoint_set *set, int32_t inde
     return versions;
 }
 
-static void take_version(struct cut_shares *self, const struct shares_version *version, bool is_before_cut)
+static void take_version(struct cut_shares *self, const struct shares_version *version, bool stands_for_cut)
 {
     const struct cut *cut = self->cut;
     bool has_configs = version->stamp->metadata_offset <= cut->stamp.metadata_offset ||
@@ -82,54 +82,72 @@ static void take_version(struct cut_shares *self, const struct shares_version *v
             map_put(&self->histories, key, size, history);
         }
 
-        history->was_listed |= is_before_cut;
+        history->was_listed |= stands_for_cut;
         if (offset->offset < 0)
             continue;
 
         lower_to(&history->lowest, offset->offset);
-        history->had_read |= is_before_cut;
+        history->had_read |= stands_for_cut;
         history->has_configs |= has_configs;
     }
 }
 
 /*
- * The earliest among the brokers' last states before the cut, or 0 if a broker has none. States from before
- * the backup do not count, as they may have been written without share groups.
+ * The time of the broker's last state before the cut; 0: it has none that counts. Those from before the
+ * backup may have been written without share groups, and those of its first two rounds before its
+ * coordinators loaded.
  */
+static int64_t last_state_ms(const struct cut *cut, int32_t broker_id)
+{
+    int64_t since_ms = image_backup_since_ms(cut->settings.image);
+    int64_t first_ms = INT64_MAX;
+    int64_t last_ms = 0;
+
+    for (size_t i = 0; i < cut->set->checkpoints.count; i++) {
+        const struct loaded_checkpoint *loaded = &cut->set->checkpoints.items[i];
+        if (loaded->name.broker_id != broker_id || loaded->content.kind != CHECKPOINT_STATE)
+            continue;
+
+        lower_to(&first_ms, loaded->content.stamp.written_ms);
+        if (!last_ms && loaded->content.stamp.written_ms < cut->cut_ms)
+            last_ms = current_until(&loaded->content.stamp);
+    }
+
+    bool counts = since_ms && last_ms > since_ms && last_ms - first_ms >= cut->stamp.interval_ms / 2;
+    return counts ? last_ms : 0;
+}
+
 static int64_t earliest_last_state_ms(const struct cut *cut)
 {
-    const struct checkpoint_set *set = cut->set;
-    int64_t since_ms = image_backup_since_ms(cut->settings.image);
     int64_t earliest_ms = cut->cut_ms;
 
-    for (size_t w = 0; w < set->writers.count; w++) {
-        int64_t last_ms = 0;
-        for (size_t c = 0; c < set->checkpoints.count && !last_ms; c++) {
-            const struct loaded_checkpoint *loaded = &set->checkpoints.items[c];
-            if (loaded->name.broker_id == set->writers.items[w] && loaded->content.kind == CHECKPOINT_STATE &&
-                loaded->content.stamp.written_ms < cut->cut_ms)
-                last_ms = current_until(&loaded->content.stamp);
-        }
-        lower_to(&earliest_ms, last_ms);
-    }
-    return since_ms && earliest_ms > since_ms ? earliest_ms : 0;
+    for (size_t i = 0; i < cut->set->writers.count; i++)
+        lower_to(&earliest_ms, last_state_ms(cut, cut->set->writers.items[i]));
+    return earliest_ms;
 }
 
 static void take_state_partition(struct cut_shares *self, int32_t index)
 {
-    version_list versions = list_versions(self->cut->set, index);
-    const struct checkpoint_stamp *before_cut = NULL;
+    const struct cut *cut = self->cut;
+    version_list versions = list_versions(cut->set, index);
+    size_t last = 0;
     if (!versions.count)
         return;
 
-    for (size_t i = 0; i < versions.count && !before_cut; i++) {
-        if (versions.items[i].stamp->written_ms < self->cut->cut_ms)
-            before_cut = versions.items[i].stamp;
-        take_version(self, &versions.items[i], before_cut != NULL);
-    }
+    while (last + 1 < versions.count && versions.items[last].stamp->written_ms >= cut->cut_ms)
+        last++;
 
+    /* If every broker has a state from before the cut, and none has this partition, it is new. */
+    const struct shares_version *oldest = &versions.items[last];
+    bool is_late = oldest->stamp->written_ms >= cut->cut_ms;
+    int64_t absent_ms = is_late ? earliest_last_state_ms(cut) : 0;
+    for (size_t i = 0; i <= last; i++)
+        take_version(self, &versions.items[i], i == last && !absent_ms);
+
+    if (is_late && !absent_ms && oldest->shares->offsets.count && oldest->stamp->written_ms > self->late_ms)
+        self->late_ms = oldest->stamp->written_ms;
+    lower_to(&self->unread_ms, absent_ms ? absent_ms : current_until(oldest->stamp));
     self->newest[index] = versions.items[0].shares;
-    lower_to(&self->unread_ms, before_cut ? current_until(before_cut) : earliest_last_state_ms(self->cut));
     vec_free(&versions);
 }
 

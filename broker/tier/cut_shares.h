@@ -5,6 +5,9 @@
  * since the last checkpoint before the cut. If the group had not read the partition by that checkpoint, no
  * checkpoint tells where it began, and it gets the lowest offset at which it can have begun.
  *
+ * A backup's first cuts may be earlier than all checkpoints with share groups. The oldest of those then
+ * stands for the cut.
+ *
  * PURE.
  */
 #ifndef BROKER_TIER_CUT_SHARES_H
@@ -19,6 +22,7 @@ struct cut_shares {
     struct map histories;                    /* share_map_key() -> struct share_history */
     int64_t unread_ms;   /* Groups without a start offset from before the cut had not read by this time. */
     struct map uploaded; /* Topic id and partition -> int64_t, how far it was uploaded at that time. */
+    int64_t late_ms;     /* The time of the latest checkpoint that stands for an earlier cut; 0: none does. */
 };
 
 struct cut_share_start {

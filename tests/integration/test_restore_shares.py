@@ -100,7 +100,8 @@ def test_a_group_that_first_reads_after_the_cut_skips_nothing(clusters, tmp_path
         set_group(cluster, group, share_auto_offset_reset=reset)
     if not is_first_group:
         accept(cluster, "jobs", 4, "old")
-    wait_for_backup(cluster)
+    first_cut_ms = wait_for_backup(cluster)["cut_ms"]
+    wait_for(lambda: wait_for_backup(cluster)["cut_ms"] > first_cut_ms + 1000, "an interval of checkpoints")
     wait_for_backup(cluster)
 
     hold_cut(cluster)
@@ -155,3 +156,23 @@ def test_a_controlled_shutdown_keeps_the_last_start_offsets(clusters, tmp_path, 
         restore(node)
 
     assert start_offsets(cluster.start()) == {"jobs": "7"}
+
+
+def test_a_cut_before_all_checkpoints_keeps_the_oldest_start_offsets(clusters, tmp_path):
+    cluster = start(clusters, tmp_path)
+    cluster.create("results")
+    set_group(cluster, share_auto_offset_reset="earliest")
+    accept(cluster, "jobs", 4)
+    wait_for_backup(cluster)
+
+    hold_cut(cluster)
+    wait_for_rounds(tmp_path, 3)
+    cluster.create("changes-the-state")
+    wait_for_rounds(tmp_path, 3)
+    cluster.nodes[1].kill()
+    for path in checkpoints(tmp_path, "state")[:-1]:  # A new backup has no earlier ones either.
+        os.unlink(path)
+
+    notes = lose_and_restore(cluster)["differences"]
+    assert start_offsets(cluster) == {"jobs": "4"}
+    assert any("share groups are in no checkpoint from before the cut" in note for note in notes)

@@ -5,7 +5,14 @@
 #include <criterion/criterion.h>
 
 /* Step N happens at the time N + FIRST_MS, and some steps end with a checkpoint. The cut has no margin. */
-enum { SEEDS = 5000, STEPS = 24, FIRST_MS = 10, RECORDS_MAX = 9 };
+enum {
+    SEEDS = 5000,
+    STEPS = 24,
+    FIRST_MS = 10,
+    RECORDS_MAX = 9,
+    INTERVAL_MS = 6,
+    LOADING_STEPS = INTERVAL_MS / 2
+};
 
 static const struct uuid topic_id = {{1}};
 static const struct config config;
@@ -17,8 +24,10 @@ struct model {
 
     int64_t end, uploaded, start;
     int64_t first_due;     /* The first offset that the group had not consumed at the cut. */
-    int64_t last_start;    /* In the last checkpoint before the cut. */
+    int64_t last_start;    /* In the last checkpoint before the cut, or else in the first. */
     int64_t last_uploaded; /* In the same checkpoint. */
+    int last_step;         /* Of the same checkpoint. */
+    bool knows_groups;     /* A checkpoint has shown which groups there are. */
     struct checkpoint_set set;
 };
 
@@ -32,7 +41,7 @@ static struct checkpoint_stamp stamp_of(int step)
     return (struct checkpoint_stamp){.confirmed_ms = step + FIRST_MS,
                                      .metadata_offset = step,
                                      .written_ms = step + FIRST_MS,
-                                     .interval_ms = 1};
+                                     .interval_ms = INTERVAL_MS};
 }
 
 static void add_newest(struct checkpoint_set *set, const struct tier_checkpoint *state)
@@ -54,14 +63,18 @@ static void write_checkpoint(struct model *model, int step)
         vec_push(&state.backups, ((struct checkpoint_backup){.topic_id = topic_id, .state.log = list}));
 
     struct checkpoint_groups shares = {0};
-    if (step >= model->join_step)
+    bool is_loaded = step >= model->coordinator_step;
+    if (is_loaded && step >= model->join_step)
         vec_push(&shares.offsets, ((struct checkpoint_offset){
                                       .group = STR("g"), .topic_id = topic_id, .offset = model->start}));
-    if (step >= model->coordinator_step || shares.offsets.count)
+    if (is_loaded)
         vec_push(&state.shares, shares);
     add_newest(&model->set, &state);
 
-    if (step < model->cut_step) {
+    int64_t running_ms = state.stamp.written_ms - vec_last(&model->set.checkpoints).content.stamp.written_ms;
+    if (step < model->cut_step || (is_loaded && !model->knows_groups)) {
+        model->knows_groups = is_loaded || running_ms >= LOADING_STEPS;
+        model->last_step = step;
         model->last_start = model->start;
         model->last_uploaded = model->uploaded;
     }
@@ -89,7 +102,8 @@ static void play(struct model *model)
     model->is_tiered = draw(model, 1);
     model->read_step = draw(model, STEPS);
     model->join_step = draw(model, model->read_step);
-    model->coordinator_step = draw(model, model->join_step);
+    model->coordinator_step =
+        draw(model, model->join_step > LOADING_STEPS ? model->join_step : LOADING_STEPS);
     model->metadata_step = draw(model, 1) ? STEPS : draw(model, STEPS);
     model->cut_step = draw(model, model->metadata_step);
     model->start = model->last_start = -1;
@@ -119,7 +133,7 @@ static struct image *image_of(const struct model *model)
     return image;
 }
 
-static struct cut_share_start restore(const struct model *model)
+static struct cut_share_start restore(const struct model *model, int64_t *late_ms)
 {
     struct image *image = image_of(model);
     struct cut_partition partition = {.end = model->end};
@@ -132,6 +146,7 @@ static struct cut_share_start restore(const struct model *model)
 
     cut_shares_init(&shares, &cut, 1);
     struct cut_share_start start = cut_shares_start(&shares, &shares.newest[0]->offsets.items[0]);
+    *late_ms = shares.late_ms;
 
     cut_shares_free(&shares);
     cut_free(&cut);
@@ -139,14 +154,19 @@ static struct cut_share_start restore(const struct model *model)
     return start;
 }
 
-Test(cut_shares, no_record_is_skipped_and_no_more_are_repeated_than_the_checkpoints_require)
+Test(cut_shares, start_offsets_are_as_close_to_the_cut_as_the_checkpoints_allow)
 {
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         struct model model = {.prng.state = seed};
+        int64_t late_ms;
         play(&model);
-        struct cut_share_start start = restore(&model);
+        struct cut_share_start start = restore(&model, &late_ms);
 
-        cr_assert(start.offset >= 0 && start.offset <= model.first_due, "seed %u", seed);
+        bool is_late = model.last_step >= model.cut_step && model.last_step >= model.join_step;
+        cr_assert_eq(late_ms, is_late ? model.last_step + FIRST_MS : 0, "seed %u", seed);
+        if (!is_late || model.last_start < 0)
+            cr_assert(start.offset >= 0 && start.offset <= model.first_due, "seed %u", seed);
+
         if (model.last_start >= 0)
             cr_assert(start.offset == model.last_start && !start.is_estimate, "seed %u", seed);
         else if (!model.is_earliest && model.metadata_step == STEPS)

@@ -94,6 +94,13 @@ void restore_shares_choose(struct restore_draft *draft)
             vec_push(&locals->shares, out);
     }
 
+    if (self.shares.late_ms)
+        findings_differ(
+            &draft->findings,
+            "share groups are in no checkpoint from before the cut, and have start offsets from up to "
+            "%lld ms after it. To repeat what they consumed in that time, reset their offsets",
+            (long long)(self.shares.late_ms - draft->cut.cut_ms));
+
     cut_shares_free(&self.shares);
     map_free(&self.taken);
     map_free(&self.noted);
