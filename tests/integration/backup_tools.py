@@ -37,10 +37,9 @@ def wait_for_backup(cluster, *more):
 
 
 def notes_of(report):
-    """Without those that depend on timing: a round of checkpoints that the loss has interrupted, and slow uploads."""
-    interrupted = "is missing its state, or was interrupted"
-    endings = ("later changes are missing from the store", "or its uploads were behind")
-    return [note for note in report["differences"] if not note.endswith(endings) and interrupted not in note]
+    """Without those on a round of checkpoints that the loss of the cluster has interrupted."""
+    interrupted = ("is missing its state, or was interrupted", "later changes are missing from the store")
+    return [note for note in report["differences"] if not note.endswith(interrupted[1]) and interrupted[0] not in note]
 
 
 def lose_and_restore(cluster, *more):

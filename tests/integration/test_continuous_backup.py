@@ -66,13 +66,17 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, time_limit, nod
     wait_for_backup(cluster)
     wait_for(lambda: re.search("compacted a partition.*topic=counts", cluster.nodes[1].log()), "compaction")
     counter.stop()
+    for node in cluster.nodes.values():
+        node.process.kill()
     lost_at = time.time()
 
     report = lose_and_restore(cluster)
 
-    assert notes_of(report) == []
     assert done <= counter.check_restored() <= counter.done + 1
-    time_limit("age of a backup's cut", lost_at - report["cut_ms"] / 1000, 2 * interval_ms / 1000)
+    age_ms = lost_at * 1000 - report["cut_ms"]
+    is_late = age_ms > 2 * interval_ms
+    assert [note for note in notes_of(report) if not (is_late and note.endswith("its uploads were behind"))] == []
+    time_limit("age of a backup's cut", age_ms / 1000, 2 * interval_ms / 1000)
 
 
 def test_a_deleted_key_leaves_the_store(clusters, tmp_path):
