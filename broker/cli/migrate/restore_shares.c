@@ -40,8 +40,8 @@ static void add_offsets(struct choosing *self, const struct checkpoint_groups *n
         if (start.is_estimate && !map_put_str(&self->noted, offset.group, self))
             findings_differ(
                 &draft->findings,
-                "share group %.*s has partitions without a start offset from before the cut, such as "
-                "%s-%d, and may get older records there than it has read. Check its offsets with "
+                "share group %.*s has no start offset from before the cut in some partitions, such as "
+                "%s-%d. It may receive records there from before it joined. Check its offsets with "
                 "kafka-share-groups before its consumers start",
                 STR_ARG(offset.group), topic->name, offset.index);
 
