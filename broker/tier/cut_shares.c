@@ -20,11 +20,6 @@ struct share_history { /* Of one group in one partition, since the checkpoint th
     bool has_configs; /* The restored metadata is from after its first read. */
 };
 
-struct uploaded_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 static void lower_to(int64_t *number, int64_t most)
 {
     *number = most < *number ? most : *number;
@@ -153,7 +148,7 @@ static void take_state_partition(struct cut_shares *self, int32_t index)
 
 /* ---- what they say of the partitions ---- */
 
-static void note_uploaded(struct cut_shares *self, struct uploaded_key key, int64_t offset)
+static void note_uploaded(struct cut_shares *self, struct partition_key key, int64_t offset)
 {
     int64_t *end = map_get(&self->uploaded, &key, sizeof key);
     if (!end) {
@@ -167,13 +162,13 @@ static void take_uploads(struct cut_shares *self, const struct tier_checkpoint *
 {
     for (size_t i = 0; i < state->backups.count; i++) {
         const struct checkpoint_backup *entry = &state->backups.items[i];
-        note_uploaded(self, (struct uploaded_key){entry->topic_id, entry->index},
+        note_uploaded(self, (struct partition_key){entry->topic_id, entry->index},
                       backup_stable_end(&entry->state));
     }
 
     for (size_t i = 0; i < state->partitions.count; i++) {
         const struct checkpoint_partition *entry = &state->partitions.items[i];
-        note_uploaded(self, (struct uploaded_key){entry->topic_id, entry->index},
+        note_uploaded(self, (struct partition_key){entry->topic_id, entry->index},
                       entry->state.head.stable_end);
     }
 }
@@ -232,7 +227,7 @@ struct cut_share_start cut_shares_start(const struct cut_shares *self, const str
     if (!known || history->had_read)
         return start;
 
-    const struct uploaded_key key = {offset->topic_id, offset->index};
+    const struct partition_key key = {offset->topic_id, offset->index};
     const int64_t *uploaded = map_get(&self->uploaded, &key, sizeof key);
     int64_t first = known->start;
     if (uploaded && *uploaded > first && began_at_latest(self, offset, history))
