@@ -39,9 +39,11 @@ terse() { ASAN_OPTIONS=malloc_context_size=2:${ASAN_OPTIONS:-} "$@"; }
 slow_tests() { grep -v '^#' tests/unit/slow; }
 
 # Criterion ignores how a test's process exits once the test has passed, and that is when LeakSanitizer reports.
-# So each report goes to a file of its own, and the files are counted.
+# So each report goes to a file of its own, and the files are counted. Criterion's runner itself leaks when tests
+# with different timeouts overlap, so with ASan they run one at a time.
 unit() {
-    local selection
+    local selection jobs=()
+    [ "$mode" != asan ] || jobs=(--jobs 1)
     case $part in
     quick) selection="OMIT= $(slow_tests | grep -vxFf tests/quick | xargs) " ;;
     rest) selection="ONLY= $(slow_tests | grep -vxFf tests/quick | tests/slice.sh | xargs) " ;;
@@ -50,7 +52,7 @@ unit() {
     [ -z "${UNIT_TEST:-}" ] || selection="CRITERION_TEST_PATTERN=$UNIT_TEST"
     rm -rf "$logs/reports" && mkdir "$logs/reports" &&
         ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$PWD/$logs/reports/asan \
-            env "$selection" "build/$mode/unit" --color=never
+            env "$selection" "build/$mode/unit" --color=never "${jobs[@]}"
 }
 
 # The quick seeds are the first six of each kind. A seed's kind is the letters that it begins with.
