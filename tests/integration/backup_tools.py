@@ -13,6 +13,7 @@ from clients import Writer, lines_of
 from cluster import CAIRN, GUARD_S, wait_for
 from confluent_kafka import TopicPartition
 from test_restore import lose, offsets_of, restore, run, settings
+from tiered_tools import objects_in
 from mirror_tools import ask_leader
 
 KEYS = 7
@@ -86,9 +87,7 @@ def topic_id(cluster, topic):
 
 
 def segments_in(store, generation="*"):
-    while True:
-        with contextlib.suppress(FileNotFoundError):  # Empty directories are removed.
-            return sorted(pathlib.Path(store).glob(f"*/{generation}/*/*/*.log"))
+    return objects_in(store, f"*/{generation}/*/*/*.log")
 
 
 def holding(paths, text):

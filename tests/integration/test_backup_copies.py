@@ -12,6 +12,7 @@ import pytest
 from backup_tools import Counter, backup_settings, lose_and_restore, produce, records_of, wait_for_backup
 from cluster import GUARD_S, wait_for
 from test_restore import TIERED, checkpoints, lose, restore, settings, values_of, wait_for_cut, write
+from tiered_tools import claims_in
 
 INTERVAL_MS, DELAY_MS = 1000, 12000  # The default delay.
 COPY_S = DELAY_MS / 1000 * 0.5
@@ -151,7 +152,7 @@ def test_a_cluster_with_only_tiered_topics_keeps_its_checkpoints_across_a_restar
     for number in range(6):  # A topic's first upload, and a shutdown, each bring a round with the metadata.
         cluster.create(f"events{number}", **TIERED)
         write(cluster, f"events{number}", ["one"])
-        wait_for(lambda: list(tmp_path.glob("*/*/claims/*")), "the claim")
+        wait_for(lambda: claims_in(tmp_path), "the claim")
         assert node.stop() == 0
         seen |= set(checkpoints(tmp_path, "metadata"))
         cluster.start()

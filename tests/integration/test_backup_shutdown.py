@@ -1,5 +1,4 @@
 """A controlled shutdown of the whole cluster leaves nothing out of the backup."""
-import pathlib
 import re
 
 import confluent_kafka
@@ -10,6 +9,7 @@ from backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and
 from cluster import GUARD_S, wait_for
 from confluent_kafka.admin import AdminClient, NewTopic
 from test_restore import TIERED, restore, wait_for_cut
+from tiered_tools import claims_in
 
 HOUR_MS, REGISTRY_PORT = 3600000, 8081
 INTERVAL = "remote.log.upload.interval.ms"
@@ -29,7 +29,7 @@ def stop_in_turn(cluster):
 
 def wait_for_claim(cluster, store):
     wait_for(lambda: any("the backup to the remote store begins" in node.log() for node in cluster.nodes.values()), "the backup")
-    wait_for(lambda: list(pathlib.Path(store).glob("*/*/claims/*")), "a claim")
+    wait_for(lambda: claims_in(store), "a claim")
 
 
 def delay_uploads(cluster):

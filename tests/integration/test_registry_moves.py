@@ -16,7 +16,7 @@ from imported import new_dir, run_import, start_imported
 from mirror_tools import Mirror, fetched, offsets
 from registry_tools import REGISTRY_PORT
 from schemas import call
-from tiered_tools import SMALL
+from tiered_tools import SMALL, claims_in, objects_in
 from validation_tools import accept, ask, avro, cairn_level, framed, record_batch, register, reject, rest, start_registry, strategy
 
 MANAGED, TIERED = "schema.registry.managed", "remote.storage.enable=true"
@@ -105,7 +105,7 @@ def test_a_restore_brings_the_schemas_back(clusters, tmp_path):
 
 def test_unchanged_schemas_are_renewed_and_lost_ones_are_reported(clusters, tmp_path):
     def rounds(ending):
-        return sorted(int(path.name[:20]) for path in tmp_path.glob("*/*/checkpoints/1/*." + ending))
+        return sorted(int(path.name[:20]) for path in objects_in(tmp_path, "*/*/checkpoints/1/*." + ending))
 
     cluster = tiered_cluster(clusters, 1, tmp_path)
     node = cluster.nodes[1]
@@ -173,7 +173,7 @@ def test_two_restores_from_one_checkpoint_give_different_ids(clusters, tmp_path)
         cluster.start()
         assert register(node, "new", avro(f"New{count}")) == highest + count * ID_GAP + 1
 
-        wait_for(lambda generation=generation: list(tmp_path.glob(f"*/{generation}/claims/[0-9]*")), "a claim")
+        wait_for(lambda generation=generation: claims_in(tmp_path, generation), "a claim")
         node.kill()
         for lost in node.disks[0], *tmp_path.glob(f"*/{generation}/checkpoints"):
             shutil.rmtree(lost)

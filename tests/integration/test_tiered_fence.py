@@ -9,7 +9,7 @@ from clients import delete_records
 from cluster import wait_for
 from s3_mock import error_body, isolated, store_check
 from test_restore import restore, wait_for_cut
-from tiered_tools import LOCAL, TieredCluster, base_of
+from tiered_tools import LOCAL, TieredCluster, base_of, claims_in
 
 URL = "remote.log.storage.url"
 
@@ -55,7 +55,7 @@ def wait_problem(node, reason, text):
 def wait_claims(cluster, count):
     """Until the owner of the store has made so many more claims, at four a second."""
     def newest():
-        return max(int(path.name[:16], 16) for path in cluster.store.glob("*/*/claims/*"))
+        return max(int(path.name[:16], 16) for path in claims_in(cluster.store))
 
     goal = newest() + count
     wait_for(lambda: newest() >= goal, "further claims")
@@ -175,7 +175,7 @@ def test_a_restored_cluster_deletes_nothing_that_another_running_copy_reads(clus
         restore(cluster.nodes[1], "--new", "--from", source.name)
 
     successor.start()
-    wait_for(lambda: len(list(original.store.glob("*/*/claims"))) == 2, "the successor's claim")
+    wait_for(lambda: len({path.parent for path in claims_in(original.store)}) == 2, "the successor's claim")
     drill.settings["remote.log.storage.delete.restored.enable"] = "true"
     drill.start().configure("kept", retention_ms=1)
     wait_problem(drill.nodes[1], "source_running", "another copy of it")
@@ -194,7 +194,7 @@ def test_doctor_names_what_an_empty_replacement_of_the_store_lacks(original):
         path.unlink()
 
     def lose_claims():
-        for path in directory.glob("*/claims/*"):
+        for path in claims_in(original.store):
             path.unlink(missing_ok=True)
         return re.search(r"create an empty object (\S+)", " ".join(original.run("doctor").stdout.split()))
 
@@ -216,7 +216,7 @@ def test_a_broker_with_an_outdated_copy_of_the_store_keeps_its_segments(clusters
     cluster.fill("first")
     cluster.wait_offloaded("first")
     assert odd.stop() == 0
-    claim = min(cluster.store.glob("*/*/claims/*")).relative_to(cluster.store)
+    claim = min(claims_in(cluster.store)).relative_to(cluster.store)
     (tmp_path / claim).parent.mkdir(parents=True)
     for name in claim, "cairn~store":
         (tmp_path / name).touch()

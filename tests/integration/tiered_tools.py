@@ -19,6 +19,17 @@ SMALL = {"remote.log.storage.system.enable": "true", "remote.log.upload.interval
          "share.coordinator.state.topic.num.partitions": 1, **PATIENT}
 
 
+def objects_in(store, pattern):
+    """Those of a directory store, by key. A file with a ~ in its name is an unfinished upload, which no node sees."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):  # Empty directories are removed.
+            return sorted(path for path in pathlib.Path(store).glob(pattern) if "~" not in path.name)
+
+
+def claims_in(store, generation="*"):
+    return objects_in(store, f"*/{generation}/claims/*")
+
+
 class TieredCluster(Cluster):
     def __init__(self, nodes=1, **settings):
         super().__init__(nodes, **{**SMALL, **settings})
@@ -43,9 +54,7 @@ class TieredCluster(Cluster):
         return self.objects_of_id(self.topic_id(topic), ending)
 
     def objects_of_id(self, topic_id, ending):
-        while True:
-            with contextlib.suppress(FileNotFoundError):  # Empty directories are removed.
-                return sorted(self.store.glob(f"*/*/{topic_id}/0/*.{ending}"))
+        return objects_in(self.store, f"*/*/{topic_id}/0/*.{ending}")
 
     def list_offset(self, topic, timestamp, **request):
         return ask_leader(self, "list_offsets", 11, topic, 0, {"replica_id": -1, **request}, timestamp=timestamp)
