@@ -10,6 +10,7 @@
 # PART=quick runs the selection of `make test` (see tests/quick), PART=rest what that leaves out, PART=all both.
 # UNIT_TEST=SUITE/NAME runs the unit tests that match; it may contain *.
 # LOOPS=N is num.io.threads for the nodes of the pytest suites, unless a test sets it (default 4).
+# SLOW_SYNCS=N delays one sync in N of those nodes, unless a test preloads a library of its own.
 # SLICE=N runs every Nth test of sim, faults, the pytest suites and tests/unit/slow (see tests/slice.sh).
 # DAMAGES=N mutates each fuzz input N times (default 200, or 10 with PART=quick).
 # The output of each stands in build/MODE/tests/SUITE.log and is shown when something failed.
@@ -26,6 +27,13 @@ quick) export DAMAGES=${DAMAGES:-10} ;;
 rest | all) ;;
 *) echo "PART=$part is unknown; use quick, rest or all" >&2 && exit 2 ;;
 esac
+
+if [ -n "${SLOW_SYNCS:-}" ]; then
+    [[ $mode = release && $SLOW_SYNCS =~ ^[1-9][0-9]*$ ]] ||
+        { echo "SLOW_SYNCS needs a number from 1 on, and the release build" >&2 && exit 2; }
+    gcc -O1 -Wall -Wextra -Werror -shared -fPIC -o "$logs/slow_syncs.so" tests/integration/slow_syncs.c || exit
+    export LD_PRELOAD=$PWD/$logs/slow_syncs.so
+fi
 
 # "N passed, N failed" in any of the words that the tools use.
 count() {
