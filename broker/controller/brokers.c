@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 
 #include "broker/controller/signers.h"
+#include "broker/metadata/restored_brokers.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -283,6 +284,53 @@ static void amend_endpoints(struct controller *controller, const struct meta_bro
     controller_decide(controller, &record);
 }
 
+static bool skipped_restore(const struct controller *controller,
+                            const struct broker_registration_request *request)
+{
+    if (!restored_broker_is_awaited(image_broker(controller->image, request->broker_id)))
+        return false;
+
+    for (int32_t i = 0; i < request->log_dirs.count; i++)
+        if (restored_broker_has_directory(controller->image, request->broker_id, request->log_dirs.items[i]))
+            return false;
+    return true;
+}
+
+/* Otherwise it would lead with an empty log, although the store has the records. */
+static bool needs_restore(struct controller *controller, const struct broker_registration_request *request)
+{
+    const struct meta_partition *partition =
+        skipped_restore(controller, request)
+            ? restored_broker_last_replica(controller->image, request->broker_id)
+            : NULL;
+    if (!partition)
+        return false;
+
+    struct live_broker *live = live_broker(controller, request->broker_id);
+    if (!uuid_eq(live->unrestored_topic, partition->topic_id))
+        log_event(controller->logger, LOG_WARN, "controller",
+                  "rejected a broker registration: the broker was not restored, and has a partition's last "
+                  "replica; run `cairn restore` on it, or delete the topic",
+                  "broker=%d topic=%s partition=%d", request->broker_id,
+                  image_topic_by_id(controller->image, partition->topic_id)->name, partition->index);
+    live->unrestored_topic = partition->topic_id;
+    return true;
+}
+
+/* Sets `former` to a directory that the broker had before its disks were replaced, if there is one. */
+static enum disks review_disks(struct controller *controller, const struct meta_broker *old,
+                               const struct broker_registration_request *request, struct uuid *former)
+{
+    if (!old)
+        return recall_disks(controller, request, former);
+    if (skipped_restore(controller, request))
+        return DISKS_NEW;
+
+    enum disks disks = compare_disks(old, request);
+    *former = disks >= DISKS_NEW ? old->directories[0] : old->former;
+    return disks;
+}
+
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch)
 {
@@ -299,6 +347,8 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     }
     if (old && is_twin(controller, old, live, now_ms))
         return KE_DUPLICATE_BROKER_REGISTRATION;
+    if (needs_restore(controller, request))
+        return KE_LOG_DIR_NOT_FOUND;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
     take_endpoints(request, endpoints);
@@ -315,11 +365,9 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     }
     /* Of one that was unregistered nobody knows how it has ended. */
     struct uuid former = UUID_ZERO;
-    enum disks disks = old ? compare_disks(old, request) : recall_disks(controller, request, &former);
+    enum disks disks = review_disks(controller, old, request, &former);
     bool clean = (old && request->previous_broker_epoch == old->epoch && disks == DISKS_SAME) ||
                  has_bug(BUG_CRASH_FORGIVEN);
-    if (old)
-        former = disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
     const struct meta_broker marks = known ? *old : (struct meta_broker){0};
     live = live_broker(controller, request->broker_id); /* Nothing is kept of a stranger who is refused. */

@@ -62,6 +62,17 @@ static void on_accepted(struct timer *timer)
     again_in(registration, 0);
 }
 
+static const char *describe_rejection(int16_t error)
+{
+    if (error == KE_DUPLICATE_BROKER_REGISTRATION)
+        return "the controller rejected the broker registration: another active broker has the same node.id";
+    if (error == KE_LOG_DIR_NOT_FOUND)
+        return "the controller rejected the broker registration: its directories were not restored, and it "
+               "has a "
+               "partition's last replica. Stop it, move their content away, and run `cairn restore`";
+    return "the controller rejected the broker registration";
+}
+
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
 {
     struct registration *registration = context;
@@ -77,11 +88,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     if (!err && response->error_code != KE_NOT_CONTROLLER && now >= registration->refusal_ms) {
         registration->refusal_ms = now + REFUSED_AGAIN_MS;
         log_event(&registration->runtime->logger, LOG_WARN, "broker",
-                  response->error_code == KE_DUPLICATE_BROKER_REGISTRATION
-                      ? "the controller rejected the broker registration: another active broker has the same "
-                        "node.id"
-                      : "the controller rejected the broker registration",
-                  "error=%s", kafka_error_name(response->error_code));
+                  describe_rejection(response->error_code), "error=%s",
+                  kafka_error_name(response->error_code));
     }
     again_in(registration, SOON_MS);
 }

@@ -51,21 +51,14 @@ static bool accepts_connections(const char *host, int port)
     return accepts;
 }
 
-bool restore_voters_are_stopped(struct restore *restore)
+const struct voters_record_voter *restore_running_voter(const struct restore *restore)
 {
     for (int32_t i = 0; i < restore->voters->voters.count; i++) {
         const struct voters_record_voter *voter = &restore->voters->voters.items[i];
-        const struct voters_record_endpoint *endpoint = voter->endpoints.items;
-        if (!accepts_connections(endpoint->host.data, endpoint->port))
-            continue;
-        findings_refuse(
-            &restore->node.findings,
-            "controller %d is running at %s:%d. To add this node to that cluster, start it with empty "
-            "directories and no restore. To restore the whole cluster, stop all its nodes first",
-            voter->voter_id, endpoint->host.data, endpoint->port);
-        return false;
+        if (accepts_connections(voter->endpoints.items->host.data, voter->endpoints.items->port))
+            return voter;
     }
-    return true;
+    return NULL;
 }
 
 static int compare_voters(const void *a, const void *b)

@@ -49,6 +49,8 @@ typedef VEC(struct restore_source) source_list;
 struct restore_history { /* Since the plan was made. */
     bool started;        /* Its cluster has written any object, even if only a claim. */
     bool took_part;      /* This node has used it, or was in its cluster. */
+    bool awaited;        /* By a checkpoint of its cluster, this broker has not registered yet... */
+    bool registered;     /* ...or it has. Generations may differ in that. */
     bool stale;          /* Its cluster or its source has gone on for long. */
     int64_t missed_ms;   /* For how long its source has gone on; 0: it has not. */
 };
@@ -96,7 +98,7 @@ struct restore_draft {
 bool restore_open_store(struct restore *restore); /* Reads the configs of node.file, and sets `store`. */
 /* Adds a refusal for an error of the store, and returns false. Empties `why`. */
 bool restore_store_failed(struct restore *restore, enum err err, struct buf *why);
-bool restore_voters_are_stopped(struct restore *restore);
+const struct voters_record_voter *restore_running_voter(const struct restore *restore); /* NULL: none. */
 
 /* ---- restore_source.c ---- */
 bool restore_source_list(struct restore *restore, source_list *sources); /* It sets only their names. */
@@ -139,7 +141,6 @@ void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets
 void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,
                        const char *value);
 bool restore_image_make(struct restore *restore, struct restore_draft *draft); /* After the cut. */
-struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const char *role);
 
 /* ---- restore_guards.c; all need `plan` ---- */
 bool restore_guards_check(struct restore *restore);

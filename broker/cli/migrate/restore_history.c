@@ -5,6 +5,7 @@
  * descend from the plan's count as its cluster, and the others that descend from its source as that source.
  */
 #include "broker/cli/migrate/restore.h"
+#include "broker/metadata/restored_brokers.h"
 
 enum { STALE_MS = 3600000 };
 
@@ -15,7 +16,13 @@ static void note_own(const struct restore *restore, const struct restore_source 
     history->stale |= own->set.newest_ms - restore->plan.made_ms > STALE_MS;
 
     for (size_t i = 0; i < own->set.writers.count; i++)
-        history->took_part |= own->set.writers.items[i] == restore->node.node_id;
+        history->registered |= own->set.writers.items[i] == restore->node.node_id;
+
+    const struct meta_broker *self =
+        own->set.metadata ? image_broker(own->set.metadata->image, restore->node.node_id) : NULL;
+    history->awaited |= restored_broker_is_awaited(self);
+    history->registered |= self && !restored_broker_is_awaited(self);
+    history->took_part |= history->registered;
 }
 
 static void note_source(const struct restore *restore, const struct restore_source *source,

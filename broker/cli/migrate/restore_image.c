@@ -2,16 +2,16 @@
  * restore_image.c - the new cluster's metadata; see restore.h.
  *
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
- * broker that starts without its restored directories counts as crashed, and does not lead before the others.
+ * broker that starts without its restored directories is recognized: see metadata/restored_brokers.h.
  */
 #include "broker/cli/migrate/import_metadata.h"
 #include "broker/cli/migrate/restore.h"
 #include "broker/controller/roster.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/restored_brokers.h"
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
-#include "common/siphash.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,13 +26,6 @@ void restore_image_set(struct image *image, int32_t type, const char *name, cons
 {
     image_apply(image, &(struct meta_record){.type = META_CONFIG,
                                              .config = {type, str_of(name), str_of(key), str_of(value)}});
-}
-
-struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const char *role)
-{
-    uint64_t hash[2];
-    siphash128((const uint64_t[2]){generation, (uint64_t)node_id}, role, strlen(role), hash);
-    return uuid_make((const uint8_t *)hash);
 }
 
 /* ---- brokers ---- */
@@ -89,7 +82,7 @@ static void set_brokers(struct restore_draft *draft, const broker_list *brokers)
     for (size_t i = 0; i < brokers->count; i++) {
         const struct meta_broker *before = image_broker(old, brokers->items[i]);
         /* The source's endpoints may belong to a cluster that is running. */
-        struct endpoint nowhere = {STR("RESTORED"), STR("127.0.0.1"), 0, 0};
+        struct endpoint nowhere = {STR(RESTORED_LISTENER), STR("127.0.0.1"), 0, 0};
         struct meta_broker info = {.id = brokers->items[i],
                                    .epoch = draft->image->next_offset - 1,
                                    .rack = before ? before->rack : STR_NULL,
@@ -276,7 +269,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {
             struct voters_record_voter *voter = &restore->voters->voters.items[i];
             voter->voter_directory_id =
-                restore_directory_id(draft->plan.generation, voter->voter_id, "metadata");
+                restored_directory_id(draft->plan.generation, voter->voter_id, 0, true);
         }
         struct kafka_metadata metadata = {
             .image = draft->image, .timestamp = draft->plan.made_ms, .quorum_epoch = draft->image->epoch};

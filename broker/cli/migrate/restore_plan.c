@@ -313,6 +313,34 @@ static bool fits_node(struct restore *restore)
     return node->findings.refusals.count == 0;
 }
 
+/*
+ * Only a broker that the cluster still waits for may use the plan, and only once: a voter that came back with
+ * the same directory id would have forgotten its votes.
+ */
+static bool may_join_running(struct restore *restore, const struct restore_history *history,
+                             const struct voters_record_voter *voter)
+{
+    const struct voters_record_endpoint *endpoint = voter->endpoints.items;
+    const char *advice = "To add this node to that cluster, start it with empty directories and no restore";
+
+    if (history->awaited && !history->registered) {
+        if (!history->took_part)
+            return true;
+        advice =
+            arena_printf(&restore->node.arena,
+                         "This node was already restored for that cluster. If it has never run on those "
+                         "directories, delete the object %s and restore it again; otherwise start it empty",
+                         key_of(restore, restore->round, "used"))
+                .data;
+    }
+
+    findings_refuse(
+        &restore->node.findings,
+        "controller %d is running at %s:%d. %s. To restore the whole cluster, stop all its nodes first",
+        voter->voter_id, endpoint->host.data, endpoint->port, advice);
+    return false;
+}
+
 bool restore_plan_get(struct restore *restore)
 {
     struct rounds rounds;
@@ -328,9 +356,13 @@ bool restore_plan_get(struct restore *restore)
     bool renews = !rounds.latest || history.stale || (history.took_part && history.started) ||
                   (history.missed_ms > 0 && is_only_node(restore)) ||
                   (is_own && arg_flag(restore->node.args, "--new"));
-    if ((renews || history.took_part) && !restore->node.dry_run && !restore_voters_are_stopped(restore))
+
+    const struct voters_record_voter *running =
+        (renews || history.took_part) && !restore->node.dry_run ? restore_running_voter(restore) : NULL;
+    if (running && !may_join_running(restore, &history, running))
         return false;
-    if (renews) {
+
+    if (renews && !running) {
         restore->round = rounds.latest + 1;
         if (!make_plan(restore) || (!restore->node.dry_run && !publish_plan(restore)))
             return false;

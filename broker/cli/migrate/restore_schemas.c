@@ -7,6 +7,7 @@
  */
 #include "broker/cli/migrate/restore.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/restored_brokers.h"
 #include "broker/registry/state_ids.h"
 #include "broker/registry/topic_configs.h"
 
@@ -43,7 +44,7 @@ bool restore_schemas_add_topic(const struct restore *restore, struct restore_sou
     if (image_topic(image, STR(REGISTRY_TOPIC)) || !may_have_had_registry(config, image))
         return false;
 
-    struct uuid id = restore_directory_id(source->generation, source->other_copies, REGISTRY_TOPIC);
+    struct uuid id = restored_id(source->generation, source->other_copies, REGISTRY_TOPIC);
     struct meta_partition partition = {
         .topic_id = id, .replicas = choose_replicas(config, image), .leader = -1};
     image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {id, STR(REGISTRY_TOPIC)}});

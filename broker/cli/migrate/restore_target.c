@@ -9,6 +9,7 @@
 #include "broker/cli/migrate/restore_shares.h"
 #include "broker/cluster/restored.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/restored_brokers.h"
 #include "broker/shell/shell.h"
 #include "storage/log_dir.h"
 #include "storage/partition_metadata.h"
@@ -130,10 +131,8 @@ static bool claim(struct restore *restore, struct target *target)
 /* The quorum knows a voter by the directory of its metadata. */
 static void choose_id(const struct restore *restore, struct import_dir *dir, size_t number)
 {
-    char role[NUMBER_TEXT];
-    snprintf(role, sizeof role, "%zu", number);
-    dir->id = restore_directory_id(restore->plan.generation, restore->node.node_id,
-                                   dir->has_metadata ? "metadata" : role);
+    dir->id =
+        restored_directory_id(restore->plan.generation, restore->node.node_id, number, dir->has_metadata);
 }
 
 static bool write_offsets_files(struct restore *restore, const struct target *target)

@@ -1,0 +1,26 @@
+/*
+ * restored_brokers.h - the brokers of a restored cluster, until each registers for the first time. PURE.
+ *
+ * `cairn restore` registers them without a process or directories. It derives the ids of the directories that
+ * it fills from the new generation, so the controller can tell those from empty ones.
+ */
+#ifndef BROKER_METADATA_RESTORED_BROKERS_H
+#define BROKER_METADATA_RESTORED_BROKERS_H
+
+#include "broker/metadata/image.h"
+
+#define RESTORED_LISTENER "RESTORED"
+
+/* An id that every node of a restore derives alike. */
+struct uuid restored_id(uint64_t generation, int32_t node_id, const char *role);
+/* `number` counts from 0 in log.dirs. */
+struct uuid restored_directory_id(uint64_t generation, int32_t node_id, size_t number, bool has_metadata);
+
+/* Its registration is still the one that the restore has made. `broker` may be NULL. */
+bool restored_broker_is_awaited(const struct meta_broker *broker);
+/* Has the restore of this cluster filled that directory for the broker? */
+bool restored_broker_has_directory(const struct image *image, int32_t broker_id, struct uuid directory);
+/* A partition whose restored records can only come from this broker, or NULL. */
+const struct meta_partition *restored_broker_last_replica(const struct image *image, int32_t broker_id);
+
+#endif
