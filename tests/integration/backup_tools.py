@@ -17,6 +17,7 @@ from tiered_tools import objects_in
 from mirror_tools import ask_leader
 
 KEYS = 7
+LATE_UPLOADS = "its uploads were behind"
 COMPACTED = {"cleanup_policy": "compact", "segment_ms": 100, "min_cleanable_dirty_ratio": 0.01, "delete_retention_ms": 100}
 
 
@@ -38,9 +39,13 @@ def wait_for_backup(cluster, *more):
 
 
 def notes_of(report):
-    """Without those on a round of checkpoints that the loss of the cluster has interrupted."""
-    interrupted = ("is missing its state, or was interrupted", "later changes are missing from the store")
-    return [note for note in report["differences"] if not note.endswith(interrupted[1]) and interrupted[0] not in note]
+    """Without those that depend on the moment of the loss: an interrupted round of checkpoints, and late uploads.
+
+    One slow sync makes an upload late. wait_for_backup() fails if any of these notes persists.
+    """
+    endings = ("later changes are missing from the store", LATE_UPLOADS)
+    return [note for note in report["differences"]
+            if not note.endswith(endings) and "is missing its state, or was interrupted" not in note]
 
 
 def lose_and_restore(cluster, *more):

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from backup_tools import (COMPACTED, Counter, backup_settings, delete_records, holding, lose_and_restore, notes_of, produce,
+from backup_tools import (COMPACTED, LATE_UPLOADS, Counter, backup_settings, delete_records, holding, lose_and_restore, notes_of, produce,
                           records_of, segments_in, start_of, wait_for_backup)
 from cluster import GUARD_S, wait_for
 from test_restore import lose, refusal, restore, run, settings
@@ -74,8 +74,8 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, time_limit, nod
 
     assert done <= counter.check_restored() <= counter.done + 1
     age_ms = lost_at * 1000 - report["cut_ms"]
-    is_late = age_ms > 2 * interval_ms
-    assert [note for note in notes_of(report) if not (is_late and note.endswith("its uploads were behind"))] == []
+    assert notes_of(report) == []
+    assert age_ms > 2 * interval_ms or LATE_UPLOADS not in str(report["differences"])
     time_limit("age of a backup's cut", age_ms / 1000, 2 * interval_ms / 1000)
 
 
