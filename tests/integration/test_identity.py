@@ -231,6 +231,7 @@ def test_a_session_outlives_its_issuer_a_restart_of_all_nodes_and_a_lost_disk(cl
     cluster.wait_ready()
     assert three.stop() == 0
     shutil.rmtree(three.disks[0])
+    cluster.settings["controller.quorum.auto.join.enable"] = "true"  # Or `cairn ready` may wait for the lost voter.
     start_secured_node(three)
     cluster.wait_ready()
     for node in one, two, three:
