@@ -10,8 +10,12 @@
 #include "broker/cluster/dirs.h"
 
 #define RESTORE_MARKER ".cairn-restore"
+/* How many directories the restore has filled, and their paths. The first start with all of them deletes it.
+ */
+#define RESTORE_DIRECTORIES ".cairn-restore-directories"
 
-/* After dirs_open(); sets restored_generation. ERR_INVALID: a restore was interrupted. */
+/* After dirs_open(); sets restored_generation. ERR_INVALID: a restore was interrupted, or one of its
+ * directories is missing. */
 NODISCARD enum err restored_open(struct log_dirs *log_dirs, struct buf *why);
 /* Makes the node fail if the image is of another generation than the directories. */
 void restored_review(struct log_dirs *log_dirs, const struct image *image);

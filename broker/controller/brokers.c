@@ -8,8 +8,8 @@
 #include "broker/controller/backups.h"
 #include "broker/controller/controller.h"
 
+#include "broker/controller/restorable.h"
 #include "broker/controller/signers.h"
-#include "broker/metadata/restored_brokers.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -100,6 +100,8 @@ void controller_note_blank(struct controller *controller, struct meta_partition 
 static void doubt_replicas(struct controller *controller, int32_t id, enum disks disks)
 {
     each_replica(controller, id, disks == DISKS_NEW ? forget_all : disks == DISKS_BACK ? swap_all : forget);
+    if (disks >= DISKS_NEW)
+        restorable_log_offline(controller, id);
 }
 
 static bool lacks_leader(struct controller *controller, struct meta_partition *next, int32_t id)
@@ -284,46 +286,13 @@ static void amend_endpoints(struct controller *controller, const struct meta_bro
     controller_decide(controller, &record);
 }
 
-static bool skipped_restore(const struct controller *controller,
-                            const struct broker_registration_request *request)
-{
-    if (!restored_broker_is_awaited(image_broker(controller->image, request->broker_id)))
-        return false;
-
-    for (int32_t i = 0; i < request->log_dirs.count; i++)
-        if (restored_broker_has_directory(controller->image, request->broker_id, request->log_dirs.items[i]))
-            return false;
-    return true;
-}
-
-/* Otherwise it would lead with an empty log, although the store has the records. */
-static bool needs_restore(struct controller *controller, const struct broker_registration_request *request)
-{
-    const struct meta_partition *partition =
-        skipped_restore(controller, request)
-            ? restored_broker_last_replica(controller->image, request->broker_id)
-            : NULL;
-    if (!partition)
-        return false;
-
-    struct live_broker *live = live_broker(controller, request->broker_id);
-    if (!uuid_eq(live->unrestored_topic, partition->topic_id))
-        log_event(controller->logger, LOG_WARN, "controller",
-                  "rejected a broker registration: the broker was not restored, and has a partition's last "
-                  "replica; run `cairn restore` on it, or delete the topic",
-                  "broker=%d topic=%s partition=%d", request->broker_id,
-                  image_topic_by_id(controller->image, partition->topic_id)->name, partition->index);
-    live->unrestored_topic = partition->topic_id;
-    return true;
-}
-
 /* Sets `former` to a directory that the broker had before its disks were replaced, if there is one. */
 static enum disks review_disks(struct controller *controller, const struct meta_broker *old,
                                const struct broker_registration_request *request, struct uuid *former)
 {
     if (!old)
         return recall_disks(controller, request, former);
-    if (skipped_restore(controller, request))
+    if (restorable_is_skipped(controller->image, request))
         return DISKS_NEW;
 
     enum disks disks = compare_disks(old, request);
@@ -347,7 +316,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     }
     if (old && is_twin(controller, old, live, now_ms))
         return KE_DUPLICATE_BROKER_REGISTRATION;
-    if (needs_restore(controller, request))
+    if (restorable_rejects(controller, request))
         return KE_LOG_DIR_NOT_FOUND;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];

@@ -32,7 +32,7 @@ struct live_broker {
     bool wants_shutdown;
     bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
     bool met;     /* It has registered with this very controller, or reported to it. */
-    struct uuid unrestored_topic; /* The last for which its registration was rejected; logged once. */
+    struct uuid rejected_for; /* The topic or directory that restorable.c has logged last. */
     /* In recovery.c: */
     idle_log *told;   /* By its last report... */
     struct map logs;  /* ...and the same by topic id and index. */

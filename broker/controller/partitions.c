@@ -10,6 +10,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/controller/restorable.h"
 
 #include "common/bugs.h"
 
@@ -74,8 +75,8 @@ static void lead_alone(struct meta_partition *next, int32_t leader, bool recover
     next->last_eligible.count = 0;
 }
 
-static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
-                  bool unclean_ok)
+static void choose_leader(const struct controller *controller, struct meta_partition *next, enum election how,
+                          bool unclean_ok)
 {
     int32_t preferred = next->replicas.ids[0];
     if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) && can_lead(controller, next, preferred) &&
@@ -115,6 +116,18 @@ static void elect(const struct controller *controller, struct meta_partition *ne
         next->eligible.count = 0;
         lead_alone(next, any, true);
     }
+}
+
+static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
+                  bool unclean_ok)
+{
+    struct meta_partition chosen = *next;
+    choose_leader(controller, &chosen, how, unclean_ok);
+
+    if (unclean_ok || how == ELECT_UNCLEAN || !restorable_is_emptied(controller->image, &chosen))
+        *next = chosen;
+    else
+        next->leader = -1;
 }
 
 /* A replica that was moved away counts for nothing. */

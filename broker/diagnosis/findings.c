@@ -277,7 +277,8 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
             "Produce and fetch requests fail: no replica that has all committed records is online.",
             STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
                 "(ELIGIBLE). If a broker came back with an empty or an older disk, put back the disk that it "
-                "had last. To accept data loss instead: cairn kafka-leader-election --election-type "
+                "had last. With a backup, or on a broker that a restore has skipped, `cairn restore` brings "
+                "the records back. To accept data loss instead: cairn kafka-leader-election --election-type "
                 "unclean --topic TOPIC --partition N"));
     if (diagnosis->unwritable.count)
         diagnosis_add_transient(

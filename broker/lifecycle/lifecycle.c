@@ -67,9 +67,9 @@ static const char *describe_rejection(int16_t error)
     if (error == KE_DUPLICATE_BROKER_REGISTRATION)
         return "the controller rejected the broker registration: another active broker has the same node.id";
     if (error == KE_LOG_DIR_NOT_FOUND)
-        return "the controller rejected the broker registration: its directories were not restored, and it "
-               "has a "
-               "partition's last replica. Stop it, move their content away, and run `cairn restore`";
+        return "the controller rejected the broker registration: its directories were not restored, and lack "
+               "a partition's last replica or have logs from before the restore. Stop it, move their "
+               "content away, and run `cairn restore`";
     return "the controller rejected the broker registration";
 }
 

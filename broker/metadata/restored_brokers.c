@@ -1,9 +1,6 @@
 /* restored_brokers.c - see restored_brokers.h. */
 #include "broker/metadata/restored_brokers.h"
 
-#include "broker/metadata/backups.h"
-#include "broker/metadata/registry_topic.h"
-#include "broker/metadata/tiers.h"
 #include "common/siphash.h"
 
 #include <stdio.h>
@@ -42,37 +39,19 @@ bool restored_broker_has_directory(const struct image *image, int32_t broker_id,
     return uuid_eq(directory, restored_directory_id(generation, broker_id, 0, true));
 }
 
-/* All other topics come back empty. */
-static bool has_restored_records(const struct image *image, struct str name)
+bool restored_brokers_are_awaited(const struct image *image)
 {
-    return image_is_tiered(image, name) || image_is_backed_up(image, name) ||
-           topic_is_registry_managed(image, name) || str_is(name, BACKUP_OFFSETS_TOPIC) ||
-           str_is(name, "__share_group_state");
+    const struct image_broker *broker;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        if (restored_broker_is_awaited(&broker->info))
+            return true;
+    return false;
 }
 
-static bool is_last_replica(const struct image *image, const struct meta_partition *partition,
-                            int32_t broker_id)
+const char *source_directory_key(struct uuid directory, char key[SOURCE_DIRECTORY_KEY])
 {
-    if (partition->leader >= 0 || !ids_has(&partition->replicas, broker_id))
-        return false;
-
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        int32_t other = partition->replicas.ids[i];
-        bool is_empty = ids_has(&partition->blank, other) || ids_has(&partition->adding, other);
-        if (other != broker_id && !is_empty && image_broker(image, other))
-            return false;
-    }
-    return true;
-}
-
-const struct meta_partition *restored_broker_last_replica(const struct image *image, int32_t broker_id)
-{
-    const struct topic *topic;
-
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++)
-            if (is_last_replica(image, &topic->partitions[i], broker_id) &&
-                has_restored_records(image, str_of(topic->name)))
-                return &topic->partitions[i];
-    return NULL;
+    char id[UUID_TEXT];
+    snprintf(key, SOURCE_DIRECTORY_KEY, TIER_KEY_SOURCE_DIRECTORY "%s", uuid_print(directory, id));
+    return key;
 }

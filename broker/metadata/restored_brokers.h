@@ -7,7 +7,7 @@
 #ifndef BROKER_METADATA_RESTORED_BROKERS_H
 #define BROKER_METADATA_RESTORED_BROKERS_H
 
-#include "broker/metadata/image.h"
+#include "broker/metadata/tiers.h"
 
 #define RESTORED_LISTENER "RESTORED"
 
@@ -20,7 +20,9 @@ struct uuid restored_directory_id(uint64_t generation, int32_t node_id, size_t n
 bool restored_broker_is_awaited(const struct meta_broker *broker);
 /* Has the restore of this cluster filled that directory for the broker? */
 bool restored_broker_has_directory(const struct image *image, int32_t broker_id, struct uuid directory);
-/* A partition whose restored records can only come from this broker, or NULL. */
-const struct meta_partition *restored_broker_last_replica(const struct image *image, int32_t broker_id);
+bool restored_brokers_are_awaited(const struct image *image); /* Any of them. */
+
+enum { SOURCE_DIRECTORY_KEY = sizeof TIER_KEY_SOURCE_DIRECTORY + UUID_TEXT };
+const char *source_directory_key(struct uuid directory, char key[SOURCE_DIRECTORY_KEY]);
 
 #endif

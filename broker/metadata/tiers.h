@@ -25,6 +25,8 @@
 /* When the plan of the restore that began the generation was made. */
 #define TIER_KEY_RESTORED "restored.ms"
 #define TIER_KEY_FIRST "first" /* The generation that the nodes began with, if they have taken another. */
+/* With the id of a log directory of a cluster that this one was restored from. The value is its broker. */
+#define TIER_KEY_SOURCE_DIRECTORY "source.directory."
 
 enum { CAIRN_TIERS = 2 }; /* The level of cairn.version that has tiered storage. */
 enum { TIER_GENERATIONS_MAX = 32, TIER_INDEX_KEY = 12 };

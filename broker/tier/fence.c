@@ -1,5 +1,6 @@
 /* fence.c - see fence.h. */
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/restored_brokers.h"
 #include "broker/quorum/channel.h"
 #include "broker/tier/work.h"
 #include "common/bugs.h"
@@ -166,6 +167,9 @@ static void watch_inherited(struct tiers *tiers)
     bool has_expired = view->listed_ms - view->inherited_ms >= lease_ms(visit->inherited_period_ms);
     view->inherited_is_idle = visit->watches_inherited && (!visit->inherited_period_ms || has_expired);
     view->inherited_is_live &= !view->inherited_is_idle;
+
+    /* A broker that is still to be restored reads all that the plan names. */
+    view->inherited_is_idle &= !restored_brokers_are_awaited(tiers->view->image);
     if (was_idle || !view->inherited_is_idle)
         return;
 

@@ -1,14 +1,16 @@
-"""A broker that starts in a restored cluster without `cairn restore` costs no record."""
+"""A broker that starts without the `cairn restore` that it needs costs no record."""
 import json
 import pathlib
 import re
 import shutil
 
 import pytest
-from backup_tools import backup_settings, wait_for_backup
+from backup_tools import backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
 from bad_clock import SkewedCluster
-from cluster import wait_for
-from test_restore import lose, refusal, restore, run, values_of, write
+from cluster import GUARD_S, OneController, wait_for
+from test_restore import lose, refusal, restore, run, values_of, wait_for_cut, write
+from tiered_tools import wait_claims
+from validation_tools import ask, avro, register, start_registry
 
 VALUES, HOUR_S = ["one", "two"], 3600
 REJECTED, SERVING = "its directories were not restored", "The broker has been unfenced"
@@ -140,3 +142,123 @@ def test_a_running_cluster_keeps_its_plan_for_a_late_broker(clusters, tmp_path):
     wait_for(lambda: json.loads(run(late, "--dry-run", "-o", "json").stdout)[0]["generation"] != generation, "an outdated plan")
     assert start_restored(cluster, 3) == generation
     assert values_of(cluster, "events") == VALUES
+
+
+def test_the_source_keeps_its_objects_for_a_late_broker(clusters, tmp_path):
+    cluster = lost_cluster(clusters, tmp_path, "1:3")
+    inherited = set(segments_in(tmp_path))
+    start_restored(cluster, 1, 2)
+
+    cluster.cairn("config", "set", "remote.log.storage.delete.restored.enable=true", "--all-brokers")
+    wait_claims(tmp_path, 32)  # Longer than the source's lease and the delete delay together.
+    assert inherited <= set(segments_in(tmp_path))
+
+    start_restored(cluster, 3)
+    wait_for(lambda: not inherited & set(segments_in(tmp_path)), "the source's objects to go")
+    assert values_of(cluster, "events") == VALUES
+
+
+def test_a_disk_from_before_the_restore_is_rejected_and_keeps_its_logs(clusters, tmp_path):
+    """It is not the disk with the metadata log, by which the node might notice it itself."""
+    cluster = clusters(disks=2, **backup_settings(tmp_path))
+    survivor = cluster.nodes[3]
+    for topic in "events", "others":
+        cluster.create(topic)
+        write(cluster, topic, VALUES)
+        cluster.wait_in_sync(topic)
+    wait_for_backup(cluster)
+    survivor.kill()
+    kept = pathlib.Path(shutil.copytree(survivor.disks[1], survivor.directory + "/kept"))
+    lose(cluster)
+    start_restored(cluster, 1, 2)
+
+    disk = kept.rename(survivor.disks[1])
+    assert outcome(start(survivor)) == REJECTED
+    assert "from before the restore" in cluster.nodes[1].log() + cluster.nodes[2].log()
+    assert holding(disk.glob("*/*.log"), VALUES[1])
+
+    empty(survivor)
+    start_restored(cluster, 3)
+    cluster.wait_in_sync("events")
+
+
+@pytest.mark.parametrize("others", [[], ["typo"]], ids=["left_out", "mistyped"])
+def test_the_first_start_needs_all_restored_directories(clusters, tmp_path, others):
+    cluster = lost_cluster(clusters, tmp_path, "1", nodes=1, disks=2)
+    node = cluster.nodes[1]
+    wrong = ",".join([node.disks[0], *(f"{node.directory}/{name}" for name in others)])
+    restore(node)
+
+    for _ in range(2):
+        assert node.start(log_dirs=wrong).process.wait(GUARD_S) != 0
+    assert node.log().count("only 1 of the 2 directories") == 2
+    assert values_of(cluster.start(), "events") == VALUES
+
+    assert node.stop() == 0
+    node.start(log_dirs=wrong)
+    cluster.wait_ready()
+
+
+# ---- the controller has survived ----
+
+def replace_disks(cluster):
+    """Of brokers 1 and 2."""
+    wait_for_cut(cluster.nodes[1])
+    nodes = cluster.nodes[1], cluster.nodes[2]
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        pathlib.Path(node.disks[0]).rename(node.disks[0] + ".away")
+        assert outcome(start(node)) == SERVING
+
+
+@pytest.fixture(params=[0, 1], ids=["isr", "eligible"])
+def surviving(request, clusters, tmp_path):
+    cluster = clusters(**backup_settings(tmp_path, remote_backup_delete_delay_ms=0))
+    if not request.param:
+        cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
+    for topic, config in {"events": [], "unused": [], "scratch": ["remote.backup.enable=false"]}.items():
+        cluster.place(topic, "1:2", *config)
+    for topic in "events", "scratch":
+        write(cluster, topic, VALUES)
+    wait_for_backup(cluster)
+    return cluster
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_empty_brokers_do_not_empty_the_backup(surviving, tmp_path):
+    start_registry(surviving, "1:2")
+    register(surviving.nodes[1], "orders", avro("Order"))
+    replace_disks(surviving)
+
+    assert surviving.leader("unused") and surviving.leader("scratch")
+    wait_claims(tmp_path, 12)  # Many rounds of checkpoints, each of which may replace an earlier one.
+    assert [surviving.partition(topic)["leader"] for topic in ("events", "_schemas")] == [-1, -1]
+    assert "only the backup has their records" in surviving.nodes[3].log()
+
+    assert lose_and_restore(surviving)["missing"] == []
+    assert values_of(surviving, "events") == VALUES
+    assert ask(surviving.nodes[1], "GET", "/subjects") == ["orders"]
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_an_unclean_election_accepts_the_loss(surviving):
+    replace_disks(surviving)
+
+    surviving.cairn("kafka-leader-election", "--election-type", "unclean", "--topic", "events", "--partition", 0)
+    surviving.wait_in_sync("events")
+    write(surviving, "events", ["new"])
+    assert values_of(surviving, "events") == ["new"]
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_disks_that_were_not_mounted_bring_their_records_back(surviving):
+    replace_disks(surviving)
+
+    for node in surviving.nodes[1], surviving.nodes[2]:
+        empty(node)
+        pathlib.Path(node.disks[0] + ".away").rename(node.disks[0])
+        assert outcome(start(node)) == SERVING
+
+    surviving.wait_in_sync("events")
+    assert values_of(surviving, "events") == VALUES

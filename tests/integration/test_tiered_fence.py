@@ -9,7 +9,7 @@ from clients import delete_records
 from cluster import wait_for
 from s3_mock import error_body, isolated, store_check
 from test_restore import restore, wait_for_cut
-from tiered_tools import LOCAL, TieredCluster, base_of, claims_in
+from tiered_tools import LOCAL, TieredCluster, base_of, claims_in, wait_claims
 
 URL = "remote.log.storage.url"
 
@@ -52,15 +52,6 @@ def wait_problem(node, reason, text):
     assert done.returncode == 1 and text in " ".join(done.stdout.split()), done.stdout
 
 
-def wait_claims(cluster, count):
-    """Until the owner of the store has made so many more claims, at four a second."""
-    def newest():
-        return max(int(path.name[:16], 16) for path in claims_in(cluster.store))
-
-    goal = newest() + count
-    wait_for(lambda: newest() >= goal, "further claims")
-
-
 def offsets(cluster, topic):
     return [offset for offset, _ in cluster.records(topic)]
 
@@ -83,7 +74,7 @@ def test_a_copy_of_the_disks_changes_nothing_in_the_store(clusters, original, ru
         original.start()
     original.fill("kept")
     original.wait_offloaded("kept", 500)
-    wait_claims(original, 2)
+    wait_claims(original.store, 2)
     before = original.objects("kept", "*"), original.objects("other", "*")
 
     copy.start().restart()
@@ -93,7 +84,7 @@ def test_a_copy_of_the_disks_changes_nothing_in_the_store(clusters, original, ru
     copy.configure("kept", retention_ms=1)
     copy.cairn("topic", "delete", "other")
     wait_problem(copy.nodes[1], "other_copy", "another copy of this cluster")
-    wait_claims(original, 4 if running else 24)  # The sweep for orphans is due after 5 s.
+    wait_claims(original.store, 4 if running else 24)  # The sweep for orphans is due after 5 s.
     assert copy.nodes[1].stop() == 0
 
     assert (original.objects("kept", "*"), original.objects("other", "*")) == before
@@ -157,7 +148,7 @@ def test_a_restored_cluster_deletes_nothing_of_a_source_that_runs(clusters, orig
     drill.settings["remote.log.storage.delete.restored.enable"] = "true"
     drill.start().configure("kept", retention_ms=1)
     wait_problem(drill.nodes[1], "source_running", "restored from is running")
-    wait_claims(original, 4)
+    wait_claims(original.store, 4)
     assert original.objects("kept", "*") == before
 
     original.nodes[1].kill()
@@ -179,7 +170,7 @@ def test_a_restored_cluster_deletes_nothing_that_another_running_copy_reads(clus
     drill.settings["remote.log.storage.delete.restored.enable"] = "true"
     drill.start().configure("kept", retention_ms=1)
     wait_problem(drill.nodes[1], "source_running", "another copy of it")
-    wait_claims(successor, 20)  # Longer than the lease of the stopped source.
+    wait_claims(successor.store, 20)  # Longer than the lease of the stopped source.
     assert successor.objects("kept", "*") == before and offsets(successor, "kept") == list(range(300))
 
     successor.nodes[1].kill()
@@ -220,7 +211,7 @@ def test_a_broker_with_an_outdated_copy_of_the_store_keeps_its_segments(clusters
     (tmp_path / claim).parent.mkdir(parents=True)
     for name in claim, "cairn~store":
         (tmp_path / name).touch()
-    wait_claims(cluster, 2)
+    wait_claims(cluster.store, 2)
     odd.start(remote_log_storage_url=f"file://{tmp_path}")
     cluster.wait_ready()
 

@@ -30,6 +30,15 @@ def claims_in(store, generation="*"):
     return objects_in(store, f"*/{generation}/claims/*")
 
 
+def wait_claims(store, count):
+    """Until the owner of the store has made so many more claims, at four a second."""
+    def newest():
+        return max(int(path.name[:16], 16) for path in claims_in(store))
+
+    goal = newest() + count
+    wait_for(lambda: newest() >= goal, "further claims")
+
+
 class TieredCluster(Cluster):
     def __init__(self, nodes=1, **settings):
         super().__init__(nodes, **{**SMALL, **settings})

@@ -2,7 +2,7 @@
  * restore_image.c - the new cluster's metadata; see restore.h.
  *
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
- * broker that starts without its restored directories is recognized: see metadata/restored_brokers.h.
+ * broker that starts without its restored directories is recognized: see controller/restorable.h.
  */
 #include "broker/cli/migrate/import_metadata.h"
 #include "broker/cli/migrate/restore.h"
@@ -70,6 +70,19 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
                         BUF_ARG(ids));
     buf_free(&ids);
     return fits;
+}
+
+static void note_source_directories(struct restore_draft *draft)
+{
+    const struct image_broker *broker;
+    char key[SOURCE_DIRECTORY_KEY], id[NUMBER_TEXT];
+
+    for (size_t at = 0; map_next(&draft->source->set.metadata->image->brokers, &at, &broker);) {
+        snprintf(id, sizeof id, "%d", broker->info.id);
+        for (int32_t i = 0; i < broker->info.directory_count; i++)
+            restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "",
+                              source_directory_key(broker->info.directories[i], key), id);
+    }
 }
 
 static void set_brokers(struct restore_draft *draft, const broker_list *brokers)
@@ -262,6 +275,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         draft->image->next_offset += 2 + (int64_t)(draft->plan.generation % OFFSET_SPREAD);
         draft->image->epoch = 1;
         set_brokers(draft, &brokers);
+        note_source_directories(draft);
         set_partitions(draft, &brokers);
         review_topics(draft);
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);

@@ -321,7 +321,8 @@ static bool may_join_running(struct restore *restore, const struct restore_histo
                              const struct voters_record_voter *voter)
 {
     const struct voters_record_endpoint *endpoint = voter->endpoints.items;
-    const char *advice = "To add this node to that cluster, start it with empty directories and no restore";
+    const char *advice = "To add this node to that cluster, start it with empty directories and no restore; "
+                         "it gets only what other brokers have";
 
     if (history->awaited && !history->registered) {
         if (!history->took_part)

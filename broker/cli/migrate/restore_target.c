@@ -151,6 +151,20 @@ static bool write_offsets_files(struct restore *restore, const struct target *ta
     return report(restore, err, target->dir->target);
 }
 
+static bool write_directory_list(struct restore *restore, const struct target *target)
+{
+    const char *path = join(restore, target->dir->target, RESTORE_DIRECTORIES);
+    struct buf text = {0};
+
+    buf_printf(&text, "%zu\n", restore->node.dirs.count);
+    for (size_t i = 0; i < restore->node.dirs.count; i++)
+        buf_printf(&text, "%s\n", restore->node.dirs.items[i].target);
+
+    enum err err = plog_write_file(&shell_disk, path, text.data, text.size, NULL);
+    buf_free(&text);
+    return report(restore, err, path);
+}
+
 static bool finish(struct restore *restore, const struct target *target)
 {
     char text[NUMBER_TEXT];
@@ -439,7 +453,7 @@ bool restore_target_write(struct restore *restore)
     good = good && import_target_complete(node);
     node->plan = (struct import_plan){0};
     for (size_t i = 0; i < count; i++) {
-        good = good && finish(restore, &targets[i]);
+        good = good && write_directory_list(restore, &targets[i]) && finish(restore, &targets[i]);
         if (targets[i].marker >= 0)
             close(targets[i].marker);
         vec_free(&targets[i].starts);
