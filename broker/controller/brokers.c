@@ -368,6 +368,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     live->applied_offset = live->stuck_ms = 0;
     live->wants_shutdown = live->cut_off = false;
     live->met = true;
+    live->lost_a_disk = disks == DISKS_LESS;
     if (!clean) /* An election that this brings about waits for it. */
         doubt_replicas(controller, request->broker_id, disks);
     log_event(controller->logger, LOG_INFO, "controller", "Registered broker",
@@ -418,6 +419,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->cut_off = false;
     live->met = true;
     controller_note_logs(live, request);
+    restorable_review_logs(controller, live);
     bool stands = request->current_metadata_offset == live->applied_offset &&
                   live->applied_offset < controller->image->next_offset - 1;
     live->stuck_ms = !stands ? 0 : live->stuck_ms ? live->stuck_ms : now_ms;

@@ -32,7 +32,9 @@ struct live_broker {
     bool wants_shutdown;
     bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
     bool met;     /* It has registered with this very controller, or reported to it. */
-    struct uuid rejected_for; /* The topic or directory that restorable.c has logged last. */
+    /* For restorable.c: */
+    bool lost_a_disk; /* It has registered with this controller without one of its former directories. */
+    struct uuid rejected_for; /* The topic or directory that was logged last. */
     /* In recovery.c: */
     idle_log *told;   /* By its last report... */
     struct map logs;  /* ...and the same by topic id and index. */

@@ -119,12 +119,18 @@ bool restorable_rejects(struct controller *controller, const struct broker_regis
 
 /* ---- before one ---- */
 
+static bool has_uploads(const struct image *image, const struct meta_partition *partition)
+{
+    struct backup_state state =
+        image_backup_state(image, str_of(topic_of(image, partition)), partition->index);
+    return backup_size(&state) > 0;
+}
+
 /* A tiered partition needs no restore: its empty leader continues after the remote segments. */
 static bool is_in_backup(const struct image *image, const struct meta_partition *partition)
 {
     struct str topic = str_of(topic_of(image, partition));
-    struct backup_state state = image_backup_state(image, topic, partition->index);
-    return image_backup_since_ms(image) && (backup_size(&state) > 0 || is_in_checkpoints(image, topic));
+    return image_backup_since_ms(image) && (has_uploads(image, partition) || is_in_checkpoints(image, topic));
 }
 
 bool restorable_is_emptied(const struct image *image, const struct meta_partition *partition)
@@ -132,13 +138,39 @@ bool restorable_is_emptied(const struct image *image, const struct meta_partitio
     return ids_has(&partition->blank, partition->leader) && is_in_backup(image, partition);
 }
 
+static void log_offline(const struct controller *controller, int32_t broker_id,
+                        const struct meta_partition *partition)
+{
+    log_event(controller->logger, LOG_ERROR, "controller",
+              "partitions have lost the disks of all replicas, and only the backup has their records. Bring "
+              "a disk back, restore the cluster, or accept the loss with an unclean election",
+              "broker=%d like=%s-%d", broker_id, topic_of(controller->image, partition), partition->index);
+}
+
 void restorable_log_offline(const struct controller *controller, int32_t broker_id)
 {
     const struct meta_partition *partition = find_last_replica(controller->image, broker_id, is_in_backup);
-    if (partition)
-        log_event(
-            controller->logger, LOG_ERROR, "controller",
-            "partitions have lost the disks of all replicas, and only the backup has their records. Bring "
-            "a disk back, restore the cluster, or accept the loss with an unclean election",
-            "broker=%d like=%s-%d", broker_id, topic_of(controller->image, partition), partition->index);
+    if (partition && ids_has(&partition->blank, broker_id))
+        log_offline(controller, broker_id, partition);
+}
+
+void restorable_review_logs(struct controller *controller, const struct live_broker *live)
+{
+    const idle_log *log;
+
+    for (size_t at = 0; live->lost_a_disk && map_next(&live->logs, &at, &log);) {
+        const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
+        const struct meta_partition *now = topic_partition(topic, log->partition_index);
+        if (!now || now->leader >= 0 || now->leader_epoch != log->leader_epoch || log->end_offset > 0)
+            continue;
+        if (!ids_has(&now->replicas, live->id) || ids_has(&now->blank, live->id) ||
+            !has_uploads(controller->image, now))
+            continue;
+
+        struct meta_partition next = *now;
+        if (is_last_replica(controller->image, now, live->id))
+            log_offline(controller, live->id, now);
+        controller_note_blank(controller, &next, live->id);
+        controller_settle(controller, topic, &next, ELECT_NEEDED);
+    }
 }

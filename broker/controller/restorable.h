@@ -16,5 +16,8 @@ bool restorable_rejects(struct controller *controller, const struct broker_regis
 bool restorable_is_emptied(const struct image *image, const struct meta_partition *partition);
 /* After a broker has registered with new disks: logs if that keeps a partition offline. */
 void restorable_log_offline(const struct controller *controller, int32_t broker_id);
+/* With each heartbeat. If the broker has lost one of its disks, only its logs show which replicas were there.
+ */
+void restorable_review_logs(struct controller *controller, const struct live_broker *live);
 
 #endif

@@ -262,3 +262,22 @@ def test_disks_that_were_not_mounted_bring_their_records_back(surviving):
 
     surviving.wait_in_sync("events")
     assert values_of(surviving, "events") == VALUES
+
+
+def test_one_new_disk_of_two_does_not_empty_the_backup(clusters, tmp_path):
+    cluster = clusters(1, disks=2, **backup_settings(tmp_path, remote_backup_delete_delay_ms=0))
+    node, topics = cluster.nodes[1], {"events", "others"}
+    for topic in topics:
+        cluster.create(topic)
+        write(cluster, topic, VALUES)
+    wait_for_backup(cluster)
+    node.kill()
+    lost, = (topic for topic in topics if pathlib.Path(node.disks[1], topic + "-0").exists())
+    shutil.rmtree(node.disks[1])
+
+    assert values_of(cluster.start(), *topics - {lost}) == VALUES
+    wait_claims(tmp_path, 12)
+    assert cluster.partition(lost)["leader"] == -1 and f"broker=1 like={lost}-0" in node.log()
+
+    lose_and_restore(cluster)
+    assert values_of(cluster, lost) == VALUES
