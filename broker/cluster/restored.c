@@ -54,7 +54,7 @@ static enum err check_complete(const struct log_dir *dir, size_t found, struct b
             why,
             "log.dirs and metadata.log.dir have only %zu of the %zu directories that `cairn restore` has "
             "filled; %s lists them. Correct the config, or mount the disk. To start without their "
-            "records, delete that file",
+            "records, delete that file in each directory",
             found, filled, path);
         return ERR_INVALID;
     }

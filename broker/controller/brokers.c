@@ -300,6 +300,15 @@ static enum disks review_disks(struct controller *controller, const struct meta_
     return disks;
 }
 
+static void begin_session(struct controller *controller, struct live_broker *live, int64_t now_ms)
+{
+    live->heard_ms = now_ms;
+    controller_hears(controller, live->id, now_ms);
+    live->applied_offset = live->stuck_ms = 0;
+    live->wants_shutdown = live->cut_off = false;
+    live->met = true;
+}
+
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch)
 {
@@ -363,11 +372,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .removing = marks.removing,
                    .repairs_held_until_ms = marks.repairs_held_until_ms}};
     controller_decide(controller, &record);
-    live->heard_ms = now_ms;
-    controller_hears(controller, live->id, now_ms);
-    live->applied_offset = live->stuck_ms = 0;
-    live->wants_shutdown = live->cut_off = false;
-    live->met = true;
+    begin_session(controller, live, now_ms);
     live->lost_a_disk = disks == DISKS_LESS;
     if (!clean) /* An election that this brings about waits for it. */
         doubt_replicas(controller, request->broker_id, disks);

@@ -196,6 +196,9 @@ void controller_review_logs(struct controller *controller, const struct live_bro
 bool controller_awaits_logs(const struct controller *controller, const struct meta_partition *partition);
 /* All that could lead have told that their logs are empty. */
 bool controller_sees_no_records(const struct controller *controller, const struct meta_partition *partition);
+/* As the broker has reported it for a partition without a leader; -1: it has not. */
+int64_t controller_log_end(const struct controller *controller, const struct meta_partition *partition,
+                           int32_t id);
 /* `last` was the last to have everything, and is able to lead. Yields it, unless another one has more. */
 int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
                             int32_t last);

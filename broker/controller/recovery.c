@@ -67,6 +67,13 @@ static const idle_log *log_of(const struct controller *controller, const struct 
     return counts && controller_is_able(controller, partition, id) ? log : NULL;
 }
 
+int64_t controller_log_end(const struct controller *controller, const struct meta_partition *partition,
+                           int32_t id)
+{
+    const idle_log *log = log_of(controller, partition, id);
+    return log ? log->end_offset : -1;
+}
+
 /* Is it worth waiting for? One that has crashed with everything may have registered with another controller.
  */
 static bool is_coming(const struct controller *controller, const struct meta_partition *partition, int32_t id)

@@ -126,16 +126,26 @@ static bool has_uploads(const struct image *image, const struct meta_partition *
     return backup_size(&state) > 0;
 }
 
-/* A tiered partition needs no restore: its empty leader continues after the remote segments. */
+/* Also before its first upload: the records may be in an earlier generation, or on a disk that returns. */
 static bool is_in_backup(const struct image *image, const struct meta_partition *partition)
 {
     struct str topic = str_of(topic_of(image, partition));
-    return image_backup_since_ms(image) && (has_uploads(image, partition) || is_in_checkpoints(image, topic));
+    return image_backup_since_ms(image) &&
+           (image_wants_backup(image, topic) || image_is_backed_up(image, topic) ||
+            is_in_checkpoints(image, topic));
 }
 
-bool restorable_is_emptied(const struct image *image, const struct meta_partition *partition)
+bool restorable_is_emptied(const struct controller *controller, const struct meta_partition *partition)
 {
-    return ids_has(&partition->blank, partition->leader) && is_in_backup(image, partition);
+    const struct image *image = controller->image;
+    if (!ids_has(&partition->blank, partition->leader) || !is_in_backup(image, partition))
+        return false;
+
+    /* One disk of several that returns is recognized only by its logs. */
+    struct backup_state state =
+        image_backup_state(image, str_of(topic_of(image, partition)), partition->index);
+    int64_t end = controller_log_end(controller, partition, partition->leader);
+    return end <= 0 || end < backup_stable_end(&state);
 }
 
 static void log_offline(const struct controller *controller, int32_t broker_id,

@@ -12,8 +12,8 @@ bool restorable_is_skipped(const struct image *image, const struct broker_regist
 /* true: the registration has to wait for a restore of that broker. The reason is logged. */
 bool restorable_rejects(struct controller *controller, const struct broker_registration_request *request);
 
-/* Its leader has a new disk, although the backup has records of it. Only an unclean election allows that. */
-bool restorable_is_emptied(const struct image *image, const struct meta_partition *partition);
+/* Its leader has a new disk, although it has a backup. Only an unclean election allows that. */
+bool restorable_is_emptied(const struct controller *controller, const struct meta_partition *partition);
 /* After a broker has registered with new disks: logs if that keeps a partition offline. */
 void restorable_log_offline(const struct controller *controller, int32_t broker_id);
 /* With each heartbeat. If the broker has lost one of its disks, only its logs show which replicas were there.

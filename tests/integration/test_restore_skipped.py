@@ -219,7 +219,8 @@ def surviving(request, clusters, tmp_path):
         cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
     for topic, config in {"events": [], "unused": [], "scratch": ["remote.backup.enable=false"]}.items():
         cluster.place(topic, "1:2", *config)
-    for topic in "events", "scratch":
+    cluster.place("tiered", "1:2", "remote.storage.enable=true")
+    for topic in "events", "scratch", "tiered":
         write(cluster, topic, VALUES)
     wait_for_backup(cluster)
     return cluster
@@ -231,9 +232,9 @@ def test_empty_brokers_do_not_empty_the_backup(surviving, tmp_path):
     register(surviving.nodes[1], "orders", avro("Order"))
     replace_disks(surviving)
 
-    assert surviving.leader("unused") and surviving.leader("scratch")
+    assert surviving.leader("scratch")
     wait_claims(tmp_path, 12)  # Many rounds of checkpoints, each of which may replace an earlier one.
-    assert [surviving.partition(topic)["leader"] for topic in ("events", "_schemas")] == [-1, -1]
+    assert [surviving.partition(topic)["leader"] for topic in ("events", "unused", "tiered", "_schemas")] == [-1] * 4
     assert "only the backup has their records" in surviving.nodes[3].log()
 
     assert lose_and_restore(surviving)["missing"] == []
@@ -264,7 +265,8 @@ def test_disks_that_were_not_mounted_bring_their_records_back(surviving):
     assert values_of(surviving, "events") == VALUES
 
 
-def test_one_new_disk_of_two_does_not_empty_the_backup(clusters, tmp_path):
+@pytest.mark.parametrize("returns", [False, True])
+def test_one_new_disk_of_two_does_not_empty_the_backup(clusters, tmp_path, returns):
     cluster = clusters(1, disks=2, **backup_settings(tmp_path, remote_backup_delete_delay_ms=0))
     node, topics = cluster.nodes[1], {"events", "others"}
     for topic in topics:
@@ -273,11 +275,17 @@ def test_one_new_disk_of_two_does_not_empty_the_backup(clusters, tmp_path):
     wait_for_backup(cluster)
     node.kill()
     lost, = (topic for topic in topics if pathlib.Path(node.disks[1], topic + "-0").exists())
-    shutil.rmtree(node.disks[1])
+    away = pathlib.Path(node.disks[1]).rename(node.disks[1] + ".away")
 
     assert values_of(cluster.start(), *topics - {lost}) == VALUES
     wait_claims(tmp_path, 12)
     assert cluster.partition(lost)["leader"] == -1 and f"broker=1 like={lost}-0" in node.log()
 
-    lose_and_restore(cluster)
+    if returns:
+        assert node.stop() == 0
+        shutil.rmtree(node.disks[1])
+        away.rename(node.disks[1])
+        cluster.start()
+    else:
+        lose_and_restore(cluster)
     assert values_of(cluster, lost) == VALUES

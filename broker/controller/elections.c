@@ -1,0 +1,130 @@
+/* elections.c - elections on demand, and the slow way back to the preferred leaders. */
+#include "broker/controller/controller.h"
+#include "broker/controller/registry_topic.h"
+
+static int16_t elect_one(struct controller *controller, struct str name, int32_t index, bool unclean,
+                         const char **why)
+{
+    const struct topic *topic = image_topic(controller->image, name);
+    if (!topic || index < 0 || index >= topic->partition_count) {
+        *why = "No such topic or partition.";
+        return KE_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    struct meta_partition next = topic->partitions[index];
+    if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0]) {
+        *why = "Leader election not needed for topic partition.";
+        return KE_ELECTION_NOT_NEEDED;
+    }
+    if (unclean && topic_is_registry_managed(controller->image, name)) {
+        *why = REGISTRY_MANAGED_REFUSAL;
+        return KE_POLICY_VIOLATION;
+    }
+    controller_settle(controller, topic, &next, unclean ? ELECT_UNCLEAN : ELECT_PREFERRED);
+    if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0])
+        return KE_NONE;
+    *why = unclean ? "Eligible topic partition leaders are not available: no replica is on an active broker "
+                     "with a working log directory."
+                   : "The preferred leader was not available: the preferred replica is not in the ISR, or "
+                     "its broker is not active.";
+    return unclean ? KE_ELIGIBLE_LEADERS_NOT_AVAILABLE : KE_PREFERRED_LEADER_NOT_AVAILABLE;
+}
+
+static void elect_all(struct controller *controller, bool unclean, struct arena *arena,
+                      struct elect_leaders_response *response)
+{
+    struct topic *topic;
+    int32_t count = 0;
+    wire_array(arena, &response->replica_election_results, elect_leaders_response_replica_election_result,
+               (int32_t)controller->image->topics.count);
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);) {
+        struct elect_leaders_response_replica_election_result *result =
+            &response->replica_election_results.items[count];
+        struct str name = arena_str(arena, str_of(topic->name));
+        int32_t partitions = topic->partition_count, changed = 0;
+        result->topic = name;
+        wire_array(arena, &result->partition_result, elect_leaders_response_partition_result, partitions);
+        for (int32_t i = 0; i < partitions; i++) {
+            const char *why = NULL;
+            int16_t error = elect_one(controller, name, i, unclean, &why);
+            if (error == KE_ELECTION_NOT_NEEDED)
+                continue;
+            result->partition_result.items[changed++] =
+                (struct elect_leaders_response_partition_result){i, error, str_of(why)};
+        }
+        result->partition_result.count = changed;
+        count += changed > 0;
+    }
+    response->replica_election_results.count = count;
+}
+
+void controller_elect(struct controller *controller, const struct elect_leaders_request *request,
+                      struct arena *arena, struct elect_leaders_response *response)
+{
+    bool unclean = request->election_type == 1;
+    if (request->election_type < 0 || request->election_type > 1) {
+        response->error_code = KE_INVALID_REQUEST;
+        return;
+    }
+    if (request->topic_partitions.count < 0) {
+        elect_all(controller, unclean, arena, response);
+        return;
+    }
+    wire_array(arena, &response->replica_election_results, elect_leaders_response_replica_election_result,
+               request->topic_partitions.count);
+    for (int32_t t = 0; t < request->topic_partitions.count; t++) {
+        const struct elect_leaders_request_topic_partition *asked = &request->topic_partitions.items[t];
+        struct elect_leaders_response_replica_election_result *result =
+            &response->replica_election_results.items[t];
+        result->topic = asked->topic;
+        wire_array(arena, &result->partition_result, elect_leaders_response_partition_result,
+                   asked->partitions.count);
+        for (int32_t p = 0; p < asked->partitions.count; p++) {
+            const char *why = NULL;
+            int16_t error = elect_one(controller, asked->topic, asked->partitions.items[p], unclean, &why);
+            result->partition_result.items[p] = (struct elect_leaders_response_partition_result){
+                asked->partitions.items[p], error, str_of(why)};
+        }
+    }
+}
+
+/* Does the broker lead too few of the partitions that it should lead? */
+struct balance {
+    int32_t wanted, missing;
+};
+
+static void count_leaders(const struct controller *controller, struct map *balances, struct arena *arena)
+{
+    struct topic *topic;
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct meta_partition *partition = &topic->partitions[i];
+            struct balance *balance = map_get_int(balances, partition->replicas.ids[0]);
+            if (!balance) {
+                balance = arena_zalloc(arena, sizeof *balance);
+                map_put_int(balances, partition->replicas.ids[0], balance);
+            }
+            balance->wanted++;
+            balance->missing += partition->leader != partition->replicas.ids[0];
+        }
+}
+
+void controller_balance(struct controller *controller)
+{
+    struct topic *topic;
+    struct map balances = {0};
+    struct arena arena = {0};
+    int64_t percent = config_int(controller->settings.config, "leader.imbalance.per.broker.percentage");
+    count_leaders(controller, &balances, &arena);
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            struct meta_partition next = topic->partitions[i];
+            const struct balance *balance = map_get_int(&balances, next.replicas.ids[0]);
+            if (next.leader == next.replicas.ids[0] ||
+                (int64_t)balance->missing * 100 <= percent * balance->wanted)
+                continue;
+            controller_settle(controller, topic, &next, ELECT_PREFERRED);
+            topic = image_topic_by_id(controller->image, next.topic_id);
+        }
+    map_free(&balances);
+    arena_free(&arena);
+}
