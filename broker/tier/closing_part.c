@@ -117,10 +117,23 @@ static void begin(struct closing_part *part, const struct partition *partition)
     part->next = tail_start(part, partition);
 }
 
+static bool must_be_dense(const struct closing_part *part, const struct partition *partition)
+{
+    return partition->backup && !part->tail.is_whole_log && partition->log->config.compact &&
+           partition->mirror.phase == PHASE_LOCAL;
+}
+
+/* Compaction before a tail does not change it, and a dense upload finds any that reaches into it. */
+static bool was_compacted(const struct closing_part *part, const struct partition *partition)
+{
+    return partition->log->swaps != part->swaps &&
+           !(must_be_dense(part, partition) && backup_is_continued(partition->backup->work));
+}
+
 static bool has_changed(const struct closing_part *part, const struct partition *partition)
 {
     const struct plog *log = partition->log;
-    return partition->number != part->number || log->swaps != part->swaps || log->cuts != part->cuts ||
+    return partition->number != part->number || was_compacted(part, partition) || log->cuts != part->cuts ||
            log->start_offset > part->next || log->end_offset != part->tail.end;
 }
 
@@ -145,8 +158,7 @@ static void describe_upload(struct closing_part *part, const struct partition *p
         tier_access_keep(&part->access, tier_index_ref(part->last.index));
 
     producers_save(&(struct producers){0}, &upload->producers);
-    upload->must_be_dense = partition->backup && !part->tail.is_whole_log && partition->log->config.compact &&
-                            partition->mirror.phase == PHASE_LOCAL;
+    upload->must_be_dense = must_be_dense(part, partition);
     tiers_describe_upload(part->tiers, partition, upload);
 }
 
