@@ -76,6 +76,7 @@ enum warmth_kind {
     WARMTH_READERS,
     WARMTH_SEARCHES,
     WARMTH_CHORES,
+    WARMTH_UPLOADS,
     WARMTH_RETENTION,
     WARMTH_COMPACTION,
     WARMTH_KINDS
@@ -297,6 +298,8 @@ void partition_wait(struct partition *partition, struct commit_wait *wait); /* F
 bool partition_is_cold(struct partition *partition, int64_t offset, int64_t bytes, int64_t now_ms);
 /* The same for who has a timer and no watch: when to ask again; 0: he can read. */
 int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes);
+/* An upload looks again only in its next pass, by when a chore would have taken its place. */
+bool partition_upload_is_cold(struct partition *partition, int64_t offset);
 /* The same for the timestamp of a struct offset_want. */
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms);
 /* The same for the times by which compaction is due. */

@@ -125,6 +125,13 @@ int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int6
     return 1 + (waited < WARM_MS ? waited : WARM_MS) / 4;
 }
 
+bool partition_upload_is_cold(struct partition *partition, int64_t offset)
+{
+    return offset >= partition->log->start_offset && offset < partition->log->end_offset &&
+           is_cold(partition, WARMTH_UPLOADS, (struct cold_want){.offset = offset},
+                   env_now(partition->replicas->env));
+}
+
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms)
 {
     return (timestamp >= 0 || timestamp == OFFSET_MAX_TIMESTAMP) && !partition_check_leader(partition, -1) &&

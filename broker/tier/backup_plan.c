@@ -209,7 +209,7 @@ static enum upload_plan plan_upload(struct backup_work *work, struct backup_task
     struct partition *partition = work->partition;
     struct tier_upload *upload = &task->upload;
     struct plog_want want = {upload->base, upload->limit, tiers_upload_bytes_max(work->tiers), true, false};
-    if (partition_cold_wait_ms(partition, upload->base, 0))
+    if (partition_upload_is_cold(partition, upload->base))
         return has_bug(BUG_BASE_UNFINISHED) ? UPLOAD_EMPTY : UPLOAD_WAITS;
 
     enum err err = plog_read(partition->log, &want, &upload->slice);

@@ -173,7 +173,7 @@ enum part_step closing_part_step(struct closing_part *part, struct partition *pa
     int32_t bytes_max = tiers_upload_bytes_max(part->tiers);
     struct plog_want want = {part->next, part->tail.end,
                              bytes_max < PART_BYTES_MAX ? bytes_max : PART_BYTES_MAX, true, false};
-    if (want.offset < want.limit && partition_cold_wait_ms(partition, want.offset, 0))
+    if (want.offset < want.limit && partition_upload_is_cold(partition, want.offset))
         return PART_WAITS;
     if (want.offset < want.limit && plog_read(partition->log, &want, &upload->slice))
         return PART_FAILED;

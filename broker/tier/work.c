@@ -275,7 +275,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     /* Without its producers the log does not know which transactions are open. */
     if (!partition->tier->copies || lag_holds_back(partition, upload->base) ||
         !is_upload_due(work, upload->base, upload->limit) || tiered_lacks_producers(partition) ||
-        !may_use_quota(work) || partition_cold_wait_ms(partition, upload->base, 0))
+        !may_use_quota(work) || partition_upload_is_cold(partition, upload->base))
         return false;
     work->has_turn = false;
     list_unlink(&work->in_quota);
