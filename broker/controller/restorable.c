@@ -119,13 +119,6 @@ bool restorable_rejects(struct controller *controller, const struct broker_regis
 
 /* ---- before one ---- */
 
-static bool has_uploads(const struct image *image, const struct meta_partition *partition)
-{
-    struct backup_state state =
-        image_backup_state(image, str_of(topic_of(image, partition)), partition->index);
-    return backup_size(&state) > 0;
-}
-
 /* Also before its first upload: the records may be in an earlier generation, or on a disk that returns. */
 static bool is_in_backup(const struct image *image, const struct meta_partition *partition)
 {
@@ -133,6 +126,17 @@ static bool is_in_backup(const struct image *image, const struct meta_partition 
     return image_backup_since_ms(image) &&
            (image_wants_backup(image, topic) || image_is_backed_up(image, topic) ||
             is_in_checkpoints(image, topic));
+}
+
+/* An empty log of any other partition may be complete. A registry's topic is made for its first record. */
+static bool had_records(const struct image *image, const struct meta_partition *partition)
+{
+    struct str topic = str_of(topic_of(image, partition));
+    struct backup_state backup = image_backup_state(image, topic, partition->index);
+    struct tier_state tier = image_tier_state(image, topic, partition->index);
+
+    return is_in_backup(image, partition) &&
+           (backup_size(&backup) > 0 || tier_size(&tier) > 0 || topic_is_registry_managed(image, topic));
 }
 
 bool restorable_is_emptied(const struct controller *controller, const struct meta_partition *partition)
@@ -174,7 +178,7 @@ void restorable_review_logs(struct controller *controller, const struct live_bro
         if (!now || now->leader >= 0 || now->leader_epoch != log->leader_epoch || log->end_offset > 0)
             continue;
         if (!ids_has(&now->replicas, live->id) || ids_has(&now->blank, live->id) ||
-            !has_uploads(controller->image, now))
+            !had_records(controller->image, now))
             continue;
 
         struct meta_partition next = *now;

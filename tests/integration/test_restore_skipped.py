@@ -214,7 +214,8 @@ def replace_disks(cluster):
 
 @pytest.fixture(params=[0, 1], ids=["isr", "eligible"])
 def surviving(request, clusters, tmp_path):
-    cluster = clusters(**backup_settings(tmp_path, remote_backup_delete_delay_ms=0))
+    """With a higher replication factor, _schemas would grow onto broker 3."""
+    cluster = clusters(**backup_settings(tmp_path, remote_backup_delete_delay_ms=0, offsets_topic_replication_factor=2))
     if not request.param:
         cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
     for topic, config in {"events": [], "unused": [], "scratch": ["remote.backup.enable=false"]}.items():
@@ -289,3 +290,23 @@ def test_one_new_disk_of_two_does_not_empty_the_backup(clusters, tmp_path, retur
     else:
         lose_and_restore(cluster)
     assert values_of(cluster, lost) == VALUES
+
+
+def test_schemas_and_tiered_topics_wait_for_one_disk_of_two(clusters, tmp_path):
+    cluster = clusters(1, disks=2, **backup_settings(tmp_path))
+    node, topics = cluster.nodes[1], ("_schemas", "tiered")
+    start_registry(cluster, "1")
+    register(node, "orders", avro("Order"))
+    cluster.create("tiered", remote_storage_enable="true")
+    write(cluster, "tiered", VALUES)
+    cluster.create("events")
+    wait_for_cut(node)
+    assert node.stop() == 0
+
+    for topic in topics:
+        shutil.rmtree(*pathlib.Path(node.directory).glob(f"data*/{topic}-0"))
+    shutil.rmtree(node.disks[1])
+
+    assert cluster.start().leader("events")
+    assert [cluster.partition(topic)["leader"] for topic in topics] == [-1, -1]
+    assert node.log().count("only the backup has their records") == 2
