@@ -123,8 +123,11 @@ bool restorable_rejects(struct controller *controller, const struct broker_regis
 static bool is_in_backup(const struct image *image, const struct meta_partition *partition)
 {
     struct str topic = str_of(topic_of(image, partition));
+
+    /* Without the coordinator's records, open transactions would hang in the partitions that return. */
+    bool is_coordinator = str_is(topic, "__transaction_state");
     return image_backup_since_ms(image) &&
-           (image_wants_backup(image, topic) || image_is_backed_up(image, topic) ||
+           (is_coordinator || image_wants_backup(image, topic) || image_is_backed_up(image, topic) ||
             is_in_checkpoints(image, topic));
 }
 

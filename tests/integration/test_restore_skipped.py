@@ -214,8 +214,9 @@ def replace_disks(cluster):
 
 @pytest.fixture(params=[0, 1], ids=["isr", "eligible"])
 def surviving(request, clusters, tmp_path):
-    """With a higher replication factor, _schemas would grow onto broker 3."""
-    cluster = clusters(**backup_settings(tmp_path, remote_backup_delete_delay_ms=0, offsets_topic_replication_factor=2))
+    """With higher replication factors, _schemas and the internal topics would grow onto broker 3."""
+    cluster = clusters(**backup_settings(tmp_path, remote_backup_delete_delay_ms=0, offsets_topic_replication_factor=2,
+                                         transaction_state_log_replication_factor=2))
     if not request.param:
         cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
     for topic, config in {"events": [], "unused": [], "scratch": ["remote.backup.enable=false"]}.items():
@@ -255,7 +256,9 @@ def test_an_unclean_election_accepts_the_loss(surviving):
 
 @pytest.mark.parametrize("cluster_class", [OneController])
 def test_disks_that_were_not_mounted_bring_their_records_back(surviving):
+    surviving.place("__transaction_state", "1:2,1:2,1:2")
     replace_disks(surviving)
+    assert surviving.leader("scratch") and surviving.partition("__transaction_state")["leader"] == -1
 
     for node in surviving.nodes[1], surviving.nodes[2]:
         empty(node)
