@@ -20,14 +20,15 @@ SMALL = {"remote.log.storage.system.enable": "true", "remote.log.upload.interval
 
 
 def objects_in(store, pattern):
-    """Those of a directory store, by key. A file with a ~ in its name is an unfinished upload, which no node sees."""
+    """Those of a directory store, by key. A pattern that ends with * also finds unfinished uploads."""
     while True:
         with contextlib.suppress(FileNotFoundError):  # Empty directories are removed.
-            return sorted(path for path in pathlib.Path(store).glob(pattern) if "~" not in path.name)
+            return sorted(pathlib.Path(store).glob(pattern))
 
 
 def claims_in(store, generation="*"):
-    return objects_in(store, f"*/{generation}/claims/*")
+    """A file with a ~ in its name is an unfinished upload, which no node sees."""
+    return [path for path in objects_in(store, f"*/{generation}/claims/*") if "~" not in path.name]
 
 
 def wait_claims(store, count):
