@@ -5,6 +5,7 @@
  * only when that is asked for, and the level of the metadata only as long as no record would become
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
+#include "broker/controller/node_checks.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/signers.h"
 #include "broker/metadata/backups.h"
@@ -24,7 +25,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 2, 2},
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_BACKUP, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_NODE_CHECKS, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -265,7 +266,10 @@ void controller_update_features(struct controller *controller, struct voter_ids 
         log_event(controller->logger, LOG_INFO, "controller", "updating a finalized feature level",
                   "feature=%s from=%d to=%d", range->name, image_feature(controller->image, range->name),
                   record.feature.level);
+        bool had_node_checks = image_checks_nodes(controller->image);
         controller_decide(controller, &record);
+        if (had_node_checks != image_checks_nodes(controller->image))
+            node_checks_on_request(controller);
         if (str_is(asked->feature, "eligible.leader.replicas.version"))
             controller_review_leaders(controller);
     }

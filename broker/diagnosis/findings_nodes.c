@@ -47,6 +47,25 @@ static void diagnose_listeners(struct diagnosis *diagnosis, int32_t broker,
     }
 }
 
+static bool is_reported(const struct diagnosis *diagnosis, struct str text)
+{
+    for (size_t i = 0; i < diagnosis->findings.count; i++)
+        if (str_eq(diagnosis->findings.items[i].text, text))
+            return true;
+    return false;
+}
+
+static void take_findings(struct diagnosis *diagnosis, const struct describe_node_response *node)
+{
+    struct arena *arena = &diagnosis->arena;
+    for (int32_t i = 0; i < node->findings.count; i++) {
+        const struct describe_node_response_finding *finding = &node->findings.items[i];
+        if (!is_reported(diagnosis, finding->text))
+            diagnosis_add(diagnosis, arena_str(arena, finding->text), arena_str(arena, finding->meaning).data,
+                          arena_str(arena, finding->cure));
+    }
+}
+
 static void note_coordinators(struct diagnosis *diagnosis, const struct describe_node_response *node)
 {
     struct diagnosed_txns *txns = &diagnosis->txns;
@@ -99,6 +118,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
     diagnose_controller(diagnosis, broker, node);
     compare_authorizers(diagnosis, broker, node->has_authorizer);
     diagnose_listeners(diagnosis, broker, node);
+    take_findings(diagnosis, node);
     note_coordinators(diagnosis, node);
     if (node->corrupt_logs > 0)
         diagnosis_add(

@@ -9,6 +9,8 @@
 /* The time that a coordinator gets to abort a transaction that has timed out, as in KIP-664. */
 enum { LATE_MARGIN_MS = 300000 };
 
+enum { FINDINGS_MAX = 100 };
+
 /* ---- transactions ---- */
 
 static int64_t late_after_ms(const struct admin *admin)
@@ -103,6 +105,19 @@ static void describe_coordinators(const struct admin *admin, struct arena *arena
     response->txn_producers.items = copy_items(arena, producers.items, producers.count * sizeof(int64_t));
     response->txn_producers.count = (int32_t)producers.count;
     vec_free(&producers);
+}
+
+void node_health_add_finding(struct arena *arena, struct describe_node_response *response, struct str text,
+                             struct str meaning, struct str cure)
+{
+    size_t count = (size_t)response->findings.count;
+    if (count == FINDINGS_MAX)
+        return;
+
+    if (count == 0)
+        response->findings.items = arena_alloc(arena, FINDINGS_MAX * sizeof *response->findings.items);
+    response->findings.items[response->findings.count++] =
+        (struct describe_node_response_finding){.text = text, .meaning = meaning, .cure = cure};
 }
 
 void node_health_describe(const struct admin *admin, struct arena *arena,

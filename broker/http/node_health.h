@@ -13,6 +13,10 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response *response);
 void node_health_put_metrics(const struct admin *admin, struct buf *out);
 
+/* Adds a problem for `cairn doctor` to print. The texts must live as long as the arena. */
+void node_health_add_finding(struct arena *arena, struct describe_node_response *response, struct str text,
+                             struct str meaning, struct str cure);
+
 /* ---- listener_health.c ---- */
 void listener_health_describe(const struct admin *admin, struct arena *arena,
                               struct describe_node_response *response);

@@ -1,6 +1,9 @@
 /* image.c - see image.h. */
 #include "broker/metadata/image.h"
 
+#include "broker/metadata/levels.h"
+#include "common/vec.h"
+
 #include "common/mem.h"
 #include "common/siphash.h"
 
@@ -201,6 +204,20 @@ static void drop_config(struct image *image, int32_t type, struct str name)
         config_set_free(set);
 }
 
+/* An older release would keep these without updating them, and they would be wrong after the next upgrade. */
+static void drop_node_checks(struct image *image)
+{
+    VEC(struct config_set *) dropped = {0};
+    struct config_set *set;
+    for (size_t at = 0; map_next(&image->configs, &at, &set);)
+        if (resource_needs_node_checks(set->type))
+            vec_push(&dropped, set);
+
+    for (size_t i = 0; i < dropped.count; i++)
+        drop_config(image, dropped.items[i]->type, str_of(dropped.items[i]->name));
+    vec_free(&dropped);
+}
+
 /* ---- the whole ---- */
 
 struct image *image_new(void)
@@ -246,6 +263,8 @@ void image_apply(struct image *image, const struct meta_record *record)
         image->fresh_epoch = record->cluster.fresh_epoch;
         return;
     case META_FEATURE:
+        if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_NODE_CHECKS)
+            drop_node_checks(image);
         if (record->feature.level > 0)
             map_put_str(&image->features, record->feature.name,
                         (void *)(intptr_t)(record->feature.level + 1));

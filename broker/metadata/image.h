@@ -52,10 +52,22 @@ enum resource_type {
     RESOURCE_TIER = 110,       /* The same: see tiers.h. */
     RESOURCE_TIER_CLUSTER = 111,
     RESOURCE_TIER_DELETED = 112,
-    RESOURCE_BALANCER = 113, /* The same: see balancing.h. */
-    RESOURCE_BACKUP = 114,   /* The same: see backups.h. */
-    RESOURCE_CLIENT = 102,   /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
+    RESOURCE_BALANCER = 113,   /* The same: see balancing.h. */
+    RESOURCE_BACKUP = 114,     /* The same: see backups.h. */
+    RESOURCE_LEVEL_HOLD = 115, /* The same: see controller/node_checks.h. */
+    /* The same. These need CAIRN_NODE_CHECKS, and are dropped when the level is lowered. */
+    RESOURCE_DIRECTORIES = 116,
+    RESOURCE_NODE_CONFIGS = 117,
+    RESOURCE_CLUSTER_RULES = 118,
+    RESOURCE_NODE_OWNERS = 119,
+    RESOURCE_CLOCKS = 120,
+    RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
+
+static inline bool resource_needs_node_checks(int32_t type)
+{
+    return type >= RESOURCE_DIRECTORIES && type <= RESOURCE_CLOCKS;
+}
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */
 

@@ -23,6 +23,17 @@ enum { CAIRN_BALANCER = 6 };
 /* The level that has the backup: its records and reports, and version 3 of checkpoints. */
 enum { CAIRN_BACKUP = 7 };
 
+/*
+ * The level at which the metadata knows each node's directories, configs and clock, so that no node has to be
+ * believed. The controller sets it as soon as all nodes support it: see controller/node_checks.h.
+ */
+enum { CAIRN_NODE_CHECKS = 8 };
+
+static inline bool image_checks_nodes(const struct image *image)
+{
+    return image_feature(image, CAIRN_FEATURE) >= CAIRN_NODE_CHECKS;
+}
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

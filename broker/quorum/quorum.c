@@ -3,6 +3,7 @@
 
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
+#include "broker/controller/node_checks.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
 #include "broker/quorum/watchman.h"
@@ -183,14 +184,24 @@ static void end_controller(struct quorum *quorum)
     timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
 }
 
+void quorum_brief_controller(struct quorum *quorum)
+{
+    struct controller *controller = quorum->controller;
+    controller->wall_ms = env_wall(quorum->runtime->env);
+    controller->voters.count = 0;
+    for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++)
+        ids_add(&controller->voters, quorum->raft.voters.items[i].id);
+}
+
 void quorum_on_controller_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, controller_timer);
     if (!quorum->controller)
         return;
     int64_t now = env_now(quorum->runtime->env), end;
-    quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+    quorum_brief_controller(quorum);
     watchman_listen(quorum, now - timer->at_ms);
+    node_checks_review(quorum->controller);
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
     int64_t next = controller_deadline(quorum->controller);

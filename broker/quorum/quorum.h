@@ -226,6 +226,7 @@ void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
                         const struct wire_message *message, const void *body);
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
+void quorum_brief_controller(struct quorum *quorum); /* Gives the active one the time and the voters. */
 void quorum_on_controller_timer(struct timer *timer);
 /* Once it votes, meta.properties says so: its id must not vote again without the metadata beside it (R13). */
 void node_note_vote(struct quorum *quorum);

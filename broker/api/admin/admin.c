@@ -12,6 +12,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
+#include "broker/controller/node_checks.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
@@ -89,14 +90,9 @@ void reply_when_committed(struct controller_api *api, struct request *request, c
 
 static struct controller *controller_now(struct controller_api *api)
 {
-    struct controller *controller = api->quorum->controller;
-    if (!controller)
-        return NULL;
-    controller->wall_ms = env_wall(api->runtime->env);
-    controller->voters.count = 0;
-    for (size_t i = 0; i < api->quorum->raft.voters.count && i < REPLICAS_MAX; i++)
-        ids_add(&controller->voters, api->quorum->raft.voters.items[i].id);
-    return controller;
+    if (api->quorum->controller)
+        quorum_brief_controller(api->quorum);
+    return api->quorum->controller;
 }
 
 /* ---- by tools ---- */
@@ -214,6 +210,7 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
             controller_register(controller, asked, env_now(api->runtime->env), &response->broker_epoch);
         if (!response->error_code)
             request->conn->broker_id = asked->broker_id;
+        node_checks_review(controller);
     }
     reply_when_committed(api, request, response, false);
 }
@@ -225,6 +222,7 @@ void handle_controller_registration(struct controller_api *api, struct request *
     struct controller *controller = controller_now(api);
     REFUSE_WITHOUT_CONTROLLER()
     response->error_code = controller_register_voter(controller, request->body);
+    node_checks_review(controller);
     reply_when_committed(api, request, response, false);
 }
 

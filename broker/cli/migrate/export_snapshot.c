@@ -380,6 +380,12 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_TIER_DELETED:
     case RESOURCE_BALANCER:
     case RESOURCE_BACKUP:
+    case RESOURCE_LEVEL_HOLD:
+    case RESOURCE_DIRECTORIES:
+    case RESOURCE_NODE_CONFIGS:
+    case RESOURCE_CLUSTER_RULES:
+    case RESOURCE_NODE_OWNERS:
+    case RESOURCE_CLOCKS:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(

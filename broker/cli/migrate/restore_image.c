@@ -212,7 +212,9 @@ static void drop_node_record(void *context, const struct meta_record *record)
     bool of_lost_broker =
         type == RESOURCE_BROKER && item_number(record->config.name, &id) && !image_broker(draft->image, id);
     bool lists_signers = type == RESOURCE_SECRET && !str_is(record->config.key, SECRET_SALTS);
-    bool of_nodes = type == RESOURCE_CONTROLLER || type == RESOURCE_UNREGISTERED || type == RESOURCE_BALANCER;
+    bool of_nodes = type == RESOURCE_CONTROLLER || type == RESOURCE_UNREGISTERED ||
+                    type == RESOURCE_BALANCER ||
+                    (resource_needs_node_checks(type) && type != RESOURCE_CLUSTER_RULES);
     if (!of_nodes && !of_lost_broker && !lists_signers)
         return;
     removal.config.value = STR_NULL;

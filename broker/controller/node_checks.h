@@ -1,0 +1,20 @@
+/*
+ * node_checks.h - when the cluster is at CAIRN_NODE_CHECKS.
+ *
+ * The level guards against mistakes that nobody announces, so it cannot wait for a first use: the controller
+ * sets it as soon as all nodes support it. An operator lowers it before a rollback. RESOURCE_LEVEL_HOLD then
+ * keeps the controller from setting it again, until an older node has registered or the operator raises it.
+ *
+ * PURE.
+ */
+#ifndef BROKER_CONTROLLER_NODE_CHECKS_H
+#define BROKER_CONTROLLER_NODE_CHECKS_H
+
+#include "broker/controller/controller.h"
+
+/* After a registration, and now and then. `controller->voters` must be up to date. */
+void node_checks_review(struct controller *controller);
+/* An UpdateFeatures request has raised cairn.version to that level, or lowered it from there. */
+void node_checks_on_request(struct controller *controller);
+
+#endif
