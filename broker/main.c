@@ -62,7 +62,10 @@ const struct command commands[] = {
      "Add one partition, or N; this can change the partition that a key maps to"},
     {"topic set-replication", cli_topic_set_replication, "TOPIC N",
      "Change a topic's replication factor to N, and wait until all its partitions have N replicas"},
-    {"topic elect-leaders", cli_topic_elect, "", "Run a preferred leader election for all partitions"},
+    {"topic elect-leaders", cli_topic_elect, "[TOPIC...] [--partition N]... [--unclean] [--all]",
+     "Run a preferred leader election, by default for all partitions; --unclean accepts data loss\n"
+     "      in the offline partitions of these topics, or with --all of every topic: it elects the best\n"
+     "      log that is online, and prints what is lost"},
     {"topic offsets", cli_topic_offsets, "TOPIC... [--time WHERE]",
      "Show each partition's earliest and latest offset, and its offset at a time (-15m, 2026-01-31T12:30)"},
     {"topic delete", cli_topic_delete, "TOPIC...", "Delete topics with all their records"},

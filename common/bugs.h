@@ -48,6 +48,11 @@ enum bug {
     BUG_NAME_INHERITS,    /* M5: a new topic gets the directory of a deleted one with its name. */
     BUG_NEWS_UNSPREAD,    /* A1: a topic is said to be there before all brokers have heard of it. */
 
+    /* An operator's mistakes. */
+    BUG_ANY_DIRECTORY_COUNTS, /* X1: a replica counts in whichever directory its broker has. */
+    BUG_ROLLBACK_TRUSTED,     /* X1: a directory that has gone back in time keeps its number. */
+    BUG_BLANK_LEADS,          /* X1: a blank replica is elected without a command. */
+
     /* Partitions. */
     BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */
     BUG_DAMAGED_COUNTS,    /* P2: a replica that throws its damaged records away counts as complete. */

@@ -237,6 +237,8 @@ enum err log_dir_open(struct disk *disk, const struct logger *logger, const char
     for (int i = 0; i < CHECKPOINT_COUNT && !err; i++)
         err = read_checkpoint(dir, (enum checkpoint)i);
     if (!err)
+        err = dir_stamp_read(disk, path, &dir->stamp);
+    if (!err)
         err = read_clean_mark(dir);
     if (!err) {
         log_dir_measure(dir);

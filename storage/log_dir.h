@@ -3,6 +3,7 @@
  *
  * meta.properties                    the cluster, the node and the directory's own id (KIP-858)
  * .kafka_cleanshutdown               the node ended in order; gone while it runs
+ * directory-stamp                    shows whether the directory has gone back in time: see dir_stamp.h
  * .ballast                           room for when there is none: see log_dir_room.c
  * recovery-point-offset-checkpoint   up to where each log is on the platter
  * log-start-offset-checkpoint        where each log begins, when it is not a segment's first record
@@ -19,6 +20,7 @@
 #include "common/uuid.h"
 #include "common/vec.h"
 #include "storage/checkpoint_text.h"
+#include "storage/dir_stamp.h"
 
 enum checkpoint {
     CHECKPOINT_RECOVERY,
@@ -35,23 +37,26 @@ struct log_dir {
     const struct logger *logger;
     char *path;
     struct uuid id;
-    char *cluster_id;     /* NULL: not known yet. */
-    int32_t node_id;      /* -1: a new directory. */
-    bool of_voter;        /* The metadata in it has counted in a quorum. */
-    bool clean;           /* The last process ended in order... */
-    int64_t broker_epoch; /* ...under this registration; -1: not known. */
-    bool failed;          /* The device failed: nothing in it is used any more. */
-    _Atomic bool failing; /* A data loop has seen it fail, and is telling the control loop. */
-    bool cordoned;        /* It is to get no new replicas. */
-    bool saving;          /* It is on its way to an orderly end. */
-    bool preparing;       /* Its recovery points are on their way to the platter. */
-    bool starts_unsaved;  /* The last checkpoints could not be written, */
-    bool points_unsaved;  /* or the last with recovery points: those on disk may be too high. */
-    _Atomic bool full;    /* No records are taken in until there is room again... */
-    int64_t room;         /* ...for so many bytes. */
-    int64_t writing;      /* See log_dir_begin_write(). Atomic. */
-    int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
-    int64_t refused;      /* Bytes for which there was no room, until there is. */
+    char *cluster_id;       /* NULL: not known yet. */
+    int32_t node_id;        /* -1: a new directory. */
+    bool of_voter;          /* The metadata in it has counted in a quorum. */
+    bool clean;             /* The last process ended in order... */
+    int64_t broker_epoch;   /* ...under this registration; -1: not known. */
+    bool failed;            /* The device failed: nothing in it is used any more. */
+    _Atomic bool failing;   /* A data loop has seen it fail, and is telling the control loop. */
+    bool cordoned;          /* It is to get no new replicas. */
+    bool saving;            /* It is on its way to an orderly end. */
+    bool preparing;         /* Its recovery points are on their way to the platter. */
+    bool starts_unsaved;    /* The last checkpoints could not be written, */
+    bool points_unsaved;    /* or the last with recovery points: those on disk may be too high. */
+    _Atomic bool full;      /* No records are taken in until there is room again... */
+    int64_t room;           /* ...for so many bytes. */
+    int64_t writing;        /* See log_dir_begin_write(). Atomic. */
+    int64_t reserve;        /* What records leave to others: see log_dir_measure(). */
+    int64_t refused;        /* Bytes for which there was no room, until there is. */
+    struct dir_stamp stamp; /* The last durable one. */
+    bool is_stamped;        /* This process has written it. */
+    bool stamping;          /* A job is writing the next one. */
     enum ballast ballast;
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */

@@ -65,3 +65,20 @@ enum err partition_metadata_write(struct disk *disk, const char *dir, struct uui
     put_text(topic_id, text);
     return plog_write_file(disk, path, text, TEXT_SIZE, NULL);
 }
+
+enum err partition_metadata_sync(struct disk *disk, const char *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file;
+    snprintf(path, sizeof path, "%s/partition.metadata", dir);
+    enum err err = disk->ops->open(disk, path, 0, &file);
+    if (err)
+        return err;
+
+    /* An earlier sync may have failed: see plog_doubt.c. */
+    err = plog_write_again(file, 0, file->ops->size(file));
+    if (!err)
+        err = file->ops->sync(file);
+    file_unref(file);
+    return err ? err : disk->ops->sync_dir(disk, dir);
+}

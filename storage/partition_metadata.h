@@ -22,4 +22,7 @@ NODISCARD enum err partition_metadata_read(struct disk *disk, const char *dir, c
                                            struct uuid *topic_id);
 NODISCARD enum err partition_metadata_write(struct disk *disk, const char *dir, struct uuid topic_id);
 
+/* Makes the file and its name durable, but not the name of `dir`. It blocks, and may run on any thread. */
+NODISCARD enum err partition_metadata_sync(struct disk *disk, const char *dir);
+
 #endif

@@ -1,4 +1,4 @@
-/* elect.h - preferred leader elections, for `cairn topic elect` and `cairn rebalance`. */
+/* elect.h - leader elections, for `cairn topic elect-leaders` and `cairn rebalance`. */
 #ifndef BROKER_CLI_ELECT_H
 #define BROKER_CLI_ELECT_H
 
@@ -7,8 +7,8 @@
 struct table;
 
 /*
- * Lets first replicas lead again and says which of them cannot. Yields the exit status. `elected`, unless it
- * is null, gets topic and partition of the others.
+ * Holds the elections and says which of them fail. Yields the exit status. `elected`, unless it
+ * is null, gets topic and partition of the others, and for an unclean election what is lost.
  */
 int cluster_elect(struct client *client, const struct elect_leaders_request *request, struct table *elected);
 

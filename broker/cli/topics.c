@@ -1,8 +1,7 @@
-/* topics.c - `cairn topic create|list|describe|add-partitions|elect-leaders|offsets|delete`. */
+/* topics.c - `cairn topic create|list|describe|add-partitions|offsets|delete`. */
 #include "broker/operations/topics.h"
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
-#include "broker/cli/elect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"
@@ -183,44 +182,6 @@ int cli_topic_add(const struct args *args)
     }
     table_print_if_json(&table);
     routes_free(&routes);
-    client_close(client);
-    arena_free(&arena);
-    return status;
-}
-
-int cluster_elect(struct client *client, const struct elect_leaders_request *request, struct table *elected)
-{
-    struct arena arena = {0};
-    const struct elect_leaders_response *response =
-        client_must_ask(client, ANY_BROKER, API_ELECT_LEADERS, 2, request, &arena);
-    int status = client_complain("cannot elect", STR("leaders"), response->error_code, STR_NULL);
-    for (int32_t t = 0; t < response->replica_election_results.count; t++)
-        for (int32_t p = 0; p < response->replica_election_results.items[t].partition_result.count; p++) {
-            const struct elect_leaders_response_partition_result *result =
-                &response->replica_election_results.items[t].partition_result.items[p];
-            if (result->error_code != KE_ELECTION_NOT_NEEDED)
-                status |= client_complain("cannot elect a leader in",
-                                          response->replica_election_results.items[t].topic,
-                                          result->error_code, result->error_message);
-            if (result->error_code || !elected)
-                continue;
-            table_text(elected, response->replica_election_results.items[t].topic);
-            table_int(elected, result->partition_id);
-        }
-    arena_free(&arena);
-    return status;
-}
-
-/* KIP-460: gives the lead back to the first replica of each partition. */
-int cli_topic_elect(const struct args *args)
-{
-    struct arena arena = {0};
-    struct elect_leaders_request *request = wire_new(&arena, elect_leaders_request);
-    request->topic_partitions.count = -1;
-    struct client *client = client_open(args);
-    struct table table = table_of(args, "topic partition");
-    int status = cluster_elect(client, request, &table);
-    table_print_if_json(&table);
     client_close(client);
     arena_free(&arena);
     return status;

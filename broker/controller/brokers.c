@@ -8,7 +8,8 @@
 #include "broker/controller/backups.h"
 #include "broker/controller/controller.h"
 
-#include "broker/controller/restorable.h"
+#include "broker/controller/directories.h"
+#include "broker/controller/restored.h"
 #include "broker/controller/signers.h"
 #include "common/bugs.h"
 #include "common/timers.h"
@@ -28,10 +29,9 @@ static struct live_broker *live_broker(struct controller *controller, int32_t id
     return live;
 }
 
-/* Lets `change` look at every partition of which the broker holds a replica. */
-static void each_replica(struct controller *controller, int32_t id,
-                         bool (*change)(struct controller *controller, struct meta_partition *next,
-                                        int32_t id))
+void controller_each_replica(struct controller *controller, int32_t id,
+                             bool (*change)(struct controller *controller, struct meta_partition *next,
+                                            int32_t id))
 {
     struct topic *topic;
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
@@ -52,6 +52,7 @@ static bool leave_isr(struct controller *controller, struct meta_partition *next
     return concerned;
 }
 
+/* For a broker whose directories have no numbers: see directories.h for all others. */
 enum disks {
     DISKS_SAME,
     DISKS_LESS, /* One that was taken away took its replicas along, however orderly the last process ended. */
@@ -99,9 +100,10 @@ void controller_note_blank(struct controller *controller, struct meta_partition 
 /* A new process may lack what the last one had. */
 static void doubt_replicas(struct controller *controller, int32_t id, enum disks disks)
 {
-    each_replica(controller, id, disks == DISKS_NEW ? forget_all : disks == DISKS_BACK ? swap_all : forget);
-    if (disks >= DISKS_NEW)
-        restorable_log_offline(controller, id);
+    controller_each_replica(controller, id,
+                            disks == DISKS_NEW    ? forget_all
+                            : disks == DISKS_BACK ? swap_all
+                                                  : forget);
 }
 
 static bool lacks_leader(struct controller *controller, struct meta_partition *next, int32_t id)
@@ -161,7 +163,8 @@ void controller_fence(struct controller *controller, int32_t id, const char *why
     live_broker(controller, id)->fenced_offset = controller->image->next_offset;
     set_state(controller, broker, true, false);
     if (!has_bug(BUG_FENCED_LEAD))
-        each_replica(controller, id, leave_isr);
+        controller_each_replica(controller, id, leave_isr);
+    directories_record_stamps(controller, id);
     tell_leaderless(controller, id);
 }
 
@@ -292,7 +295,7 @@ static enum disks review_disks(struct controller *controller, const struct meta_
 {
     if (!old)
         return recall_disks(controller, request, former);
-    if (restorable_is_skipped(controller->image, request))
+    if (restored_is_skipped(controller->image, request))
         return DISKS_NEW;
 
     enum disks disks = compare_disks(old, request);
@@ -325,7 +328,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     }
     if (old && is_twin(controller, old, live, now_ms))
         return KE_DUPLICATE_BROKER_REGISTRATION;
-    if (restorable_rejects(controller, request))
+    if (restored_rejects(controller, request))
         return KE_LOG_DIR_NOT_FOUND;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
@@ -353,6 +356,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     if (old && !has_bug(BUG_REGISTERED_OVER))
         controller_fence(controller, request->broker_id, "it restarted and is registering again");
     controller_note_signer(controller, request->broker_id, request->incarnation_id);
+    struct directory_change change = directories_number(controller, request);
     *epoch = controller->image->next_offset;
     struct meta_record record = {
         .type = META_BROKER,
@@ -371,11 +375,12 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .cordoned = cordoned,
                    .removing = marks.removing,
                    .repairs_held_until_ms = marks.repairs_held_until_ms}};
+    memcpy(record.broker.directory_numbers, change.numbers, sizeof change.numbers);
     controller_decide(controller, &record);
     begin_session(controller, live, now_ms);
-    live->lost_a_disk = disks == DISKS_LESS;
+    directories_review_replicas(controller, request->broker_id, &change);
     if (!clean) /* An election that this brings about waits for it. */
-        doubt_replicas(controller, request->broker_id, disks);
+        doubt_replicas(controller, request->broker_id, change.is_known ? DISKS_SAME : disks);
     log_event(controller->logger, LOG_INFO, "controller", "Registered broker",
               "broker=%d epoch=%lld known=%d clean=%d", request->broker_id, (long long)*epoch, known, clean);
     return KE_NONE;
@@ -424,7 +429,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->cut_off = false;
     live->met = true;
     controller_note_logs(live, request);
-    restorable_review_logs(controller, live);
+    directories_on_heartbeat(controller, live, request, now_ms);
     bool stands = request->current_metadata_offset == live->applied_offset &&
                   live->applied_offset < controller->image->next_offset - 1;
     live->stuck_ms = !stands ? 0 : live->stuck_ms ? live->stuck_ms : now_ms;
@@ -442,19 +447,19 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
                 "broker=%d", id);
             set_state(controller, broker, false, true);
         }
-        each_replica(controller, id, controller_hand_over);
+        controller_each_replica(controller, id, controller_hand_over);
         /* To wait would help nothing that it still leads: nobody joins the ISR of a leader who leaves. */
         response->should_shut_down = true;
     } else if (request->want_shut_down) {
         response->should_shut_down = true;
     } else if (broker->fenced && !request->want_fence && response->is_caught_up) {
         set_state(controller, broker, false, false);
-        each_replica(controller, id, lacks_leader);
+        controller_each_replica(controller, id, lacks_leader);
         log_event(controller->logger, LOG_INFO, "controller", "Unfencing broker", "broker=%d", id);
     }
     controller_review_logs(controller, live);
     if (live->mute) /* It does not say for which partitions it waits. */
-        each_replica(controller, id, lacks_leader);
+        controller_each_replica(controller, id, lacks_leader);
     broker = image_broker(controller->image, id);
     response->is_fenced = broker->fenced;
     return KE_NONE;
@@ -493,7 +498,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
     if (gone)
-        each_replica(controller, id, give_up);
+        controller_each_replica(controller, id, give_up);
     return KE_NONE;
 }
 

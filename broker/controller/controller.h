@@ -32,9 +32,10 @@ struct live_broker {
     bool wants_shutdown;
     bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
     bool met;     /* It has registered with this very controller, or reported to it. */
-    /* For restorable.c: */
-    bool lost_a_disk; /* It has registered with this controller without one of its former directories. */
-    struct uuid rejected_for; /* The topic or directory that was logged last. */
+    struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
+    /* In directories.c: */
+    int64_t stamps[BROKER_DIRECTORIES_MAX]; /* As reported, in the order of its registration; 0: none. */
+    int64_t stamps_recorded_ms;
     /* In recovery.c: */
     idle_log *told;   /* By its last report... */
     struct map logs;  /* ...and the same by topic id and index. */
@@ -130,7 +131,12 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
 void controller_keeps_waiting(struct controller *controller, int32_t id, bool waits, int64_t now_ms);
 int16_t controller_unregister(struct controller *controller, int32_t id);
 void controller_cut_off(struct controller *controller, int32_t id);
-/* Its replica of this partition has nothing. */
+/* Lets `change` look at every partition of which the broker holds a replica. true: `next` is to be settled.
+ */
+void controller_each_replica(struct controller *controller, int32_t id,
+                             bool (*change)(struct controller *controller, struct meta_partition *next,
+                                            int32_t id));
+/* Its replica of this partition lacks the log that it had. */
 void controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id);
 /* Its process has ended, or it was silent for a session: `why` says which. */
 void controller_fence(struct controller *controller, int32_t id, const char *why);
@@ -162,7 +168,10 @@ bool controller_hand_over(struct controller *controller, struct meta_partition *
 
 /* ---- partitions.c ---- */
 enum election { ELECT_NEEDED, ELECT_PREFERRED, ELECT_UNCLEAN };
-/* Is it in service, with a disk that works and that is not new while others have something? */
+/* Is it in service, with a disk that works? */
+bool controller_can_lead(const struct controller *controller, const struct meta_partition *partition,
+                         int32_t id);
+/* The same, and it is not blank. */
 bool controller_is_able(const struct controller *controller, const struct meta_partition *partition,
                         int32_t id);
 /*
@@ -196,9 +205,10 @@ void controller_review_logs(struct controller *controller, const struct live_bro
 bool controller_awaits_logs(const struct controller *controller, const struct meta_partition *partition);
 /* All that could lead have told that their logs are empty. */
 bool controller_sees_no_records(const struct controller *controller, const struct meta_partition *partition);
-/* As the broker has reported it for a partition without a leader; -1: it has not. */
-int64_t controller_log_end(const struct controller *controller, const struct meta_partition *partition,
-                           int32_t id);
+/* As the broker has reported it for a partition without a leader, blank or not; NULL: it has not. */
+const idle_log *controller_reported_log(const struct controller *controller,
+                                        const struct meta_partition *partition, int32_t id);
+bool controller_log_is_better(const idle_log *a, const idle_log *b);
 /* `last` was the last to have everything, and is able to lead. Yields it, unless another one has more. */
 int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
                             int32_t last);

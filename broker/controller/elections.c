@@ -1,9 +1,10 @@
 /* elections.c - elections on demand, and the slow way back to the preferred leaders. */
 #include "broker/controller/controller.h"
+#include "broker/controller/data_loss.h"
 #include "broker/controller/registry_topic.h"
 
 static int16_t elect_one(struct controller *controller, struct str name, int32_t index, bool unclean,
-                         const char **why)
+                         struct arena *arena, const char **why)
 {
     const struct topic *topic = image_topic(controller->image, name);
     if (!topic || index < 0 || index >= topic->partition_count) {
@@ -15,13 +16,19 @@ static int16_t elect_one(struct controller *controller, struct str name, int32_t
         *why = "Leader election not needed for topic partition.";
         return KE_ELECTION_NOT_NEEDED;
     }
-    if (unclean && topic_is_registry_managed(controller->image, name)) {
+    if (unclean && topic_is_registry_managed(controller->image, name) && next.blank.count == 0) {
         *why = REGISTRY_MANAGED_REFUSAL;
         return KE_POLICY_VIOLATION;
     }
+    const struct meta_partition before = next;
     controller_settle(controller, topic, &next, unclean ? ELECT_UNCLEAN : ELECT_PREFERRED);
+    if (unclean && next.leader >= 0)
+        *why = data_loss_describe(controller, &before, next.leader, arena).data;
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0])
         return KE_NONE;
+    *why = unclean ? data_loss_obstacle(controller, &before) : NULL;
+    if (*why)
+        return KE_ELIGIBLE_LEADERS_NOT_AVAILABLE;
     *why = unclean ? "Eligible topic partition leaders are not available: no replica is on an active broker "
                      "with a working log directory."
                    : "The preferred leader was not available: the preferred replica is not in the ISR, or "
@@ -45,7 +52,7 @@ static void elect_all(struct controller *controller, bool unclean, struct arena 
         wire_array(arena, &result->partition_result, elect_leaders_response_partition_result, partitions);
         for (int32_t i = 0; i < partitions; i++) {
             const char *why = NULL;
-            int16_t error = elect_one(controller, name, i, unclean, &why);
+            int16_t error = elect_one(controller, name, i, unclean, arena, &why);
             if (error == KE_ELECTION_NOT_NEEDED)
                 continue;
             result->partition_result.items[changed++] =
@@ -80,7 +87,8 @@ void controller_elect(struct controller *controller, const struct elect_leaders_
                    asked->partitions.count);
         for (int32_t p = 0; p < asked->partitions.count; p++) {
             const char *why = NULL;
-            int16_t error = elect_one(controller, asked->topic, asked->partitions.items[p], unclean, &why);
+            int16_t error =
+                elect_one(controller, asked->topic, asked->partitions.items[p], unclean, arena, &why);
             result->partition_result.items[p] = (struct elect_leaders_response_partition_result){
                 asked->partitions.items[p], error, str_of(why)};
         }

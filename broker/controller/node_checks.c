@@ -1,7 +1,7 @@
 /* node_checks.c - see node_checks.h. */
 #include "broker/controller/node_checks.h"
 
-#include "broker/metadata/levels.h"
+#include "broker/controller/directories.h"
 
 #define HOLD_KEY "node.checks"
 
@@ -30,9 +30,11 @@ void node_checks_review(struct controller *controller)
         set_hold(controller, false);
     else if (!is_held(controller))
         controller_raise_level(controller, CAIRN_NODE_CHECKS);
+    directories_begin(controller);
 }
 
 void node_checks_on_request(struct controller *controller)
 {
     set_hold(controller, !image_checks_nodes(controller->image));
+    directories_begin(controller);
 }

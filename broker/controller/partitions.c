@@ -4,32 +4,20 @@
  * ELECTION. The leader stays if it can. Otherwise the first replica, in the order of the assignment,
  * that is in sync and alive; then an eligible one (KIP-966: it left the in-sync replicas while they were
  * too few to commit anything, so it lacks nothing); then, when nobody is left who could know more, the
- * last one that was, unless its disks are gone or another log is better (recovery.c). Only an operator's word
- * lets another replica lead, which may lose records, or one that is damaged where no other has any.
+ * last one that was, unless another log is better (recovery.c). Only an operator's word lets another replica
+ * lead, which may lose records, or one that is damaged where no other has any. A blank replica
+ * (metadata/directories.h) leads only by an operator's command, never by a config (data_loss.h).
  */
 #include "broker/controller/controller.h"
+#include "broker/controller/data_loss.h"
+#include "broker/controller/directories.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
-#include "broker/controller/restorable.h"
 
 #include "common/bugs.h"
 
-/*
- * It would take from the others what they have. If nobody has anything, that is no loss, nor if those who had
- * were unregistered: they do not come back.
- */
-static bool has_too_little(const struct controller *controller, const struct meta_partition *partition,
-                           int32_t id)
-{
-    const struct id_list *replicas = &partition->replicas;
-    for (int32_t i = 0; ids_has(&partition->blank, id) && i < replicas->count; i++)
-        if (!ids_has(&partition->blank, replicas->ids[i]) &&
-            image_broker(controller->image, replicas->ids[i]))
-            return true;
-    return false;
-}
-
-static bool can_lead(const struct controller *controller, const struct meta_partition *partition, int32_t id)
+bool controller_can_lead(const struct controller *controller, const struct meta_partition *partition,
+                         int32_t id)
 {
     const struct meta_broker *broker = image_broker(controller->image, id);
     return broker && !broker->fenced && !broker->in_shutdown && !ids_has(&partition->offline, id);
@@ -38,7 +26,8 @@ static bool can_lead(const struct controller *controller, const struct meta_part
 bool controller_is_able(const struct controller *controller, const struct meta_partition *partition,
                         int32_t id)
 {
-    return can_lead(controller, partition, id) && !has_too_little(controller, partition, id);
+    return controller_can_lead(controller, partition, id) &&
+           (!ids_has(&partition->blank, id) || has_bug(BUG_BLANK_LEADS));
 }
 
 static int32_t first_able(const struct controller *controller, const struct meta_partition *partition,
@@ -60,7 +49,7 @@ static int32_t last_known(const struct controller *controller, const struct meta
     for (int32_t i = partition->last_eligible.count - 1; i >= 0; i--) {
         int32_t id = partition->last_eligible.ids[i];
         if (image_broker(controller->image, id) && !ids_has(&partition->offline, id) &&
-            !has_too_little(controller, partition, id))
+            (!ids_has(&partition->blank, id) || has_bug(BUG_BLANK_LEADS)))
             return id;
     }
     return -1;
@@ -75,18 +64,18 @@ static void lead_alone(struct meta_partition *next, int32_t leader, bool recover
     next->last_eligible.count = 0;
 }
 
-static void choose_leader(const struct controller *controller, struct meta_partition *next, enum election how,
-                          bool unclean_ok)
+static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
+                  bool unclean_ok)
 {
     int32_t preferred = next->replicas.ids[0];
-    if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) && can_lead(controller, next, preferred) &&
-        !has_too_little(controller, next, preferred) && !maintenance_has(controller->image, preferred)) {
+    if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) &&
+        controller_is_able(controller, next, preferred) && !maintenance_has(controller->image, preferred)) {
         next->leader = preferred;
         return;
     }
     bool salvages = next->leader == meta_damaged(next) && image_broker_alive(controller->image, next->leader);
     if (next->leader >= 0 && ids_has(&next->isr, next->leader) &&
-        (can_lead(controller, next, next->leader) || salvages))
+        (controller_can_lead(controller, next, next->leader) || salvages))
         return;
     next->leader = first_able(controller, next, &next->isr);
     if (next->leader >= 0)
@@ -98,11 +87,13 @@ static void choose_leader(const struct controller *controller, struct meta_parti
     int32_t any = first_able(controller, next, &old);
     if (any < 0)
         any = first_able(controller, next, &next->adding);
+    if (how == ELECT_UNCLEAN)
+        any = data_loss_best_replica(controller, next, any);
     int32_t last = last_known(controller, next);
     bool nobody_knows = next->isr.count == 0 && next->eligible.count == 0;
     if (eligible >= 0 && next->isr.count == 0) {
         lead_alone(next, eligible, false);
-    } else if (nobody_knows && last >= 0 && can_lead(controller, next, last)) {
+    } else if (nobody_knows && last >= 0 && controller_can_lead(controller, next, last)) {
         if (how == ELECT_UNCLEAN || !controller_awaits_logs(controller, next))
             lead_alone(next, controller_best_log(controller, next, last), true);
     } else if (next->damaged && controller_awaits_logs(controller, next)) {
@@ -118,18 +109,6 @@ static void choose_leader(const struct controller *controller, struct meta_parti
     }
 }
 
-static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
-                  bool unclean_ok)
-{
-    struct meta_partition chosen = *next;
-    choose_leader(controller, &chosen, how, unclean_ok);
-
-    if (unclean_ok || how == ELECT_UNCLEAN || !restorable_is_emptied(controller, &chosen))
-        *next = chosen;
-    else
-        next->leader = -1;
-}
-
 /* A replica that was moved away counts for nothing. */
 static void keep(struct id_list *list, const struct id_list *replicas)
 {
@@ -137,6 +116,19 @@ static void keep(struct id_list *list, const struct id_list *replicas)
     for (int32_t i = 0; i < all.count; i++)
         if (!ids_has(replicas, all.ids[i]))
             ids_remove(list, all.ids[i]);
+}
+
+/* A blank replica lacks what it had. Only its place among the last ones is kept, for its directory's return.
+ */
+static void set_blank_apart(struct meta_partition *next, struct id_list *list)
+{
+    for (int32_t i = 0; i < next->blank.count; i++) {
+        int32_t id = next->blank.ids[i];
+        if (!ids_has(list, id) || id == next->leader)
+            continue;
+        ids_remove(list, id);
+        ids_add(&next->last_eligible, id);
+    }
 }
 
 /* KIP-966: who left the ISR while it was below the minimum still has all that was committed. */
@@ -156,6 +148,7 @@ static void note_eligible(const struct meta_partition *old, struct meta_partitio
             ids_add(&next->eligible, old->isr.ids[i]);
     for (int32_t i = 0; i < next->isr.count; i++)
         ids_remove(&next->eligible, next->isr.ids[i]);
+    set_blank_apart(next, &next->eligible);
 }
 
 /* Before KIP-966 the last replicas in sync remained so, whatever became of them: nobody else can lead. */
@@ -163,11 +156,16 @@ static void keep_last_in_sync(const struct meta_partition *old, struct meta_part
 {
     if (next->isr.count == 0)
         next->isr = old->isr.count ? old->isr : old->eligible;
-    if (next->isr.count == 0 && old->last_eligible.count)
-        ids_add(&next->isr, old->last_eligible.ids[old->last_eligible.count - 1]);
+    struct id_list last = next->last_eligible;
+    keep(&last, &next->replicas);
+    for (int32_t i = last.count - 1; i >= 0 && next->isr.count == 0; i--)
+        if (!ids_has(&next->blank, last.ids[i]))
+            ids_add(&next->isr, last.ids[i]);
     keep(&next->isr, &next->replicas);
     keep(&next->offline, &next->replicas);
     next->eligible.count = next->last_eligible.count = 0;
+    set_blank_apart(next, &last);
+    set_blank_apart(next, &next->isr);
 }
 
 /* Of those, once one of them leads: he could propose no ISR that still has the others. */
@@ -175,7 +173,7 @@ static void drop_absent(const struct controller *controller, struct meta_partiti
 {
     const struct id_list kept = next->isr;
     for (int32_t i = 0; next->leader >= 0 && i < kept.count; i++)
-        if (kept.ids[i] != next->leader && !can_lead(controller, next, kept.ids[i]))
+        if (kept.ids[i] != next->leader && !controller_can_lead(controller, next, kept.ids[i]))
             ids_remove(&next->isr, kept.ids[i]);
 }
 
@@ -185,7 +183,8 @@ static bool same(const struct meta_partition *a, const struct meta_partition *b)
            ids_eq(&a->isr, &b->isr) && ids_eq(&a->eligible, &b->eligible) &&
            ids_eq(&a->last_eligible, &b->last_eligible) && ids_eq(&a->adding, &b->adding) &&
            ids_eq(&a->removing, &b->removing) && ids_eq(&a->offline, &b->offline) &&
-           ids_eq(&a->blank, &b->blank) && a->damaged == b->damaged && a->move_reason == b->move_reason;
+           ids_eq(&a->blank, &b->blank) && a->damaged == b->damaged && a->move_reason == b->move_reason &&
+           memcmp(a->directories, b->directories, sizeof a->directories) == 0;
 }
 
 /*
@@ -220,6 +219,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     if (has_bug(BUG_UNCLEAN_IF_SET))
         unclean_ok = image_config(controller->image, RESOURCE_TOPIC, name, "unclean.leader.election.enable");
     end_move(next, min_isr);
+    if (ids_has(&next->blank, next->leader))
+        next->leader = -1;
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
         elect(controller, next, how, unclean_ok);
@@ -230,6 +231,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     } else {
         keep_last_in_sync(&old, next);
         elect(controller, next, how, unclean_ok);
+        if (next->leader >= 0)
+            next->last_eligible.count = 0;
         if (old.leader < 0)
             drop_absent(controller, next);
         end_move(next, min_isr);
@@ -238,8 +241,7 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     next->damaged &= (next->leader < 0 || next->leader == meta_damaged(next)) &&
                      (!old.damaged || meta_damaged(next) == meta_damaged(&old));
     keep(&next->blank, &next->replicas);
-    for (int32_t i = 0; next->leader >= 0 && i < next->isr.count; i++)
-        ids_remove(&next->blank, next->isr.ids[i]);
+    directories_settle(&old, next);
     bool asked = next->leader_epoch > old.leader_epoch;
     if (!asked && next->partition_epoch == old.partition_epoch && same(&old, next))
         return false;
@@ -302,7 +304,8 @@ static int16_t check_isr(const struct controller *controller,
         if (has_bug(BUG_STALE_JOINER) && !ids_has(&now->isr, id))
             epoch = -1;
         /* KIP-903: an old life of the broker may have been in sync, the present one must prove it. */
-        eligible &= can_lead(controller, now, id) &&
+        eligible &= controller_can_lead(controller, now, id) &&
+                    replica_may_join(controller->image, now, id) &&
                     (epoch < 0 || epoch == image_broker(controller->image, id)->epoch);
         ids_add(isr, id);
     }
@@ -380,7 +383,7 @@ static bool relieve(struct controller *controller, const struct topic *topic, st
     int64_t least = topic_setting_int(&controller->settings, str_of(topic->name), "min.insync.replicas");
     struct id_list others = {0};
     for (int32_t i = 0; i < next->isr.count; i++)
-        if (next->isr.ids[i] != id && can_lead(controller, next, next->isr.ids[i]))
+        if (next->isr.ids[i] != id && controller_can_lead(controller, next, next->isr.ids[i]))
             ids_add(&others, next->isr.ids[i]);
     if (others.count == 0 || (others.count < least && next->leader != id))
         return false;
@@ -407,10 +410,6 @@ static void note_unreadable(const struct controller *controller, struct meta_par
     }
 }
 
-/*
- * Kafka's controller knows the directory of every replica. Here it only hears of those that cannot be used,
- * and of those that can be used again, so that a partition costs no record more while all disks are well.
- */
 static int16_t assign_one(struct controller *controller, int32_t id, const struct topic *topic, int32_t index,
                           struct uuid dir)
 {
@@ -423,6 +422,11 @@ static int16_t assign_one(struct controller *controller, int32_t id, const struc
     struct meta_partition next = topic->partitions[index];
     if (!ids_has(&next.replicas, id))
         return KE_NOT_LEADER_OR_FOLLOWER;
+    if (directories_handle(controller, id, dir)) {
+        directories_assign(controller, &next, id, dir);
+        controller_settle(controller, topic, &next, ELECT_NEEDED);
+        return KE_NONE;
+    }
     if (uuid_eq(dir, DIRECTORY_BLANK) && ids_has(&next.offline, id))
         controller_note_blank(controller, &next, id);
     next.damaged &= meta_damaged(&next) != id;

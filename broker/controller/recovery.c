@@ -56,22 +56,22 @@ void controller_review_logs(struct controller *controller, const struct live_bro
     }
 }
 
-/* NULL: it cannot lead, or has not told. What it told under another epoch may have changed since. */
-static const idle_log *log_of(const struct controller *controller, const struct meta_partition *partition,
-                              int32_t id)
+/* What it told under another epoch may have changed since. */
+const idle_log *controller_reported_log(const struct controller *controller,
+                                        const struct meta_partition *partition, int32_t id)
 {
     const struct live_broker *live = map_get_int(&controller->live, id);
     struct log_key key = {partition->topic_id, partition->index};
     const idle_log *log = live ? map_get(&live->logs, &key, sizeof key) : NULL;
-    bool counts = log && log->leader_epoch == partition->leader_epoch;
-    return counts && controller_is_able(controller, partition, id) ? log : NULL;
+    return log && log->leader_epoch == partition->leader_epoch ? log : NULL;
 }
 
-int64_t controller_log_end(const struct controller *controller, const struct meta_partition *partition,
-                           int32_t id)
+/* NULL: it cannot lead, or has not told. */
+static const idle_log *log_of(const struct controller *controller, const struct meta_partition *partition,
+                              int32_t id)
 {
-    const idle_log *log = log_of(controller, partition, id);
-    return log ? log->end_offset : -1;
+    return controller_is_able(controller, partition, id) ? controller_reported_log(controller, partition, id)
+                                                         : NULL;
 }
 
 /* Is it worth waiting for? One that has crashed with everything may have registered with another controller.
@@ -116,7 +116,7 @@ bool controller_sees_no_records(const struct controller *controller, const struc
 }
 
 /* The later epoch counts first. A log whose records are all deleted may name none, and lack nothing. */
-static bool is_better(const idle_log *a, const idle_log *b)
+bool controller_log_is_better(const idle_log *a, const idle_log *b)
 {
     if (a->last_epoch != b->last_epoch && a->last_epoch >= 0 && b->last_epoch >= 0)
         return a->last_epoch > b->last_epoch;
@@ -128,7 +128,7 @@ static int32_t best_among(const struct controller *controller, const struct meta
 {
     for (int32_t i = 0; i < among->count; i++) {
         const idle_log *log = log_of(controller, partition, among->ids[i]);
-        if (log && is_better(log, log_of(controller, partition, best)))
+        if (log && controller_log_is_better(log, log_of(controller, partition, best)))
             best = among->ids[i];
     }
     return best;

@@ -278,8 +278,8 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
             STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
                 "(ELIGIBLE). If a broker came back with an empty or an older disk, put back the disk that it "
                 "had last. With a backup, or on a broker that a restore has skipped, `cairn restore` brings "
-                "the records back. To accept data loss instead: cairn kafka-leader-election --election-type "
-                "unclean --topic TOPIC --partition N"));
+                "the records back. To accept data loss instead: cairn topic elect-leaders "
+                "--unclean TOPIC"));
     if (diagnosis->unwritable.count)
         diagnosis_add_transient(
             diagnosis,

@@ -134,6 +134,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     listener_health_describe(admin, arena, response);
     describe_partitions(admin, arena, response);
     describe_coordinators(admin, arena, response);
+    directory_health_describe(admin, arena, response);
 }
 
 /* ---- metrics ---- */

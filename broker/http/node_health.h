@@ -17,6 +17,10 @@ void node_health_put_metrics(const struct admin *admin, struct buf *out);
 void node_health_add_finding(struct arena *arena, struct describe_node_response *response, struct str text,
                              struct str meaning, struct str cure);
 
+/* ---- directory_health.c ---- */
+void directory_health_describe(const struct admin *admin, struct arena *arena,
+                               struct describe_node_response *response);
+
 /* ---- listener_health.c ---- */
 void listener_health_describe(const struct admin *admin, struct arena *arena,
                               struct describe_node_response *response);

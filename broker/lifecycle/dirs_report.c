@@ -71,14 +71,18 @@ static enum news news_of(const struct registration *registration, const struct p
 {
     const struct meta_partition *state = &partition->state;
     bool said_offline = ids_has(&state->offline, registration->runtime->id);
+    if (partition->assignment.is_absent)
+        return said_offline ? NEWS_FOUND : NEWS_KINDS;
     if (!partition->log) { /* An operator may have let it lead all the same. */
         bool damaged = partition_is_unreadable(partition);
         bool known = said_offline && !partition_damage_is_news(partition) &&
                      state->leader != registration->runtime->id;
         return known ? NEWS_KINDS : damaged ? NEWS_UNREADABLE : NEWS_LOST;
     }
-    if (said_offline)
-        return partition->replaced && partition->log->end_offset == 0 ? NEWS_BLANK : NEWS_FOUND;
+    if (said_offline) {
+        bool is_blank = partition->replaced && partition->log->end_offset == 0;
+        return is_blank && !image_checks_nodes(registration->view->image) ? NEWS_BLANK : NEWS_FOUND;
+    }
     if (partition_is_worthless(partition))
         return NEWS_DAMAGED;
     /* All would have to wait here, for room or for a flush, and somebody else may be better off. */
@@ -101,13 +105,12 @@ static int32_t collect(const struct registration *registration, enum news news, 
         topic->topic_id = partition->topic_id;
         wire_array(arena, &topic->partitions, assign_replicas_to_dirs_request_partition, 1);
         topic->partitions.items[0].partition_index = partition->index;
-        /* Any that works will do in the end: the controller keeps none. */
         out->id = news == NEWS_LOST         ? DIRECTORY_LOST
                   : news == NEWS_UNREADABLE ? DIRECTORY_UNREADABLE
                   : news == NEWS_BLANK      ? DIRECTORY_BLANK
                   : news == NEWS_FULL       ? DIRECTORY_FULL
                   : news == NEWS_DAMAGED    ? DIRECTORY_DAMAGED
-                                            : partition->dir->id;
+                                            : DIRECTORY_ONLINE;
     }
     out->topics.count = count;
     return count;

@@ -131,6 +131,7 @@ static void send_registration(struct registration *registration,
     for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
         if (!registration->log_dirs->dirs.items[i]->failed)
             request->log_dirs.items[request->log_dirs.count++] = registration->log_dirs->dirs.items[i]->id;
+    stamps_put_registration(registration, &arena, request);
     channel_call(registration->quorum,
                  &(struct call){.on_reply = on_reply,
                                 .context = registration,
@@ -305,12 +306,13 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
 
 static bool is_idle(const struct partition *partition)
 {
-    return partition->log && meta_needs_logs(&partition->state);
+    return (partition->log || partition->assignment.is_absent) && meta_needs_logs(&partition->state);
 }
 
 static idle_log describe_log(const struct partition *partition)
 {
-    struct partition_figures figures = partition_figures(partition);
+    struct partition_figures figures =
+        partition->log ? partition_figures(partition) : (struct partition_figures){.end_epoch = -1};
     int64_t watermark = figures.high_watermark, old = partition->old_watermark;
     return (idle_log){.topic_id = partition->topic_id,
                       .partition_index = partition->index,
@@ -338,9 +340,18 @@ static void tell_logs(struct registration *registration, struct arena *arena,
 
 static bool wants_shut_down(const struct registration *registration)
 {
-    return registration->runtime->state == NODE_LEAVING &&
+    return registration->runtime->state == NODE_LEAVING && !stamps_are_awaited(registration) &&
            (registration->may_leave(registration->owner, false) ||
             env_now(registration->runtime->env) - registration->leaving_ms > HAND_OVER_DELAY_MS_MAX);
+}
+
+/* The controller must know which replicas are blank before it may elect one of them. */
+static bool wants_fence(const struct registration *registration)
+{
+    if (!registration->runtime->published)
+        return true;
+    return registration->runtime->state == NODE_FENCED &&
+           (stamps_are_awaited(registration) || assignments_are_pending(registration->replicas));
 }
 
 static void report(struct registration *registration, bool shuts_down)
@@ -350,7 +361,7 @@ static void report(struct registration *registration, bool shuts_down)
     request->broker_id = registration->runtime->id;
     request->broker_epoch = registration->replicas->broker_epoch;
     request->current_metadata_offset = registration->view->image->next_offset - 1;
-    request->want_fence = !registration->runtime->published;
+    request->want_fence = wants_fence(registration);
     request->want_shut_down = shuts_down;
     if (image_feature(registration->view->image, "metadata.version") >= METADATA_CORDONS) {
         request->cordoned_log_dirs.items =
@@ -362,6 +373,7 @@ static void report(struct registration *registration, bool shuts_down)
                     registration->log_dirs->dirs.items[i]->id;
     }
     tell_logs(registration, &arena, request);
+    stamps_put_heartbeat(registration, &arena, request);
     if (registration->runtime->state == NODE_RUNNING)
         usage_put_page(&registration->usage, registration->replicas, request);
     registration->cordons_untold = false;
@@ -427,6 +439,7 @@ static void on_timer(struct timer *timer)
         return;
     }
     amend_registration(registration);
+    stamps_raise(registration);
     bool shuts_down = wants_shut_down(registration);
     if (!registration->reporting)
         report(registration, shuts_down);
@@ -449,6 +462,7 @@ void lifecycle_start(struct registration *registration, bool trusted)
     registration->previous_epoch = previous_epoch(registration, trusted);
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
+    registration->stamps.broker_epoch = -1;
     registration->heartbeat.fire = on_timer;
     registration->accepted.fire = on_accepted;
     registration->rejected.fire = on_rejected;
@@ -466,6 +480,15 @@ void lifecycle_report_soon(struct registration *registration)
     registration->cordons_untold = true;
     if (registration->runtime->roles.broker && registration->runtime->state == NODE_RUNNING &&
         !registration->reporting)
+        again_in(registration, 0);
+}
+
+void lifecycle_report_now(struct registration *registration)
+{
+    bool has_heartbeats =
+        registration->runtime->state != NODE_STARTING && registration->runtime->state != NODE_STOPPED;
+    registration->cordons_untold = true; /* If a heartbeat is under way, the next one follows it at once. */
+    if (has_heartbeats && !registration->reporting && !registration->parting && !registration->closing_ms)
         again_in(registration, 0);
 }
 
@@ -513,5 +536,6 @@ void lifecycle_free(struct registration *registration)
     timer_cancel(&registration->runtime->timers, &registration->unfenced);
     timer_cancel(&registration->runtime->timers, &registration->internal_growth.timer);
     timer_cancel(&registration->runtime->timers, &registration->stalls.timer);
+    timer_cancel(&registration->runtime->timers, &registration->assignments.timer);
     usage_free(&registration->usage);
 }

@@ -8,8 +8,10 @@
 #define BROKER_LIFECYCLE_LIFECYCLE_H
 
 #include "broker/cluster/view.h"
+#include "broker/lifecycle/assignment_report.h"
 #include "broker/lifecycle/internal_topics.h"
 #include "broker/lifecycle/stalls.h"
+#include "broker/lifecycle/stamps.h"
 #include "broker/lifecycle/usage.h"
 
 struct registration {
@@ -32,6 +34,8 @@ struct registration {
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     struct stalls stalls;
     struct usage_pages usage;
+    struct stamps stamps;
+    struct assignment_reporter assignments;
     struct timer heartbeat;
     /* These steps need all loops paused, and wait for late ones. */
     struct timer accepted, rejected, unfenced;
@@ -49,6 +53,7 @@ void lifecycle_start(struct registration *registration, bool trusted);
 void lifecycle_leave(struct registration *registration);
 void lifecycle_applied(struct registration *registration); /* More metadata is there. */
 void lifecycle_report_soon(struct registration *registration);
+void lifecycle_report_now(struct registration *registration); /* In any state that has heartbeats. */
 void lifecycle_free(struct registration *registration);
 
 /* ---- dirs_report.c ---- */

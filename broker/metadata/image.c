@@ -216,6 +216,20 @@ static void drop_node_checks(struct image *image)
     for (size_t i = 0; i < dropped.count; i++)
         drop_config(image, dropped.items[i]->type, str_of(dropped.items[i]->name));
     vec_free(&dropped);
+
+    struct image_broker *broker;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        struct meta_broker info = broker->info;
+        memset(info.directory_numbers, 0, sizeof info.directory_numbers);
+        set_broker(image, &info);
+    }
+
+    struct topic *topic;
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);) {
+        topic = own_topic(image, topic->id);
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            memset(topic->partitions[i].directories, 0, sizeof topic->partitions[i].directories);
+    }
 }
 
 /* ---- the whole ---- */
@@ -263,7 +277,8 @@ void image_apply(struct image *image, const struct meta_record *record)
         image->fresh_epoch = record->cluster.fresh_epoch;
         return;
     case META_FEATURE:
-        if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_NODE_CHECKS)
+        if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_NODE_CHECKS &&
+            image_checks_nodes(image))
             drop_node_checks(image);
         if (record->feature.level > 0)
             map_put_str(&image->features, record->feature.name,

@@ -56,7 +56,7 @@ enum resource_type {
     RESOURCE_BACKUP = 114,     /* The same: see backups.h. */
     RESOURCE_LEVEL_HOLD = 115, /* The same: see controller/node_checks.h. */
     /* The same. These need CAIRN_NODE_CHECKS, and are dropped when the level is lowered. */
-    RESOURCE_DIRECTORIES = 116,
+    RESOURCE_DIRECTORIES = 116, /* See directories.h. */
     RESOURCE_NODE_CONFIGS = 117,
     RESOURCE_CLUSTER_RULES = 118,
     RESOURCE_NODE_OWNERS = 119,

@@ -31,6 +31,7 @@ static void encode_broker(const struct meta_broker *from, struct arena *arena, C
     Cairn__Broker broker = CAIRN__BROKER__INIT;
     Cairn__Endpoint endpoints[BROKER_ENDPOINTS_MAX], *list[BROKER_ENDPOINTS_MAX];
     ProtobufCBinaryData directories[BROKER_DIRECTORIES_MAX];
+    uint32_t numbers[BROKER_DIRECTORIES_MAX];
     Cairn__FeatureRange ranges[BROKER_FEATURES_MAX], *range_list[BROKER_FEATURES_MAX];
     verify(from->endpoint_count <= (int32_t)countof(endpoints));
     verify(from->directory_count <= (int32_t)countof(directories));
@@ -43,8 +44,10 @@ static void encode_broker(const struct meta_broker *from, struct arena *arena, C
         endpoints[i].security = from->endpoints[i].security;
         list[i] = &endpoints[i];
     }
-    for (int32_t i = 0; i < from->directory_count; i++)
+    for (int32_t i = 0; i < from->directory_count; i++) {
         directories[i] = binary(&from->directories[i]);
+        numbers[i] = from->directory_numbers[i];
+    }
     for (int32_t i = 0; i < from->feature_count; i++) {
         cairn__feature_range__init(&ranges[i]);
         ranges[i].name = text(arena, from->features[i].name);
@@ -62,6 +65,8 @@ static void encode_broker(const struct meta_broker *from, struct arena *arena, C
     broker.rack = text(arena, from->rack);
     broker.n_directories = (size_t)from->directory_count;
     broker.directories = directories;
+    broker.n_directory_numbers = from->directory_numbers[0] ? broker.n_directories : 0;
+    broker.directory_numbers = numbers;
     broker.former = binary(&from->former);
     broker.fenced = from->fenced;
     broker.in_shutdown = from->in_shutdown;
@@ -72,6 +77,20 @@ static void encode_broker(const struct meta_broker *from, struct arena *arena, C
     record->kind_case = CAIRN__RECORD__KIND_BROKER;
     record->broker = &broker;
     pack(record, out);
+}
+
+/* Returns how many of `words` are needed: none while no directory is recorded. */
+static size_t pack_directories(const struct meta_partition *from, uint32_t words[REPLICAS_MAX])
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < from->replicas.count; i++) {
+        struct replica_directory directory = from->directories[i];
+        words[i] = directory.first | (uint32_t)(directory.last - directory.first) << DIRECTORY_NUMBER_BITS |
+                   (uint32_t)directory.is_filling << 2 * DIRECTORY_NUMBER_BITS;
+        if (words[i])
+            count = (size_t)from->replicas.count;
+    }
+    return count;
 }
 
 static void encode_partition(const struct meta_partition *from, Cairn__Record *record, struct buf *out)
@@ -98,6 +117,9 @@ static void encode_partition(const struct meta_partition *from, Cairn__Record *r
     partition.move_reason = from->move_reason;
     partition.former_order =
         (ProtobufCBinaryData){from->former_count, (uint8_t *)(uintptr_t)from->former_order};
+    uint32_t directories[REPLICAS_MAX];
+    partition.n_directories = pack_directories(from, directories);
+    partition.directories = directories;
     record->kind_case = CAIRN__RECORD__KIND_PARTITION;
     record->partition = &partition;
     pack(record, out);
@@ -248,6 +270,19 @@ static bool read_ids(size_t count, const int32_t *ids, struct id_list *list)
     return true;
 }
 
+static bool read_directory_numbers(const Cairn__Broker *from, struct meta_broker *to)
+{
+    if (from->n_directory_numbers > from->n_directories || from->n_directory_numbers > BROKER_DIRECTORIES_MAX)
+        return false;
+
+    for (size_t i = 0; i < from->n_directory_numbers; i++) {
+        if (from->directory_numbers[i] == 0 || from->directory_numbers[i] > DIRECTORY_NUMBER_MAX)
+            return false;
+        to->directory_numbers[i] = (uint16_t)from->directory_numbers[i];
+    }
+    return from->n_directory_numbers == 0 || from->n_directory_numbers == from->n_directories;
+}
+
 static bool decode_broker(const Cairn__Broker *from, struct arena *arena, struct meta_broker *to)
 {
     *to = (struct meta_broker){.id = from->id,
@@ -276,7 +311,7 @@ static bool decode_broker(const Cairn__Broker *from, struct arena *arena, struct
         to->features[i] = (struct broker_feature){copy(arena, from->features[i]->name),
                                                   from->features[i]->min, from->features[i]->max};
     return (from->former.len == 0 || read_uuid(from->former, &to->former)) &&
-           read_uuid(from->incarnation, &to->incarnation);
+           read_uuid(from->incarnation, &to->incarnation) && read_directory_numbers(from, to);
 }
 
 static bool read_move(const Cairn__Partition *from, struct meta_partition *to)
@@ -288,6 +323,23 @@ static bool read_move(const Cairn__Partition *from, struct meta_partition *to)
     to->former_count = (uint8_t)from->former_order.len;
     if (to->former_count)
         memcpy(to->former_order, from->former_order.data, to->former_count);
+    return true;
+}
+
+static bool read_directories(const Cairn__Partition *from, struct meta_partition *to)
+{
+    if (from->n_directories > (size_t)to->replicas.count)
+        return false;
+
+    for (size_t i = 0; i < from->n_directories; i++) {
+        uint32_t word = from->directories[i], first = word & DIRECTORY_NUMBER_MAX;
+        uint32_t last = first + (word >> DIRECTORY_NUMBER_BITS & DIRECTORY_NUMBER_MAX);
+        uint32_t flags = word >> 2 * DIRECTORY_NUMBER_BITS;
+        if (last > DIRECTORY_NUMBER_MAX || flags > 1 || (word && !first))
+            return false;
+        to->directories[i] =
+            (struct replica_directory){first & DIRECTORY_NUMBER_MAX, last & DIRECTORY_NUMBER_MAX, flags & 1};
+    }
     return true;
 }
 
@@ -307,7 +359,8 @@ static bool decode_partition(const Cairn__Partition *from, struct meta_partition
            read_ids(from->n_adding, from->adding, &to->adding) &&
            read_ids(from->n_removing, from->removing, &to->removing) &&
            read_ids(from->n_offline, from->offline, &to->offline) &&
-           read_ids(from->n_blank, from->blank, &to->blank) && read_move(from, to);
+           read_ids(from->n_blank, from->blank, &to->blank) && read_move(from, to) &&
+           read_directories(from, to);
 }
 
 /* Larger numbers than any that is known do not fit, and must not become smaller ones. */

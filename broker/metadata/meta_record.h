@@ -24,8 +24,14 @@ enum { REPLICAS_MAX = 12, BROKER_ENDPOINTS_MAX = 16, BROKER_DIRECTORIES_MAX = 64
 /* The only replica has so much damage that it stays offline until an operator wants what is in front of it.
  */
 #define DIRECTORY_UNREADABLE ((struct uuid){{[15] = 97}})
-/* It can be used again, but what it had has gone with its disk. */
+/* The broker does not have the log that the metadata expects. */
 #define DIRECTORY_BLANK ((struct uuid){{[15] = 96}})
+/* A replica that was offline can be used again. */
+#define DIRECTORY_ONLINE ((struct uuid){{[15] = 95}})
+/* A blank replica gives up its directory, to fetch all records from the leader. */
+#define DIRECTORY_UNASSIGN ((struct uuid){{[15] = 94}})
+/* The replica is about to move to another directory of its broker. */
+#define DIRECTORY_MOVING ((struct uuid){{[15] = 93}})
 
 struct id_list { /* Broker ids. */
     int32_t count;
@@ -82,7 +88,8 @@ struct meta_broker {
     struct str rack; /* Null: none. */
     struct uuid *directories;
     int32_t directory_count;
-    struct uuid former; /* One of those before it came with none of them. */
+    uint16_t directory_numbers[BROKER_DIRECTORIES_MAX]; /* Of `directories`: see directories.h. 0: none. */
+    struct uuid former;                                 /* One of those before it came with none of them. */
     struct broker_feature *features;
     int32_t feature_count;
     bool fenced, in_shutdown;
@@ -104,6 +111,14 @@ static inline bool meta_broker_has_endpoints(const struct meta_broker *broker,
     return same;
 }
 
+enum { DIRECTORY_NUMBER_BITS = 15, DIRECTORY_NUMBER_MAX = (1 << DIRECTORY_NUMBER_BITS) - 1 };
+
+/* The log directory that holds a replica: see directories.h. All zero: it is not recorded. */
+struct replica_directory {
+    uint32_t first : DIRECTORY_NUMBER_BITS, last : DIRECTORY_NUMBER_BITS; /* It has one of these numbers. */
+    uint32_t is_filling : 2; /* 1: the replica is blank, and is catching up there. No bit is padding. */
+};
+
 struct meta_partition {
     struct uuid topic_id;
     int32_t index;
@@ -112,7 +127,7 @@ struct meta_partition {
     struct id_list eligible, last_eligible; /* KIP-966. */
     struct id_list adding, removing;
     struct id_list offline; /* Their brokers live, but the disks below them failed. */
-    struct id_list blank;   /* Came back with nothing but new disks, and have not caught up since. */
+    struct id_list blank;   /* They lack the log that they had, and have not caught up since. */
     int32_t leader;         /* -1: none. */
     int32_t leader_epoch, partition_epoch;
     bool recovering;
@@ -120,6 +135,7 @@ struct meta_partition {
     uint8_t move_reason; /* An enum move_reason of balancing.h. */
     /* The replicas that a reassignment began with, as positions in `replicas`. None: in their order there. */
     uint8_t former_count, former_order[REPLICAS_MAX];
+    struct replica_directory directories[REPLICAS_MAX]; /* Of `replicas`, in their order. */
 };
 
 /* Might it be the only one that has what was committed? */
@@ -138,7 +154,8 @@ static inline int32_t meta_damaged(const struct meta_partition *partition)
 /* Has it no leader, and may the next one have to be found by comparing logs? */
 static inline bool meta_needs_logs(const struct meta_partition *partition)
 {
-    return partition->leader < 0 && (partition->last_eligible.count > 0 || partition->damaged);
+    return partition->leader < 0 &&
+           (partition->last_eligible.count > 0 || partition->blank.count > 0 || partition->damaged);
 }
 
 /* A delegation token: who has it can do what its owner can. Users are named without a type. */

@@ -86,6 +86,12 @@ static void on_offline(struct replicas *replicas)
     dirs_report(&node->registration);
 }
 
+static void on_assignment(struct replicas *replicas)
+{
+    struct node *node = replicas->owner;
+    assignment_report_soon(&node->registration);
+}
+
 static void on_rot(struct replicas *replicas, struct partition *partition)
 {
     struct node *node = replicas->owner;
@@ -219,6 +225,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->on_isr = on_isr;
     replicas->on_dir_failed = on_dir_failed;
     replicas->on_offline = on_offline;
+    replicas->on_assignment = on_assignment;
     replicas->on_flushed = fetcher_flushed;
     replicas->on_rot = on_rot;
     mender_init(&node->replication);

@@ -65,6 +65,14 @@ static void forget_topic(struct node *node, const struct topic *topic)
     }
 }
 
+/* The directories of a running broker get their numbers when the level is raised. */
+static void note_numbers(struct node *node, const struct meta_broker *broker)
+{
+    if (broker->id == node->runtime.id && broker->directory_numbers[0] &&
+        node->registration.stamps.broker_epoch < 0)
+        lifecycle_report_now(&node->registration);
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
     loops_pause_all(&node->loops);
@@ -104,8 +112,13 @@ void node_apply(struct node *node, const struct meta_record *record)
             break;
         case META_BROKER:
             fetchers_readdress(&node->replication);
+            note_numbers(node, &record->broker);
             if (!record->broker.fenced)
                 replicas_broker_back(&node->replicas, record->broker.id);
+            break;
+        case META_FEATURE:
+            if (str_is(record->feature.name, CAIRN_FEATURE))
+                assignments_on_level(&node->replicas);
             break;
         case META_CONFIG:
             if (record->config.type == RESOURCE_TOPIC)

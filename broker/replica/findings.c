@@ -72,12 +72,20 @@ static bool is_part_of(const struct plog *part, const struct plog *whole)
             (empty || epochs_at(&part->epochs, last) == epochs_at(&whole->epochs, last)));
 }
 
+/* A directory that was missing at the last registration has only what the other copy has replaced. */
+static bool is_current(const struct partition *a, const struct partition *b)
+{
+    int64_t epoch_a = a->dir->stamp.stamp >> STAMP_EPOCH_SHIFT,
+            epoch_b = b->dir->stamp.stamp >> STAMP_EPOCH_SHIFT;
+    return epoch_a != epoch_b ? epoch_a > epoch_b : knows_more(a->log, b->log);
+}
+
 /* A crash at the end of a move left both (move.c), or one began anew while the other's disk was not mounted.
  */
 static void keep_one(struct replicas *replicas, struct partition *first, struct partition *second)
 {
     char name[PARTITION_NAME];
-    struct partition *kept = knows_more(second->log, first->log) ? second : first;
+    struct partition *kept = is_current(second, first) ? second : first;
     struct partition *other = kept == first ? second : first;
     struct log_dir *dir = other->dir;
     struct partition_key key = {kept->topic_id, kept->index};
@@ -211,6 +219,7 @@ static void take_found(struct finding *finding, struct found *found)
     map_remove_str(&replicas->missing, str_of(found->name));
     struct partition *partition = partition_add(replicas, finding->dir, topic, found->topic_id, found->index);
     enum err err = partition_take_log(partition, found->opened);
+    partition->assignment.is_durable = finding->dir->clean;
     finding->trusted &= !err;
     if (err == ERR_IO)
         replicas_dir_failed(replicas, finding->dir, err);
@@ -296,6 +305,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->touched);
     list_init(&replicas->isr_queue);
     backlog_init(replicas);
+    assignments_init(replicas);
     scrubbing_init(replicas);
     replicas->lag_ms = span_of(config_int(replicas->settings->config, "replica.lag.time.max.ms"));
     lookout_dirs(replicas);

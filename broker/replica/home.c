@@ -191,6 +191,7 @@ void partition_begin_log(struct partition *partition, bool anew)
         err = replicas_forget_name(partition->replicas, dir, name);
     partition->is_new = err != OK;
     partition->created = is_new && !partition->former;
+    partition->assignment.is_durable &= !is_new;
     /* The id is there before the first record, or a crash would leave a log without an owner. */
     if (!err)
         err = dir->disk->ops->make_dir(dir->disk, path);
@@ -222,6 +223,7 @@ void partition_reopen(struct partition *partition)
         partition_lead(partition);
     }
     partition->replicas->offline_changed = true;
+    assignment_review(partition);
     partition_tell_role(partition);
 }
 
@@ -248,6 +250,7 @@ static struct plog *close_but_log(struct partition *partition)
     map_remove(&replicas->partitions, &key, sizeof key);
     partition->dir->partition_count--;
     struct plog *log = partition_release_log(partition);
+    list_unlink(&partition->assignment.link);
     traffic_leave(&replicas->traffics, str_of(partition->topic));
     mem_free(partition->former);
     mem_free(partition->topic);
@@ -351,7 +354,9 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     partition->flushing = false;
     partition->flushed_end = log->recovery_point;
     replicas_checkpoint(replicas, true); /* Until then only the old one knows what was deleted: keep_one(). */
-    replicas_set_aside(replicas, left, name, false);
+    if (!replicas_set_aside(replicas, left, name,
+                            false)) /* The metadata is about to name the new one alone. */
+        replicas_note_failure(replicas, left, left->disk->ops->sync_dir(left->disk, left->path));
     if (replicas->on_flushed)
         replicas->on_flushed(replicas, partition);
     partition_touch(partition);

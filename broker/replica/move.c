@@ -5,6 +5,8 @@
  * has everything and all of it is on the platter, it takes the first one's place between two turns. After a
  * crash the move begins anew; if that left two whole logs, the start keeps the one that knows more.
  *
+ * It ends only once the metadata allows the replica in both directories: see assignment.h.
+ *
  * Pieces are read and synced on helper threads. When the first log is cut, the second one starts over.
  *
  * Where there is no room the move is given up. To wait for some would keep that disk full with half a copy,
@@ -18,7 +20,7 @@
 
 #include <stdio.h>
 
-enum { PIECE_BYTES = 1024 * 1024, AGAIN_MS = 1000 };
+enum { PIECE_BYTES = 1024 * 1024, AGAIN_MS = 1000, CONTROLLER_WAIT_MS = 50 };
 enum { DIRTY_MOST = 16 }; /* Files: each holds a descriptor until it is flushed. */
 
 struct move {
@@ -77,6 +79,7 @@ void partition_stop_move(struct partition *partition)
     mem_free(move->path);
     if (!move->working)
         free_move(move);
+    assignment_review(partition);
 }
 
 static void come_again(struct move *move)
@@ -258,6 +261,9 @@ static void go_on(struct move *move)
     } else if (!move->level || !move->flushed) {
         plog_flush_begin(to, &move->flush, move->level);
         submit(move);
+    } else if (!assignment_allows_move(move->partition, move->dir)) {
+        struct replicas *replicas = move->partition->replicas;
+        timer_set(replicas->timers, &move->timer, env_now(replicas->env) + CONTROLLER_WAIT_MS);
     } else if (!loops_defer_timer(move->partition->replicas->loops, ALL_LOOPS, &move->timer)) {
         finish(move);
     }
@@ -266,6 +272,11 @@ static void go_on(struct move *move)
 static void on_timer(struct timer *timer)
 {
     go_on(container_of(timer, struct move, timer));
+}
+
+const struct log_dir *partition_move_target(const struct partition *partition)
+{
+    return partition->move ? partition->move->dir : NULL;
 }
 
 const struct plog *partition_moving_to(const struct partition *partition, const struct log_dir *dir)
@@ -345,6 +356,7 @@ enum err partition_start_move(struct partition *partition, struct log_dir *dir)
     move->dir = dir;
     move->path = mem_copy_text(path, (size_t)size);
     partition->move = move;
+    assignment_review(partition);
     struct plog_how how = {
         .disk = dir->disk, .logger = replicas->logger, .dir = path, .config = &partition->log->config};
     err = plog_open(&how, &move->log);

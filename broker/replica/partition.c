@@ -173,7 +173,8 @@ void partition_able_replicas(const struct partition *partition, struct id_list *
         /* What an earlier life of it held says nothing about this one (KIP-903). */
         bool same_life = broker && (follower->broker_epoch < 0 || follower->broker_epoch == broker->epoch);
         if (same_life && !broker->fenced && !broker->in_shutdown &&
-            !ids_has(&partition->state.offline, broker->id))
+            !ids_has(&partition->state.offline, broker->id) &&
+            replica_may_join(image, &partition->state, broker->id))
             ids_add(able, broker->id);
     }
 }

@@ -120,6 +120,14 @@ struct partition_mirror { /* See mirrored.h. */
     bool ranges_removed;         /* The last compaction_remove() has ended well. */
 };
 
+struct partition_assignment { /* See assignment.h. */
+    struct list link;         /* In one of the lists of struct assignments, or in none. */
+    bool
+        is_absent; /* The metadata has a directory for it, and no log was found. None is created meanwhile. */
+    bool is_durable; /* Its own directory and topic id are. */
+    bool is_told;    /* Its directory was reported, and the metadata does not show that yet. */
+};
+
 struct partition {
     struct replicas *replicas;
     struct log_dir *dir;
@@ -192,6 +200,7 @@ struct partition {
     struct list pending_isr;   /* In the queue for the controller. */
     bool isr_queued;
     void *fetcher; /* Of a follower: who fetches for it. */
+    struct partition_assignment assignment;
     struct partition_mirror mirror;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
     struct backed_up *backup;      /* See backed_up.h; NULL: the topic is tiered, or has no backup. */

@@ -22,9 +22,11 @@ static bool is_given_up(const struct partition *partition, bool new_epoch)
 }
 
 /* By the metadata, this broker has no records of the partition yet. */
-static bool is_taken_for_empty(const struct meta_partition *state, int32_t id)
+static bool is_taken_for_empty(const struct partition *partition, const struct meta_partition *state)
 {
-    return ids_has(&state->adding, id) || (ids_has(&state->blank, id) && !has_bug(BUG_OLD_DISK_TRUSTED));
+    int32_t id = partition->replicas->node_id;
+    bool is_blank = ids_has(&state->blank, id) && !assignment_is_in_place(partition);
+    return ids_has(&state->adding, id) || (is_blank && !has_bug(BUG_OLD_DISK_TRUSTED));
 }
 
 /*
@@ -34,13 +36,14 @@ static bool is_taken_for_empty(const struct meta_partition *state, int32_t id)
 static void note_outdated(struct partition *partition, const struct meta_partition *before, bool new_epoch)
 {
     int32_t self = partition->replicas->node_id;
-    if (!is_taken_for_empty(&partition->state, self))
+    bool became_blank = ids_has(&partition->state.blank, self) && !ids_has(&before->blank, self);
+    if (!is_taken_for_empty(partition, &partition->state))
         partition->outdated = false;
-    else if (new_epoch && !is_taken_for_empty(before, self))
+    else if (became_blank || (new_epoch && !is_taken_for_empty(partition, before)))
         partition->outdated = partition->log && partition->log->end_offset > 0;
 }
 
-static bool may_lack_deletions(const struct partition *partition)
+bool partition_must_renew(const struct partition *partition)
 {
     const struct settings *settings = partition->replicas->settings;
     return partition->outdated && partition->log &&
@@ -95,10 +98,10 @@ static enum renewal find_renewal(const struct partition *partition, bool new_epo
 {
     const struct meta_partition *state = &partition->state;
     int32_t self = partition->replicas->node_id;
-    bool is_outdated = new_epoch && may_lack_deletions(partition);
+    bool is_outdated = new_epoch && partition_must_renew(partition);
 
     /* The controller elects no blank replica, even if it is one of the last that were eligible. */
-    if (is_outdated && ids_has(&state->blank, self))
+    if (ids_has(&state->blank, self) && partition_must_renew(partition))
         return RENEW_OLD_DISK;
     if (meta_counts_on(state, self) && !has_bug(BUG_DAMAGED_COUNTS))
         return RENEW_NOT;

@@ -41,6 +41,7 @@ void replicas_free(struct replicas *replicas)
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
     backlog_free(replicas);
+    assignments_free(replicas);
     replicas_stop_jobs(replicas);
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
@@ -62,7 +63,7 @@ static struct partition *create_missing(struct replicas *replicas, const struct 
     char name[PARTITION_NAME];
     snprintf(name, sizeof name, "%s-%d", topic->name, index);
     struct log_dir *dir = map_remove_str(&replicas->missing, str_of(name));
-    if (!dir || topic->partitions[index].replicas.count == 1)
+    if (!dir)
         return NULL;
     struct partition *partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
     partition_begin_log(partition, false);
@@ -94,7 +95,9 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
         return partition_add(replicas, failed, str_of(topic->name), topic->id, index);
     if (!dir)
         return NULL;
-    struct partition *partition = create_missing(replicas, topic, index);
+    struct partition *partition = assignment_add_absent(replicas, topic, index);
+    if (!partition)
+        partition = create_missing(replicas, topic, index);
     return partition ? partition : create_empty(replicas, dir, topic, index, NULL);
 }
 
@@ -131,8 +134,9 @@ static void take_state(struct partition *partition, const struct meta_partition 
         partition->state.leader == state->leader && partition->state.leader_epoch == state->leader_epoch;
     bool known = same_leader && partition->state.partition_epoch == state->partition_epoch;
     const struct meta_partition before = partition->state;
-    bool renewed = false, moved_in = partition->moves_in;
+    bool moved_in = partition->moves_in;
     partition->state = *state;
+    bool renewed = assignment_take_state(partition);
     moving_take_state(partition);
     mirrored_take_phase(partition);
     if (known && partition->role == PARTITION_LEADER) {
@@ -148,7 +152,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
     } else {
         partition->role = state->leader >= 0 ? PARTITION_FOLLOWER : PARTITION_IDLE;
         partition->isr.epoch_start = -1;
-        renewed = partition_renew(partition, &before);
+        renewed |= partition_renew(partition, &before);
     }
     tiered_take_state(partition);
     backed_up_refresh(partition);
@@ -156,9 +160,11 @@ static void take_state(struct partition *partition, const struct meta_partition 
         partition_touch(partition);
     else
         partition_configure(partition);
-    replicas->offline_changed |= ids_has(&state->offline, replicas->node_id) != !partition->log ||
+    bool is_offline = !partition->log && !partition->assignment.is_absent;
+    replicas->offline_changed |= ids_has(&state->offline, replicas->node_id) != is_offline ||
                                  partition_damage_is_news(partition) ||
-                                 (!partition->log && state->leader == replicas->node_id);
+                                 (is_offline && state->leader == replicas->node_id);
+    assignment_review(partition);
     replicas->logs_untold |= !known && meta_needs_logs(state);
     if (!same_leader || renewed || moved_in != partition->moves_in)
         partition_tell_role(partition);
@@ -207,7 +213,10 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
             partition_remove(partition);
         return;
     }
-    if (!partition && (backlog_admit(replicas) || completes_internal_topic(replicas, topic, state->index)))
+    bool is_absent = directory_is_recorded(replica_directory_of(state, replicas->node_id)) &&
+                     !backlog_has_creation(replicas, state->topic_id, state->index);
+    if (!partition &&
+        (is_absent || backlog_admit(replicas) || completes_internal_topic(replicas, topic, state->index)))
         partition = create(replicas, topic, state->index);
     else if (!partition)
         backlog_add_creation(replicas, state->topic_id, state->index, rank);

@@ -11,6 +11,7 @@
 #define BROKER_REPLICA_REPLICAS_H
 
 #include "broker/loop/loops.h"
+#include "broker/replica/assignment.h"
 #include "broker/replica/backlog.h"
 #include "broker/replica/moving.h"
 #include "broker/replica/partition.h"
@@ -69,6 +70,7 @@ struct replicas {
     struct log_dir *dir_apart; /* Of the metadata alone; NULL: that is in one of those. */
     struct map partitions;     /* Topic id and index -> struct partition. */
     struct backlog backlog;
+    struct assignments assignments;
     struct traffics traffics;
     uint32_t ranks[RANKED_LEADERS]; /* Partitions of the cluster by preferred leader: see ownership.h. */
     struct list touched;
@@ -126,7 +128,8 @@ struct replicas {
     void (*on_moved)(struct replicas *replicas, struct partition *partition, int from_loop);
     void (*on_isr)(struct replicas *replicas); /* There is something in isr_queue. */
     void (*on_dir_failed)(struct replicas *replicas, struct log_dir *dir, enum err err);
-    void (*on_offline)(struct replicas *replicas); /* offline_changed is set. */
+    void (*on_offline)(struct replicas *replicas);    /* offline_changed is set. */
+    void (*on_assignment)(struct replicas *replicas); /* There is something in assignments.to_report. */
     /* On a data loop, once a second for each partition that it copies from another cluster. */
     void (*on_copy_visited)(struct replicas *replicas, struct partition *partition);
     void (*on_flushed)(struct replicas *replicas, struct partition *partition);
@@ -283,7 +286,8 @@ NODISCARD enum err replicas_rename_aside(struct replicas *replicas, struct log_d
                                          const char *ending, char to[SEGMENT_PATH_MAX]);
 /* renewal.c. true: this follower has begun anew with an empty log. `before`: its state until now. */
 bool partition_renew(struct partition *partition, const struct meta_partition *before);
-void partition_judge_former(struct partition *partition); /* Now and then, while it has one. */
+bool partition_must_renew(const struct partition *partition); /* Its log may have missed tombstones. */
+void partition_judge_former(struct partition *partition);     /* Now and then, while it has one. */
 /* Only an operator lets somebody lead who is damaged. He wants what stands in front of the damage. */
 void partition_salvage(struct partition *partition);
 /* Is it offline for the damage in its log, not for its disk, and does the controller count on it? */
@@ -296,6 +300,7 @@ enum err partition_start_move(struct partition *partition, struct log_dir *dir);
 void replicas_found_future(struct replicas *replicas, struct log_dir *dir, const char *name);
 void replicas_drop_futures(struct replicas *replicas); /* Their moves have begun anew. */
 void partition_stop_move(struct partition *partition);
+const struct log_dir *partition_move_target(const struct partition *partition); /* NULL: it stays. */
 /* The log that is being filled there; NULL: none. */
 const struct plog *partition_moving_to(const struct partition *partition, const struct log_dir *dir);
 /* `ready`, a directory in `dir`, has all that the log has: it goes on there. On an error all stays as it is.

@@ -125,7 +125,8 @@ static void check_asked(const struct step *step)
                  ids_eq(&old->last_eligible, &next->last_eligible) && ids_eq(&old->adding, &next->adding) &&
                  ids_eq(&old->removing, &next->removing) && ids_eq(&old->offline, &next->offline) &&
                  ids_eq(&old->blank, &next->blank) && old->damaged == next->damaged &&
-                 old->move_reason == next->move_reason;
+                 old->move_reason == next->move_reason &&
+                 memcmp(old->directories, next->directories, sizeof old->directories) == 0;
     for (int32_t i = 0; i < old->isr.count; i++)
         asked |= !ids_has(&next->isr, old->isr.ids[i]) && is_in_service(step, old->isr.ids[i]);
     int32_t known = replication_proposed_in(world, (struct place){old->topic_id, old->index}, old->leader);

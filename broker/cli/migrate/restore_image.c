@@ -2,7 +2,7 @@
  * restore_image.c - the new cluster's metadata; see restore.h.
  *
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
- * broker that starts without its restored directories is recognized: see controller/restorable.h.
+ * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
 #include "broker/cli/migrate/import_metadata.h"
 #include "broker/cli/migrate/restore.h"

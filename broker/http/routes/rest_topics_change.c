@@ -157,6 +157,8 @@ static void reply_elected(struct rest_call *call)
         json_out_object(&call->out, NULL);
         json_out_int(&call->out, "partition", result->partition_id);
         json_out_bool(&call->out, "elected", !result->error_code);
+        if (!result->error_code && !str_empty(result->error_message))
+            json_out_str(&call->out, "loss", result->error_message);
         rest_put_result(
             call, (int16_t)(result->error_code == KE_ELECTION_NOT_NEEDED ? KE_NONE : result->error_code),
             result->error_message);

@@ -1,0 +1,82 @@
+/* directory_health.c - tells `cairn doctor` which missing log directories keep partitions offline. */
+#include "broker/http/node_health.h"
+
+#include "broker/metadata/directories.h"
+
+struct missing {
+    int32_t broker_id;
+    uint16_t number;
+    int64_t partitions;
+};
+
+typedef VEC(struct missing) missing_list;
+
+enum { MISSING_MAX = 20 };
+
+static void count_replica(missing_list *list, int32_t broker_id, uint16_t number)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].broker_id == broker_id && list->items[i].number == number) {
+            list->items[i].partitions++;
+            return;
+        }
+
+    if (list->count < MISSING_MAX)
+        vec_push(list, ((struct missing){broker_id, number, 1}));
+}
+
+static void count_partition(missing_list *list, const struct meta_partition *partition)
+{
+    for (int32_t i = 0; partition->leader < 0 && i < partition->blank.count; i++) {
+        int32_t id = partition->blank.ids[i];
+        struct replica_directory directory = replica_directory_of(partition, id);
+        if (directory_is_recorded(directory) && !directory.is_filling)
+            count_replica(list, id, directory.first == directory.last ? directory.first : 0);
+    }
+}
+
+static struct str describe(const struct image *image, const struct missing *missing, struct arena *arena)
+{
+    char id[UUID_TEXT];
+    struct known_directory directory = image_directory(image, missing->broker_id, missing->number);
+    if (!directory.number)
+        return STR("the log directory that had them is missing");
+
+    uint16_t present = broker_directory_number(image_broker(image, missing->broker_id), directory.id);
+    const char *format = "the log directory with directory.id %s is missing";
+    if (present == directory.number)
+        format = "their directories are missing from the log directory with directory.id %s";
+    else if (present)
+        format =
+            "the log directory with directory.id %s is an older copy, or has lost its file " DIR_STAMP_FILE;
+    return arena_printf(arena, format, uuid_print(directory.id, id));
+}
+
+void directory_health_describe(const struct admin *admin, struct arena *arena,
+                               struct describe_node_response *response)
+{
+    const struct image *image = admin->view->image;
+    const struct topic *topic;
+    missing_list list = {0};
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            count_partition(&list, &topic->partitions[i]);
+
+    for (size_t i = 0; i < list.count; i++) {
+        const struct missing *missing = &list.items[i];
+        struct str cause = describe(image, missing, arena);
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "broker %d has blank replicas of %lld offline partitions: %.*s",
+                         missing->broker_id, (long long)missing->partitions, STR_ARG(cause)),
+            STR("A blank replica lacks the records that it had, so it does not lead. Nothing has been "
+                "deleted."),
+            arena_printf(
+                arena,
+                "stop broker %d, put back what it had last, and start it. If that is lost, restore the "
+                "cluster from its backup, or accept the loss: cairn topic elect-leaders --unclean TOPIC",
+                missing->broker_id));
+    }
+    vec_free(&list);
+}
