@@ -49,9 +49,9 @@ enum bug {
     BUG_NEWS_UNSPREAD,    /* A1: a topic is said to be there before all brokers have heard of it. */
 
     /* An operator's mistakes. */
-    BUG_ANY_DIRECTORY_COUNTS, /* X1: a replica counts in whichever directory its broker has. */
-    BUG_ROLLBACK_TRUSTED,     /* X1: a directory that has gone back in time keeps its number. */
-    BUG_BLANK_LEADS,          /* X1: a blank replica is elected without a command. */
+    BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
+    BUG_ROLLBACK_TRUSTED,     /* X1 with wrong-volumes: an older copy keeps its number. */
+    BUG_BLANK_LEADS,          /* X1 with wrong-volumes: a blank replica is elected without a command. */
 
     /* Partitions. */
     BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */

@@ -11,6 +11,7 @@
 # UNIT_TEST=SUITE/NAME runs the unit tests that match; it may contain *.
 # LOOPS=N is num.io.threads for the nodes of the pytest suites, unless a test sets it (default 4).
 # SLOW_SYNCS=N delays one sync in N of those nodes, unless a test preloads a library of its own.
+# GUARD_S=N lets a test of the pytest suites fail after waiting N seconds (default 180).
 # SLICE=N runs every Nth test of sim, faults, the pytest suites and tests/unit/slow (see tests/slice.sh).
 # DAMAGES=N mutates each fuzz input N times (default 200, or 10 with PART=quick).
 # The output of each stands in build/MODE/tests/SUITE.log and is shown when something failed.

@@ -14,7 +14,7 @@ if [ -n "${OTHER:-}" ]; then
     exit
 fi
 
-[ $# -gt 0 ] || set -- 3484347 95c57730 bdada5b3 1ac8ad11 fdf600c5 864b7209
+[ $# -gt 0 ] || set -- 3484347 95c57730 bdada5b3 1ac8ad11 fdf600c5 864b7209 c1f2a86b
 for commit in $(printf '%s\n' "$@" | tests/slice.sh); do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then

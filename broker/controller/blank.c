@@ -3,6 +3,8 @@
 
 #include "common/bugs.h"
 
+#include <stdio.h>
+
 static struct replica_directory range_of(const struct meta_broker *broker)
 {
     struct replica_directory range = {0};
@@ -46,6 +48,7 @@ void directories_review_replicas(struct controller *controller, int32_t broker_i
     const struct meta_broker *broker = image_broker(controller->image, broker_id);
     const struct topic *topic;
     int64_t blank = 0, offline = 0;
+    char example[TOPIC_NAME_MAX + sizeof "-2147483647"] = "";
     if (!change->is_known || has_bug(BUG_ANY_DIRECTORY_COUNTS))
         return;
 
@@ -59,8 +62,12 @@ void directories_review_replicas(struct controller *controller, int32_t broker_i
 
             controller_settle(controller, topic, &next, ELECT_NEEDED);
             topic = image_topic_by_id(controller->image, next.topic_id);
-            blank += ids_has(&next.blank, broker_id);
-            offline += ids_has(&next.blank, broker_id) && next.leader < 0;
+            if (!ids_has(&next.blank, broker_id))
+                continue;
+
+            if (blank++ == 0 || (next.leader < 0 && offline == 0))
+                snprintf(example, sizeof example, "%s-%d", topic->name, i);
+            offline += next.leader < 0;
         }
 
     if (blank)
@@ -68,7 +75,8 @@ void directories_review_replicas(struct controller *controller, int32_t broker_i
             controller->logger, LOG_WARN, "controller",
             "a broker lacks the log directories of some replicas, which are blank until they have caught "
             "up or their directory returns; `cairn doctor` says what to do for offline partitions",
-            "broker=%d replicas=%lld offline=%lld", broker_id, (long long)blank, (long long)offline);
+            "broker=%d like=%s replicas=%lld offline=%lld", broker_id, example, (long long)blank,
+            (long long)offline);
 }
 
 /* ---- AssignReplicasToDirs ---- */

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/registry_topic.h"
 #include "broker/metadata/tiers.h"
 
 const char *data_loss_obstacle(const struct controller *controller, const struct meta_partition *partition)
@@ -83,5 +84,7 @@ struct str data_loss_describe(const struct controller *controller, const struct 
     if (backed_up > end)
         text = arena_printf(arena, "%.*s The backup has them up to offset %lld, and will drop them too.",
                             STR_ARG(text), backed_up - 1);
+    if (topic_is_registry_managed(controller->image, topic))
+        text = arena_printf(arena, "%.*s The ids of lost schemas will be given out again.", STR_ARG(text));
     return text;
 }

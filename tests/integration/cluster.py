@@ -16,7 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 CAIRN = os.path.join(ROOT, os.environ.get("CAIRN", "build/release/cairn"))
 BROKER_PORT, CONTROLLER_PORT, ADMIN_PORT = 9092, 9093, 9644
 KILL = signal.SIGUSR2 if "/cov/" in CAIRN else signal.SIGKILL  # See cov_end.c.
-GUARD_S = 180  # Against hangs only: nothing is expected to take this long.
+GUARD_S = int(os.environ.get("GUARD_S", "180"))  # Against hangs only: nothing is expected to take this long.
 # For tests that hold on to a leader: who is slow stays in office. That a process has ended is noticed all the same.
 PATIENT = {"broker_hang_timeout_ms": 0, "broker_session_timeout_ms": GUARD_S * 1000}
 
@@ -223,6 +223,11 @@ class Cluster:
 
     def leader(self, topic, number=0):
         return self.nodes[wait_for(lambda: max(0, self.partition(topic, number)["leader"]), "a leader")]
+
+    def accept_loss(self, *topics):
+        """Lets blank replicas lead, once their brokers have reported their logs. No topics: all."""
+        wait_for(lambda: self.run("topic", "elect-leaders", "--unclean", *(topics or ["--all"])).returncode == 0,
+                 "the unclean election")
 
     def quorum(self):
         """Its members; nothing while they elect a leader."""

@@ -56,6 +56,15 @@ def start(nodes):
         wait_for(lambda: node.log().count("RECOVERY to RUNNING") > count, "node %d to serve again" % node.id)
 
 
+def elect_if_blank(cluster, node):
+    """Nobody knows what only a blank replica had. A copy with the last reported stamp is compared as after a crash."""
+    def is_blank():
+        return "broker %d has blank replicas" % node.id in cluster.run("doctor").stdout
+
+    wait_for(lambda: cluster.partition("t")["leader"] > 0 or is_blank(), "a leader or a finding")
+    cluster.accept_loss("t")
+
+
 @pytest.mark.parametrize("min_isr", [2, 1])
 @pytest.mark.parametrize("harm", ["directory", "backup_of_running", "backup_of_stopped"])
 def test_who_comes_back_last_and_with_less_does_not_lead(clusters, harm, min_isr):
@@ -79,6 +88,8 @@ def test_who_comes_back_last_and_with_less_does_not_lead(clusters, harm, min_isr
     harm_disk(last, harm)
     start(others)
     start([last])
+    if min_isr == 1:
+        elect_if_blank(cluster, last)
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer)
 
@@ -98,5 +109,6 @@ def test_who_was_stopped_last_and_is_restored_does_not_lead(clusters, harm):
     harm_disk(last, harm)
     start(others)
     start([last])
+    elect_if_blank(cluster, last)
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer)

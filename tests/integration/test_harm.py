@@ -49,7 +49,7 @@ def test_what_was_harmed_while_all_were_stopped_is_not_copied_to_the_others(clus
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer)
     told = "partition.metadata is corrupt" if harm == "wrong id" else "fetching a corrupt replica again"
-    assert told in last.log() or harm == "id"
+    assert told in last.log() or harm in ("directory", "id")  # These two are blank, and have no log to report.
 
 
 def zero_sector(one, _):

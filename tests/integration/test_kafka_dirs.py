@@ -164,6 +164,7 @@ def test_unknown_replicas_are_kept_as_strays(clusters):
     for _ in range(2):
         node.start()
         cluster.wait_ready()
+        cluster.accept_loss("other-id", "no-id")
         cluster.create("last")
         cluster.cairn("produce", "last", text="x\n")
         cluster.cairn("topic", "delete", "last")

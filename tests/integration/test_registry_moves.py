@@ -196,7 +196,7 @@ def test_a_registry_that_no_checkpoint_knows_repeats_no_id(clusters, tmp_path, n
     assert [register(node, subject, avro("New")) for subject in ("new", ":.later:new")] == [ID_GAP + 1] * 2
     assert len(cluster.partition("_schemas")["replicas"]) == nodes
     assert own_configs(cluster, "_schemas")["flush.messages"] == "1"
-    assert cairn_level(cluster) == 5
+    assert cairn_level(cluster) == 8
 
 
 # ---- cairn export and cairn import ----
@@ -229,7 +229,7 @@ def test_export_leaves_out_what_kafka_lacks_and_import_carries_confluents_config
     start_imported(node)
     cluster.wait_ready()
 
-    assert cairn_level(cluster) == 5
+    assert cairn_level(cluster) == 8
     assert accept(cluster, "orders", framed(ids[0])) == 2
     assert reject(cluster, "orders", framed(highest))[0] == [0]
 

@@ -61,7 +61,7 @@ def test_the_first_change_creates_a_topic_that_nobody_else_changes(cluster):
     assert [one.register("a", record(1)), other.register("a", record(2))] == [1, 2]
     assert one.ok("GET", "/subjects/a/versions") == other.ok("GET", "/subjects/a/versions") == [1, 2]
     assert sorted(cluster.partition(TOPIC)["replicas"]) == [1, 2]
-    assert level(cluster) == 5
+    assert level(cluster) == 8
 
     assert "only the built-in schema registry writes" in cluster.cairn("produce", TOPIC, "--key-separator", ":", text="k:v\n", status=1)
     assert MANAGED in cluster.cairn("topic", "delete", TOPIC, status=1)
@@ -168,7 +168,7 @@ def test_a_broker_without_the_listener_serves_only_a_managed_topic():
 
         refusal = Tunnel(second).call("POST", "/subjects/a/versions", {"schema": record(1)})
         assert refusal.status == 501 and "schema.registry.listeners" in refusal.body["message"]
-        assert level(cluster) == 0
+        assert TOPIC not in cluster.cairn("topic", "describe")
 
         assert [Tunnel(first).register("a", record(1)), Tunnel(second).register("a", record(2))] == [1, 2]
     finally:

@@ -234,10 +234,9 @@ def test_empty_brokers_do_not_empty_the_backup(surviving, tmp_path):
     register(surviving.nodes[1], "orders", avro("Order"))
     replace_disks(surviving)
 
-    assert surviving.leader("scratch")
     wait_claims(tmp_path, 12)  # Many rounds of checkpoints, each of which may replace an earlier one.
-    assert [surviving.partition(topic)["leader"] for topic in ("events", "unused", "tiered", "_schemas")] == [-1] * 4
-    assert "only the backup has their records" in surviving.nodes[3].log()
+    assert [surviving.partition(topic)["leader"] for topic in ("events", "unused", "scratch", "tiered", "_schemas")] == [-1] * 5
+    assert "broker 1 has blank replicas" in surviving.run("doctor").stdout
 
     assert lose_and_restore(surviving)["missing"] == []
     assert values_of(surviving, "events") == VALUES
@@ -258,7 +257,7 @@ def test_an_unclean_election_accepts_the_loss(surviving):
 def test_disks_that_were_not_mounted_bring_their_records_back(surviving):
     surviving.place("__transaction_state", "1:2,1:2,1:2")
     replace_disks(surviving)
-    assert surviving.leader("scratch") and surviving.partition("__transaction_state")["leader"] == -1
+    assert surviving.partition("__transaction_state")["leader"] == -1
 
     for node in surviving.nodes[1], surviving.nodes[2]:
         empty(node)
@@ -312,4 +311,4 @@ def test_schemas_and_tiered_topics_wait_for_one_disk_of_two(clusters, tmp_path):
 
     assert cluster.start().leader("events")
     assert [cluster.partition(topic)["leader"] for topic in topics] == [-1, -1]
-    assert node.log().count("only the backup has their records") == 2
+    assert "broker 1 has blank replicas" in cluster.run("doctor").stdout

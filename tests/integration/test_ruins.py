@@ -140,7 +140,7 @@ def test_the_logs_of_a_disk_that_was_not_mounted_once_are_not_deleted(clusters):
     wait_for(lambda: not os.path.exists(segment(node)), "the move")
     assert node.stop() == 0
     os.rename(node.disks[1], cluster.directory + "/away")
-    cluster.start()
+    cluster.start().accept_loss("t")
     fill(cluster, 1)
     assert node.stop() == 0
     shutil.rmtree(node.disks[1])

@@ -95,8 +95,7 @@ def test_a_consumer_reads_across_both_tiers(cluster):
     assert len(figures) == 16 and all(remote_metrics(node)[name] >= value for name, value in figures.items())
     row, = json.loads(node.get("/v1/topic?name=both"))["partitions"]
     assert (row["start"], row["remote_bytes"]) == (0, sum(sizes)) and row["local_start"] >= local
-    wait_for(lambda: re.search(r"cairn.version\s.*FinalizedVersionLevel: 4", cluster.cairn("kafka-features", "describe")),
-             "the first claim on the store to raise the level")
+    assert "need the present level" in cluster.run("kafka-features", "downgrade", "--feature", "cairn.version=3").stdout
 
 
 def test_read_committed_skips_an_abort_whose_marker_is_in_a_later_segment(cluster):

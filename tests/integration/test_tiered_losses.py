@@ -218,9 +218,8 @@ def test_uploaded_transactions_get_their_lost_markers_again(trio, loss):
         trio.objects("t", "index")[-1].unlink()
     node.start()
     trio.wait_ready()
-    if loss == "tail":
-        wait_for(lambda: "Success" in trio.run("kafka-leader-election", "--election-type", "unclean", "--topic", "t", "--partition", 0).stdout,
-                 "the unclean election")
+    wait_for(lambda: "Success" in trio.run("kafka-leader-election", "--election-type", "unclean", "--topic", "t", "--partition", 0).stdout,
+             "the unclean election")
 
     (_, offset, value), = trio.fill("t", 1).acknowledged
     trio.wait_uploaded("t")

@@ -4,6 +4,7 @@ tests/upgrade.sh runs these tests.
 """
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -74,7 +75,7 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
         cluster.wait_offloaded("t", len(written) - 100)
         assert cluster.records("t") == written
 
-    wait_for(lambda: cluster.level() == 4, "the store to be fenced")
+    wait_for(lambda: cluster.level() == 8, "the store to be fenced")
     cluster.wait_healthy()
 
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
@@ -144,7 +145,7 @@ def test_checkpoints_are_encrypted_during_a_rolling_upgrade(clusters):
     for node in others:
         upgrade(node)
     wait_for(lambda: "all brokers encrypt their checkpoints" in first.log(), "the encryption")
-    assert cluster.level() == 7
+    assert cluster.level() == 8
 
 
 def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
@@ -198,11 +199,11 @@ def test_the_balancer_is_refused_until_the_last_node_is_upgraded(clusters):
     check_balancer_refused(cluster)
 
     cluster.replace_binary(last, CAIRN, "t")
-    assert (cluster.level(), cluster.partition("t")["replicas"]) == (0, replicas)
+    assert (cluster.level(), cluster.partition("t")["replicas"]) == (8, replicas)
     assert call(last, "describe_balancer", 0)["state"] == "off"
 
     cluster.cairn("topic", "set-replication", "t", 2)
-    wait_for(lambda: len(cluster.partition("t")["replicas"]) == 2 and cluster.level() == 6, "two replicas, and level 6")
+    wait_for(lambda: len(cluster.partition("t")["replicas"]) == 2, "two replicas")
     assert cluster.records("t") == written
 
 
@@ -255,7 +256,7 @@ def test_the_backup_waits_for_the_last_node_of_an_upgrade(clusters):
 
     wait_for_backup(cluster)
     lose_and_restore(cluster)
-    assert cluster.level() == 7 and cluster.records("t") == written
+    assert cluster.level() == 8 and cluster.records("t") == written
 
 
 def test_backup_status_tells_a_release_without_backups_from_one_that_is_off(clusters):
@@ -268,3 +269,46 @@ def test_backup_status_tells_a_release_without_backups_from_one_that_is_off(clus
     assert done.returncode == 1 and expected in done.stdout + done.stderr
     cluster.replace_binary(cluster.nodes[1], CAIRN, "t")
     assert "Backup            OFF" in cluster.run("backup", "status").stdout
+
+
+def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(clusters):
+    cluster = clusters()
+    node = cluster.nodes[1]
+    cluster.create("t")
+    cluster.place("alone", "1", "min.insync.replicas=1")
+    written = cluster.write("alone")
+
+    for one in cluster.nodes.values():
+        assert cluster.level() < 8
+        cluster.replace_binary(one, CAIRN, "t")
+    wait_for(lambda: cluster.level() == 8, "the level")
+    cluster.wait_healthy()
+
+    assert node.stop() == 0
+    kept = shutil.move(node.disks[0] + "/alone-0", node.directory)
+    node.start()
+    wait_for(lambda: "broker 1 has blank replicas" in cluster.run("doctor").stdout, "doctor's finding")
+
+    assert node.stop() == 0
+    shutil.move(kept, node.disks[0])
+    node.start()
+    cluster.wait_in_sync("alone")
+    assert cluster.records("alone") == written
+
+
+def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
+    cluster = clusters()
+    cluster.create("t")
+    written, level = cluster.write("t"), cluster.level_max()
+    if level < 7:
+        pytest.skip("the manual describes a rollback to 1.1.0")
+
+    for binary in CAIRN, OTHER, CAIRN:
+        if binary == OTHER:
+            cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
+        for node in cluster.nodes.values():
+            cluster.replace_binary(node, binary, "t")
+            written += cluster.write("t")
+        wait_for(lambda binary=binary: cluster.level() == (7 if binary == OTHER else 8), "the level")
+        cluster.wait_healthy()
+    assert cluster.records("t") == written

@@ -172,6 +172,7 @@ def test_dead_letters_are_not_validated(shared):
 
 def test_the_configs_raise_the_level_and_apply_at_once(clusters):
     cluster = clusters(1)
+    cluster.cairn("kafka-features", "disable", "--feature", "cairn.version")
     cluster.create("t", confluent_value_schema_validation="false")
     accept(cluster, "t", b"plain")
     assert cairn_level(cluster) == 0

@@ -10,6 +10,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/fetch_plan.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/schemas.h"
 #include "tests/sim/truth.h"
 
@@ -138,6 +139,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
         buf_printf(out,
                    "log.retention.bytes=%lld\nlog.retention.ms=%lld\nlog.retention.check.interval.ms=500\n",
                    (long long)plan->retention_bytes, (long long)plan->retention_ms);
+    mistakes_settings(machine, out);
     buf_printf(out, "log.level=%s\n",
                machine->world->trace ? "debug"
                : machine->flaw.kind  ? "warn"
@@ -182,7 +184,7 @@ static void gave_up(struct process *process, const char *why)
     struct machine *machine = process->machine;
     const struct node *node = broker_node(machine);
     bool runs = node && node->runtime.published; /* Who only begins may refuse to. */
-    if (machine->sync_failed) {
+    if (machine->sync_failed || mistakes_explain_exit(machine)) {
         process->dead = machine->blown = true;
         return;
     }

@@ -386,6 +386,37 @@ static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove
                                          disk_sync_dir, disk_list,   disk_space,  NULL,
                                          NULL,          disk_lacks,  NULL};
 
+/* ---- an operator at work ---- */
+
+struct inode *sim_disk_copy(struct sim_disk *disk, const struct inode *inode)
+{
+    struct inode *twin = new_inode(disk, inode->is_dir);
+    const struct inode *child;
+    struct str name;
+    twin->changed_ms = inode->changed_ms;
+    buf_put(&twin->cache, inode->cache.data, inode->cache.size);
+    buf_put(&twin->platter, inode->cache.data, inode->cache.size);
+
+    for (size_t at = 0; map_next_key(&inode->names, &at, &name, &child);) {
+        struct inode *child_twin = sim_disk_copy(disk, child);
+        map_put_str(&twin->names, name, child_twin);
+        map_put_str(&twin->platter_names, name, child_twin);
+    }
+    return twin;
+}
+
+struct inode *sim_disk_replace(struct sim_disk *disk, const char *path, struct inode *inode)
+{
+    struct str name;
+    struct inode *dir = parent_of(disk, path, &name);
+    struct inode *old = map_get_str(&dir->names, name);
+
+    change_name(disk, dir, inode ? STR_NULL : name, inode ? name : STR_NULL, inode);
+    settle_names(dir, SIZE_MAX);
+    disk->last_dir = NULL;
+    return old;
+}
+
 /* ---- the end of the cache ---- */
 
 enum survival { NOTHING, EVERYTHING, A_RUN, ANY_SECTORS, SURVIVAL_COUNT };

@@ -64,4 +64,10 @@ void sim_disk_fail_sync(struct file *file); /* As a sync that fails does. */
 const struct buf *sim_disk_peek(const struct sim_disk *disk, const char *path);
 const struct inode *sim_disk_find(const struct sim_disk *disk, const char *path);
 
+/* As a snapshot of a volume: a durable copy of what programs see. It belongs to `disk`, and has no name yet.
+ */
+struct inode *sim_disk_copy(struct sim_disk *disk, const struct inode *inode);
+/* Durably gives the path to `inode`, or to nothing. Returns what had it. No process may run. */
+struct inode *sim_disk_replace(struct sim_disk *disk, const char *path, struct inode *inode);
+
 #endif

@@ -9,6 +9,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/late.h"
 #include "tests/sim/log_dirs.h"
+#include "tests/sim/mistakes.h"
 
 /* ---- starting and starting again ---- */
 
@@ -81,6 +82,15 @@ bool faults_may_kill(struct world *world)
     return may_die(world, false);
 }
 
+bool faults_may_lose_records(struct world *world)
+{
+    if (world->plan.min_isr < 2 || !truth_is_redundant(world) || !may_die(world, true))
+        return false;
+
+    world->fragile |= !world->plan.flush;
+    return true;
+}
+
 static void kill_one(struct world *world, struct machine *machine, bool power)
 {
     if (!may_die(world, power))
@@ -134,6 +144,8 @@ void faults_swap_disk(struct world *world, struct machine *machine)
 static void change_disk(struct world *world, struct machine *machine)
 {
     bool votes = machine->number <= world->plan.controllers;
+    if (volumes_are_wrong(world))
+        return;
     if ((!votes || world->plan.controllers >= 3) && rot_is_mended(world, true) && truth_is_redundant(world))
         faults_swap_disk(world, machine);
 }
@@ -317,6 +329,7 @@ void faults_begin(struct world *world)
     blocks_begin(world);
     log_dirs_begin(world);
     balancer_faults_begin(world);
+    mistakes_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;
@@ -347,6 +360,7 @@ static void mend_disk(struct machine *machine)
 void faults_end(struct world *world)
 {
     world->mended = true;
+    mistakes_end(world);
     timer_cancel(&world->events, &world->fault);
     timer_cancel(&world->events, &world->heal);
     heal_links(world);

@@ -15,6 +15,8 @@ void faults_begin(struct world *world);                          /* Starts all m
 void faults_watch(struct world *world, struct machine *machine); /* After each turn of a node. */
 void faults_end(struct world *world);      /* Everything is mended, and nothing breaks any more. */
 bool faults_may_kill(struct world *world); /* By the promise above, a process may die now. */
+/* The same for a replica that loses records. If so, the caller is taken to do that. */
+bool faults_may_lose_records(struct world *world);
 /* Its process dies, and the next one finds the disk that lay on the shelf, or an empty one. */
 void faults_swap_disk(struct world *world, struct machine *machine);
 

@@ -41,6 +41,10 @@ static const struct {
     [WITH_SCHEMAS] = {"schemas", 25, 0},
     [WITH_BALANCER] = {"balancer", 25, 0},
     [WITH_BACKUP] = {"backup", 25, 0},
+    [WITH_WRONG_VOLUMES] = {"wrong-volumes", 30, 0},
+    [WITH_CLONED_NODE] = {"cloned-node", 15, 0},
+    [WITH_DIFFERING_FILE] = {"differing-file", 20, 0},
+    [WITH_WRONG_CLOCK] = {"wrong-clock", 15, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -92,6 +96,9 @@ uint32_t features_draw(struct prng *prng)
         drawn |= BIT(BALANCER);
     if (prng_below(&(struct prng){prng->state ^ 0xbc4df4}, 100) < features[WITH_BACKUP].percent)
         drawn |= BIT(BACKUP);
+    for (int i = WITH_WRONG_VOLUMES; i <= WITH_WRONG_CLOCK; i++)
+        if (prng_below(&(struct prng){prng->state ^ (0x3157a00 + (uint64_t)i)}, 100) < features[i].percent)
+            drawn |= FEATURE_BIT(i);
     for (int i = 0; i < WITH_SCHEMAS; i++)
         if (prng_below(prng, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);

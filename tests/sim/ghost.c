@@ -23,6 +23,7 @@ static int16_t error_of(int16_t key, const void *body)
     case API_ALLOCATE_PRODUCER_IDS: return ((const struct allocate_producer_ids_response *)body)->error_code;
     case API_ASSIGN_REPLICAS_TO_DIRS:
         return ((const struct assign_replicas_to_dirs_response *)body)->error_code;
+    case API_ELECT_LEADERS: return ((const struct elect_leaders_response *)body)->error_code;
     case API_VOTE: return ((const struct vote_response *)body)->error_code;
     case API_END_QUORUM_EPOCH: return ((const struct end_quorum_epoch_response *)body)->error_code;
     case API_FETCH: return ((const struct fetch_response *)body)->error_code;

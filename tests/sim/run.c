@@ -10,6 +10,7 @@
 #include "tests/sim/ghost.h"
 #include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/spoil.h"
 #include "tests/sim/takings.h"
@@ -223,6 +224,7 @@ static void do_mischief(struct world *world)
     }
     if (late_reregister(world))
         get_well(world);
+    mistakes_ending(world, get_well);
     tier_ending(world, get_well);
     add_missing_rot(world);
     backup_ending(world, get_well);

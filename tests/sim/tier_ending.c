@@ -3,6 +3,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/feed.h"
 #include "tests/sim/log_dirs.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
 
@@ -101,7 +102,7 @@ static const struct meta_partition *any_partition(struct world *world)
 
 /*
  * When the store has all that is committed, every replica loses its directory, except perhaps an outdated
- * one. Whichever is elected, no record is lost.
+ * one. The operator accepts that, and whichever replica is elected, no record is lost.
  */
 static void lose_replicas(struct world *world)
 {
@@ -118,7 +119,8 @@ static void lose_replicas(struct world *world)
     for (int64_t until_us = world->now_us + PATIENCE_US / 3;
          !is_all_uploaded(world, place) && world->now_us < until_us;)
         world_run(world, world->now_us + STEP_US);
-    if (is_all_uploaded(world, place)) {
+    bool is_lost = is_all_uploaded(world, place);
+    if (is_lost) {
         struct str name = str_of(truth_name(world, place));
         world_say(world, "--- all nodes are killed, and lose %s", name.data);
         tier_note_loss(world, place);
@@ -130,6 +132,8 @@ static void lose_replicas(struct world *world)
     if (outdated)
         timer_set(&world->events, &outdated->start, world->now_us + 1);
     world_run(world, world->now_us + STEP_US);
+    if (is_lost)
+        mistakes_accept_loss(world, place);
 }
 
 void tier_ending(struct world *world, void (*get_well)(struct world *world))

@@ -17,6 +17,7 @@
 #include "tests/sim/ledger.h"
 #include "tests/sim/markers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/node_acks.h"
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
@@ -80,6 +81,7 @@ static void free_history(struct history *history)
 void truth_free(struct world *world)
 {
     schemas_free(world);
+    mistakes_free(world);
     struct history *history;
     facts_free(world);
     throttles_free(world);
@@ -366,6 +368,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     backup_watch(machine, partition, history);
     if (!tier_watch(world, machine, partition, history))
         return;
+    mistakes_watch(machine, partition, history);
     if (leads)
         note_leader(world, machine, history, partition->state.leader_epoch, partition->log->end_offset);
     else

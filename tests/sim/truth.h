@@ -125,6 +125,7 @@ struct truth {
     struct backup_truth *backup;     /* See backup.h; NULL: the seed lacks the feature. */
     struct schemas *schemas;         /* See schemas.h. */
     struct balancer_truth *balancer; /* See balancer.h; NULL: the seed lacks the feature. */
+    struct volumes *volumes;         /* See mistakes.h; NULL: the seed lacks the feature. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -392,7 +392,15 @@ Test(leaders, that_crashed_together_do_not_wait_for_one_whose_log_is_damaged)
     cluster_end();
 }
 
-Test(leaders, with_new_disks_go_on_if_nobody_has_anything)
+static int32_t elect_uncleanly(void)
+{
+    struct meta_partition next = *cluster_partition(0);
+    controller_settle(cluster.controller, image_topic(cluster.controller->image, STR("t")), &next,
+                      ELECT_UNCLEAN);
+    return cluster_partition(0)->leader;
+}
+
+Test(leaders, with_new_disks_wait_for_an_operator_if_nobody_has_anything)
 {
     cluster_begin(2, NULL);
     cluster_create_t(1, 2);
@@ -402,7 +410,8 @@ Test(leaders, with_new_disks_go_on_if_nobody_has_anything)
     }
     cluster_beat(1, false);
     cluster_beat(2, false);
-    cr_expect_geq(cluster_partition(0)->leader, 1);
+    cr_expect_eq(cluster_partition(0)->leader, -1);
+    cr_expect_geq(elect_uncleanly(), 1);
     cluster_end();
 }
 
@@ -419,14 +428,18 @@ Test(leaders, with_a_new_disk_are_not_preferred)
     cluster_end();
 }
 
-Test(leaders, with_a_new_disk_wait_for_nobody_who_was_unregistered)
+Test(leaders, with_a_new_disk_are_elected_on_request_once_the_others_are_unregistered)
 {
     cluster_begin(2, NULL);
     cluster_create_t(1, 2);
     int32_t leader = lose_disk_of_leader();
+    cluster_beat(leader, false);
+    controller_fence(cluster.controller, 3 - leader, "it is down");
+    cr_expect_eq(elect_uncleanly(), -1, "the other one may have the records");
     cr_assert_eq(controller_unregister(cluster.controller, 3 - leader), KE_NONE);
     cluster_beat(leader, false);
-    cr_expect_eq(cluster_partition(0)->leader, leader);
+    cr_expect_eq(cluster_partition(0)->leader, -1);
+    cr_expect_eq(elect_uncleanly(), leader);
     cluster_end();
 }
 
