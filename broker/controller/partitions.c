@@ -13,6 +13,7 @@
 #include "broker/controller/directories.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/metadata/levels.h"
 
 #include "common/bugs.h"
 
@@ -251,7 +252,10 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     /* The last leader may never have left the recovering state, and this election is unclean as well. */
     bool is_outsider =
         next->leader >= 0 && !ids_has(&old.isr, next->leader) && !ids_has(&old.eligible, next->leader);
-    if (next->recovering && (!old.recovering || is_outsider))
+    bool is_unclean = next->recovering && (!old.recovering || is_outsider);
+    if (is_unclean && image_checks_nodes(controller->image)) /* For replica/aside_rule.h. */
+        next->unclean_epoch = next->leader_epoch;
+    if (is_unclean)
         log_event(controller->logger, LOG_WARN, "controller",
                   "UNCLEAN leader election: committed records may be lost", "topic=%s partition=%d leader=%d",
                   topic->name, next->index, next->leader);

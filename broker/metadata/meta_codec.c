@@ -112,6 +112,7 @@ static void encode_partition(const struct meta_partition *from, Cairn__Record *r
     partition.leader = from->leader;
     partition.leader_epoch = from->leader_epoch;
     partition.partition_epoch = from->partition_epoch;
+    partition.unclean_epoch = from->unclean_epoch;
     partition.recovering = from->recovering;
     partition.damaged = from->damaged;
     partition.move_reason = from->move_reason;
@@ -349,6 +350,7 @@ static bool decode_partition(const Cairn__Partition *from, struct meta_partition
                                   .leader = from->leader,
                                   .leader_epoch = from->leader_epoch,
                                   .partition_epoch = from->partition_epoch,
+                                  .unclean_epoch = from->unclean_epoch,
                                   .recovering = from->recovering,
                                   .damaged = from->damaged};
     return read_uuid(from->topic_id, &to->topic_id) &&

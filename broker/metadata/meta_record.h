@@ -130,6 +130,7 @@ struct meta_partition {
     struct id_list blank;   /* They lack the log that they had, and have not caught up since. */
     int32_t leader;         /* -1: none. */
     int32_t leader_epoch, partition_epoch;
+    int32_t unclean_epoch; /* The leader epoch that the last unclean election began; 0: there was none. */
     bool recovering;
     bool damaged; /* Nobody leads, and the first of `offline` has a disk that works: its log is damaged. */
     uint8_t move_reason; /* An enum move_reason of balancing.h. */
