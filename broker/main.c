@@ -34,6 +34,10 @@ const struct command commands[] = {
      "Exit with status 0 if all brokers are ready; --self checks only the broker that it connects to"},
     {"doctor", cli_doctor, "",
      "Check the cluster for problems and suggest fixes; exits with status 1 if it finds any"},
+    {"set-aside list", cli_set_aside_list, "LOG_DIR...",
+     "List the records that replicas have set aside in a broker's log directories, instead of erasing them"},
+    {"set-aside remove", cli_set_aside_remove, "PATH...",
+     "Delete such directories of records, on the broker's machine"},
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
@@ -210,6 +214,10 @@ static const struct {
      "it kills processes of the local cluster in --dir; use `cairn drill watch` for other clusters"},
     {"certs dev", "--bootstrap-server --command-config",
      "it does not connect to a cluster; use --host to give the brokers' host names"},
+    {"set-aside list", "--bootstrap-server --command-config",
+     "it reads a broker's files; run it on that machine"},
+    {"set-aside remove", "--bootstrap-server --command-config",
+     "it deletes a broker's files; run it on that machine"},
     {"import", "--bootstrap-server --command-config",
      "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
     {"backup verify", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},

@@ -75,6 +75,8 @@ struct disk_ops {
     bool (*lacks)(struct disk *disk, const char *path); /* Is it certainly not there? May be NULL. */
     /* The same number for paths on one file system; 0: it is not known. May be NULL. */
     int64_t (*device)(struct disk *disk, const char *path);
+    /* Gives a file a second name, as a hard link. ERR_UNSUPPORTED, or NULL: it has to be copied. */
+    enum err (*link)(struct disk *disk, const char *from, const char *to);
 };
 
 struct disk {

@@ -84,6 +84,12 @@ groups:
         annotations:
           summary: A replica outside the ISR became leader, so acknowledged records may be lost. See the console's events.
 
+      - alert: CairnRecordsSetAside
+        expr: cairn_log_set_aside_directories{job="kafka", state="lost"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has set aside records that their partitions have lost. Run cairn doctor."
+
       - alert: CairnLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount{job="kafka"} > 0
         labels: {severity: critical}

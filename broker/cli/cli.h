@@ -43,6 +43,8 @@ int cli_doctor(const struct args *args);
 int cli_drill(const struct args *args);
 int cli_drill_watch(const struct args *args);
 int cli_restore(const struct args *args);
+int cli_set_aside_list(const struct args *args);
+int cli_set_aside_remove(const struct args *args);
 int cli_export(const struct args *args);
 int cli_help(const struct args *args);
 int cli_import(const struct args *args);

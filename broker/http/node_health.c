@@ -2,6 +2,7 @@
 #include "broker/http/node_health.h"
 
 #include "broker/coordinator/owners.h"
+#include "broker/http/aside_health.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 #include "broker/txn/txn.h"
@@ -135,6 +136,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     describe_partitions(admin, arena, response);
     describe_coordinators(admin, arena, response);
     directory_health_describe(admin, arena, response);
+    aside_health_describe(admin, arena, response);
 }
 
 /* ---- metrics ---- */
@@ -158,6 +160,7 @@ static void put_broker_metrics(const struct admin *admin, struct buf *out)
                  "Longest time without a write of a transaction that holds back the last stable offset of a "
                  "partition that this broker leads",
                  longest_ms / 1000);
+    aside_health_put_metrics(admin, out);
 }
 
 static void put_controller_metrics(const struct admin *admin, struct buf *out)

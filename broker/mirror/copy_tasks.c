@@ -8,6 +8,7 @@
 
 #include "broker/metadata/stale_note.h"
 #include "broker/quorum/channel.h"
+#include "broker/replica/aside.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
@@ -56,7 +57,9 @@ static bool prepare_cut(struct mirror_copy *copy)
         copy_restart(copy);
     }
 
-    copy->cut_prepared = may_cut(copy) && copier_now(copy->copier) >= copy->next_cut_ms;
+    copy->cut_prepared =
+        may_cut(copy) && copier_now(copy->copier) >= copy->next_cut_ms &&
+        (copy->cut == CUT_TO_START || aside_allows_truncation(copy->partition, copy->cut_offset));
     if (!copy->cut_prepared)
         return false;
     mirrored_prepare_cut(copy->partition, copy->cut_offset, copy->cut == CUT_TO_START);
@@ -85,6 +88,7 @@ static bool do_cut(struct mirror_copy *copy)
     bool had_records = epochs_last(&partition->log->epochs) >= 0;
     enum copy_cut cut = copy->cut;
     enum err err = mirrored_cut(partition, copy->cut_offset, cut == CUT_TO_START);
+    aside_note_truncation(partition);
     copy->cut = CUT_NONE;
     copy->next_cut_ms = copier_now(copy->copier) + POLL_MS;
     copy->window_end = 0;

@@ -7,6 +7,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/aside.h"
 #include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
 
@@ -97,11 +98,16 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     log_event(replicas->logger, LOG_WARN, "replica",
               "found the same replica in two log directories; removing the duplicate",
               "replica=%s kept=%s removed=%s", name, kept->dir->path, dir->path);
+    /* A log that ends before the other one's start may be of another history. */
+    bool is_needless =
+        same && (other->log->end_offset > kept->log->start_offset || start == other->log->end_offset);
+    if (!is_needless && !dir->failed)
+        aside_replace_log(other, true);
     partition_close(other);
     map_put(&replicas->partitions, &key, sizeof key, kept);
     replicas_note_gone(replicas, name);
-    if (!dir->failed)
-        replicas_set_aside(replicas, dir, name, !same);
+    if (is_needless && !dir->failed)
+        replicas_set_aside(replicas, dir, name, false);
 }
 
 /* An empty log would take the place of one that is passed over. */
@@ -129,6 +135,10 @@ static void note_name(void *context, const char *name)
         return;
     if (strays_has_suffix(name, "-delete")) {
         replicas_remove_later(replicas, path, 0);
+        return;
+    }
+    if (strays_has_suffix(name, "-stray")) {
+        aside_found(replicas, shelf->dir, name);
         return;
     }
     if (strays_has_suffix(name, "-future")) { /* It begins anew once its log is known. */

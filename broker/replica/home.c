@@ -369,8 +369,6 @@ static void put_away(struct partition *partition, bool keep)
     struct replicas *replicas = partition->replicas;
     struct log_dir *dir = partition->dir;
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    if (partition->former && !keep)
-        replicas_remove_later(replicas, partition->former, 0);
     struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);
     if (log && !keep)

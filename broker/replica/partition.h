@@ -207,9 +207,7 @@ struct partition {
     struct compaction *compaction; /* Under way; NULL: none. */
     struct move *move;             /* To another directory; NULL: none. */
     int64_t compact_ms;            /* Not before: the last attempt failed. */
-    char *former;                  /* Where the log lies that this one replaces (renewal.c); NULL: nowhere. */
-    int64_t former_watermark;      /* So much of that was committed... */
-    int32_t former_epoch;          /* ...the last of it in this epoch; -1: not known. */
+    char *former;                  /* Where the log lies that this one replaces (aside.h); NULL: nowhere. */
 
     struct scrub_turn scrub_turns[SCRUB_KINDS];
     int64_t scrubbed_ms;              /* When all was read through last, plus one; 0: not by this process. */

@@ -3,10 +3,11 @@
  *
  * WHY SO WARILY. That the metadata names a leader does not say that he lives, nor that his records are any
  * better. So an empty log never stands where a complete one is counted on, and the old one is kept aside
- * until another replica has shown that it is not needed.
+ * until another replica has shown that it is not needed (aside.h).
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/aside.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -50,18 +51,6 @@ bool partition_must_renew(const struct partition *partition)
            topic_setting_has(settings, str_of(partition->topic), "cleanup.policy", "compact");
 }
 
-static void keep_former(struct partition *partition, const char *name, int64_t watermark)
-{
-    char path[SEGMENT_PATH_MAX];
-    if (replicas_rename_aside(partition->replicas, partition->dir, name, "stray", path))
-        return;
-    mem_free(partition->former);
-    partition->former = mem_copy_text(path, strlen(path));
-    partition->former_watermark = watermark;
-    partition->former_epoch =
-        plog_listed_epoch(partition->dir->disk, partition->replicas->logger, path, watermark - 1);
-}
-
 enum renewal { RENEW_NOT, RENEW_CORRUPT, RENEW_REASSIGNED, RENEW_OLD_DISK };
 
 static const char *const renewal_messages[] = {
@@ -77,16 +66,10 @@ static void start_over(struct partition *partition, enum renewal why)
     char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    int64_t watermark = partition->log ? partition->isr.high_watermark
-                                       : log_dir_offset(partition->dir, CHECKPOINT_WATERMARK, name, 0);
-    partition_close_log(partition);
+    aside_replace_log(partition, false);
     partition->number = ++replicas->next_number; /* As in partition_change_dir(). */
     partition->flushing = false;
     partition->outdated = false;
-    if (why == RENEW_REASSIGNED)
-        replicas_set_aside(replicas, partition->dir, name, false);
-    else
-        keep_former(partition, name, watermark);
     log_event(replicas->logger, LOG_WARN, "replica", renewal_messages[why],
               "topic=%s partition=%d leader=%d kept_meanwhile=%s", partition->topic, partition->index,
               partition->state.leader, partition->former ? partition->former : "-");
@@ -122,32 +105,6 @@ bool partition_renew(struct partition *partition, const struct meta_partition *b
     if (why != RENEW_NOT)
         start_over(partition, why);
     return why != RENEW_NOT;
-}
-
-/* The last committed record of the former log is not in this one, or a later leader's stands in its place. */
-static bool has_lost_former(const struct partition *partition)
-{
-    const struct plog *log = partition->log;
-    return log->end_offset < partition->former_watermark ||
-           (partition->former_epoch >= 0 &&
-            epochs_at(&log->epochs, partition->former_watermark - 1) > partition->former_epoch);
-}
-
-void partition_judge_former(struct partition *partition)
-{
-    const struct id_list *isr = &partition->state.isr;
-    bool in_sync = ids_has(isr, partition->replicas->node_id);
-    if (!in_sync &&
-        !(partition->dir->full && isr->count >= 2)) /* Without room for both, two others must do. */
-        return;
-    if (in_sync && has_lost_former(partition))
-        log_event(partition->replicas->logger, LOG_ERROR, "replica",
-                  "keeping the former log of a replica: it has committed records that the partition has lost",
-                  "dir=%s", partition->former);
-    else
-        replicas_remove_later(partition->replicas, partition->former, 0);
-    mem_free(partition->former);
-    partition->former = NULL;
 }
 
 /* As with any cut, the checkpoint comes down first. */

@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/aside.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
@@ -49,6 +50,7 @@ void replicas_free(struct replicas *replicas)
     map_free(&replicas->gone);
     map_free(&replicas->missing);
     strays_free(replicas);
+    aside_free(replicas);
     map_free(&replicas->traffics.topics);
 }
 
@@ -227,6 +229,7 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic)
 {
     replicas_return_ranks(replicas, topic);
+    aside_topic_deleted(replicas, topic->id);
     for (int32_t i = has_bug(BUG_REPLICA_SURVIVES); i < topic->partition_count; i++) {
         struct partition *partition = replicas_find(replicas, topic->id, i);
         if (partition)

@@ -48,6 +48,13 @@ struct unclaimed { /* A directory that a start found and did not take as a repli
     struct uuid topic_id; /* Zero: it has none. Otherwise a directory of another name has the same. */
 };
 
+struct asides { /* Records that are kept instead of being erased: see aside.h. */
+    VEC(struct aside *) list;
+    size_t unreviewed;    /* So many of the list are left for the current round of aside_review(). */
+    struct map tasks;     /* struct partition_key -> struct aside_task. */
+    int64_t copying_size; /* The bytes that their running jobs write. */
+};
+
 struct regular_pass { /* Over all partitions, once a second and in slices. */
     size_t at;        /* For map_next(); 0: none is in progress. */
     int64_t start_ms;
@@ -92,6 +99,7 @@ struct replicas {
     struct shared_rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
     struct moves_in moves_in;
     VEC(struct garbage) garbage;
+    struct asides asides;
     VEC(struct freed_replica) freed; /* See moving.h. */
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
@@ -287,7 +295,6 @@ NODISCARD enum err replicas_rename_aside(struct replicas *replicas, struct log_d
 /* renewal.c. true: this follower has begun anew with an empty log. `before`: its state until now. */
 bool partition_renew(struct partition *partition, const struct meta_partition *before);
 bool partition_must_renew(const struct partition *partition); /* Its log may have missed tombstones. */
-void partition_judge_former(struct partition *partition);     /* Now and then, while it has one. */
 /* Only an operator lets somebody lead who is damaged. He wants what stands in front of the damage. */
 void partition_salvage(struct partition *partition);
 /* Is it offline for the damage in its log, not for its disk, and does the controller count on it? */

@@ -1,4 +1,5 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
+#include "broker/replica/aside.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
@@ -291,8 +292,6 @@ static void visit(struct partition *partition, struct regular_pass *pass, int64_
 
     if (!list_empty(&partition->start_waits) && partition_try_pause(partition))
         partition_touch(partition); /* A broker that is gone is not waited for. */
-    if (partition->former && partition_try_pause(partition))
-        partition_judge_former(partition);
     if (partition->loop == CONTROL_LOOP)
         partition_visit(partition, pass, now);
 }
@@ -344,6 +343,7 @@ static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now
     pass->at = 0;
     collect_from_loops(replicas);
     expiry_measure(replicas, pass->producers, now);
+    aside_review(replicas);
     replicas_remove_garbage(replicas, now);
     if (is_checkpoint_due(replicas, now)) {
         replicas->checkpoint_due = false;

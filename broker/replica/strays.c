@@ -1,6 +1,7 @@
 /* strays.c - see strays.h. */
 #include "broker/replica/strays.h"
 
+#include "broker/replica/aside.h"
 #include "common/bugs.h"
 #include "common/prng.h"
 #include "storage/partition_metadata.h"
@@ -122,6 +123,8 @@ static void note_dropped(struct replicas *replicas, struct uuid topic_id, int32_
 void strays_note_record(struct replicas *replicas, const struct meta_record *record)
 {
     const struct image *image = replicas->settings->image;
+    if (record->type == META_TOPIC_GONE)
+        aside_topic_deleted(replicas, record->topic.id);
     if (image->next_offset < replicas->first_new_offset)
         return;
     if (record->type == META_PARTITION && !ids_has(&record->partition.replicas, replicas->node_id))

@@ -2,6 +2,7 @@
 #include "broker/replica/tiered.h"
 
 #include "broker/metadata/tiers.h"
+#include "broker/replica/aside.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -287,6 +288,35 @@ bool tiered_follow(struct partition *partition, int64_t leader_start)
     return true;
 }
 
+/* Up to where the log has the records of the history with these epochs, which ends at `remote_end`. */
+static int64_t end_shared_with(const struct partition *partition, const struct epochs *remote,
+                               int64_t remote_end)
+{
+    const struct plog *log = partition->log;
+    for (size_t i = log->epochs.list.count; i-- > 0;) {
+        const struct epoch_start *own = &log->epochs.list.items[i];
+        struct epoch_start theirs = epochs_end_of(remote, own->epoch, remote_end);
+        int64_t own_end = epochs_end_of(&log->epochs, own->epoch, log->end_offset).offset;
+        int64_t end = theirs.offset < own_end ? theirs.offset : own_end;
+
+        /* The list may begin later. Without an unclean election since, that part is the same history. */
+        int32_t listed = epochs_at(remote, end - 1);
+        bool is_shared = listed == own->epoch || (listed < 0 && partition->state.unclean_epoch <= own->epoch);
+        if (end > own->offset && is_shared)
+            return end < remote_end ? end : remote_end;
+    }
+    return log->start_offset;
+}
+
+bool tiered_may_resume(struct partition *partition, int64_t offset, const struct epochs *epochs)
+{
+    const struct plog *log = partition->log;
+    if (epochs && epochs_at(epochs, log->end_offset - 1) >= 0)
+        return aside_allows_truncation(partition, end_shared_with(partition, epochs, offset));
+    return log->end_offset <= offset ? aside_allows_restart(partition)
+                                     : aside_allows_truncation(partition, 0);
+}
+
 bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
                    const struct buf *producers)
 {
@@ -301,6 +331,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     if (partition->dir->points_unsaved || partition->dir->failed)
         return false;
     enum err err = partition_begin_at(partition, offset);
+    aside_note_truncation(partition);
     if (!err && producers)
         err = plog_resume(log, epochs, producers);
     if (err == ERR_IO || err == ERR_MISSING)

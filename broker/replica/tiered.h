@@ -79,6 +79,8 @@ int64_t tiered_permit_cut(struct partition *partition, int64_t wanted);
 int64_t partition_delete_delay_ms(const struct partition *partition); /* file.delete.delay.ms */
 /* Deletes local segments that have expired, or are damaged and in the store. */
 void tiered_trim(struct partition *partition);
+/* Comes first. false: local records that the store does not have are not set aside yet (aside.h). */
+bool tiered_may_resume(struct partition *partition, int64_t offset, const struct epochs *epochs);
 /* The log begins anew at `offset`, with these epochs and producers unless they are NULL. false: not yet. */
 bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
                    const struct buf *producers);

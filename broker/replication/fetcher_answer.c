@@ -1,4 +1,5 @@
 /* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
+#include "broker/replica/aside.h"
 #include "broker/replica/compacted_tail.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
@@ -111,6 +112,23 @@ static bool needs_whole_log(struct partition *partition, const struct fetch_resp
                                                                        answer->diverging_epoch.end_offset));
 }
 
+/* For a response that asks for a truncation. false: the records that would go are not set aside yet. */
+static bool may_cut(struct partition *partition, const struct fetch_response_partition *answer)
+{
+    const struct plog *log = partition->log;
+    int64_t start = answer->log_start_offset;
+    int32_t epoch = answer->diverging_epoch.epoch;
+    if (start >= log->end_offset)
+        return aside_allows_restart(partition);
+
+    int64_t end = epoch >= 0 ? common_end(log, epoch, answer->diverging_epoch.end_offset) : log->end_offset;
+    if (answer->error_code == KE_OFFSET_OUT_OF_RANGE && start >= 0) {
+        int64_t kept = epochs_last(&log->epochs) < 0 ? 0 : common_end(log, 0, start);
+        end = kept < end ? kept : end;
+    }
+    return aside_allows_truncation(partition, end);
+}
+
 static void take(struct fetched *fetched, const struct fetch_response_partition *answer)
 {
     struct partition *partition = fetched->partition;
@@ -134,6 +152,10 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }
+    if (asks_for_cut(answer) && !may_cut(partition, answer)) {
+        try_again(fetched);
+        return;
+    }
     switch (answer->error_code) {
     case KE_NONE: fetched->retry_ms = 0; break;
     case KE_OFFSET_OUT_OF_RANGE:
@@ -152,6 +174,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         err = cut_back(partition, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
     else if (!err && answer->error_code == KE_NONE)
         err = follow(fetched, answer);
+    if (asks_for_cut(answer))
+        aside_note_truncation(partition);
     if (!err) {
         if (partition->throttled[COPY_IN] && answer->records.size > 0)
             fetched_count(fetched, answer->records.size);
@@ -200,7 +224,7 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
                                      : answer->log_start_offset;
             if (log && !diverged && end > log->end_offset)
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
-            if (!log || end < 0)
+            if (!log || end < 0 || (is_awaited(fetched) && !may_cut(fetched->partition, answer)))
                 continue;
             any |= (end < log->recovery_point && partition_is_noted_beyond(fetched->partition, end)) ||
                    fetched->partition->dir->points_unsaved;

@@ -335,6 +335,13 @@ static enum err disk_rename(struct disk *disk, const char *from, const char *to)
     return file_cache_rename(from, to) ? err_of(errno) : OK;
 }
 
+/* A file system without hard links fails in many ways, and a copy shows whether the disk is to blame. */
+static enum err disk_link(struct disk *disk, const char *from, const char *to)
+{
+    (void)disk;
+    return link(from, to) ? ERR_UNSUPPORTED : OK;
+}
+
 static enum err disk_remove(struct disk *disk, const char *path)
 {
     (void)disk;
@@ -468,7 +475,7 @@ static bool disk_lacks(struct disk *disk, const char *path)
 
 static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
                                          disk_sync_dir, disk_list,   disk_space,  disk_sync_all,
-                                         disk_hold,     disk_lacks,  disk_device};
+                                         disk_hold,     disk_lacks,  disk_device, disk_link};
 struct disk shell_disk = {.ops = &disk_ops, .may_wait = true};
 
 /* ---- small files that are read at once ---- */

@@ -17,9 +17,15 @@ static void restart_log(struct tier_work *work, int64_t offset, const struct tie
     bool done = true;
     replicas_pause_all(partition->replicas);
 
-    if (!partition->tier->behind || !tiered_continues_remote(partition))
-        done =
-            tiered_resume(partition, offset, index ? &index->epochs : NULL, snapshot->size ? snapshot : NULL);
+    const struct epochs *epochs = index ? &index->epochs : NULL;
+    bool restarts = !partition->tier->behind || !tiered_continues_remote(partition);
+    if (restarts && !tiered_may_resume(partition, offset, epochs)) {
+        work_fail(work, TASK_RESUME, STR("local records that the store does not have are being set aside"));
+        return;
+    }
+
+    if (restarts)
+        done = tiered_resume(partition, offset, epochs, snapshot->size ? snapshot : NULL);
     if (done && partition->tier->behind && tiered_continues_remote(partition))
         done = tiered_end_transactions(partition, index ? &index->aborted : NULL);
     if (!done)

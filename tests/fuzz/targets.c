@@ -71,6 +71,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, connection strings, and XML responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */
 
+    {"aside_manifest", fuzz_aside_manifest},
     {"throttle_list", fuzz_throttle_list}, /* What `cairn rebalance` keeps in a topic's throttled replicas. */
 
     /* Protobuf schemas and records. */

@@ -96,6 +96,7 @@ def test_an_operator_chooses_what_to_save_and_the_other_log_is_kept_though_writi
     first.start()
     wait_for(lambda: "that the partition has lost" in first.log(), "it to keep its log")
     assert [len(batches(path)) for path in strays(first)] == [100]
+    assert "broker 1 has set aside offsets from 0 on of t-0" in cluster.run("doctor").stdout
 
 
 def test_a_damaged_log_goes_when_it_is_replaced(clusters):

@@ -152,6 +152,22 @@ tests:
               summary: "A replica outside the ISR became leader, so acknowledged records may be lost. See the console's events."
       - {alertname: CairnUncleanLeaderElection, eval_time: 50m, exp_alerts: []}
 
+  - name: CairnRecordsSetAside
+    interval: 1m
+    input_series:
+      - series: cairn_log_set_aside_directories{job="kafka", instance="a", state="lost"}
+        values: 0+0x1 1+0x30
+      - series: cairn_log_set_aside_directories{job="kafka", instance="b", state="uncommitted"}
+        values: 1+0x32
+    alert_rule_test:
+      - {alertname: CairnRecordsSetAside, eval_time: 1m, exp_alerts: []}
+      - alertname: CairnRecordsSetAside
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kafka, instance: a, state: lost}
+            exp_annotations:
+              summary: "a has set aside records that their partitions have lost. Run cairn doctor."
+
   - name: CairnLogDirectoryOffline
     interval: 1m
     input_series:

@@ -283,6 +283,20 @@ static enum err disk_rename(struct disk *disk, const char *from, const char *to)
     return OK;
 }
 
+static enum err disk_link(struct disk *disk, const char *from, const char *to)
+{
+    struct str old_name, new_name;
+    struct inode *dir = parent_of(own(disk), from, &old_name), *to_dir = parent_of(own(disk), to, &new_name);
+    struct inode *inode = dir ? map_get_str(&dir->names, old_name) : NULL;
+    if (!inode || !to_dir)
+        return ERR_MISSING;
+    if (!machine_disk_op(own(disk)->machine))
+        return ERR_IO;
+
+    change_name(own(disk), to_dir, STR_NULL, new_name, inode);
+    return OK;
+}
+
 static enum err disk_remove(struct disk *disk, const char *path)
 {
     struct str name;
@@ -384,7 +398,7 @@ static bool disk_lacks(struct disk *disk, const char *path)
 
 static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
                                          disk_sync_dir, disk_list,   disk_space,  NULL,
-                                         NULL,          disk_lacks,  NULL};
+                                         NULL,          disk_lacks,  NULL,        disk_link};
 
 /* ---- an operator at work ---- */
 

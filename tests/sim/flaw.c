@@ -144,6 +144,16 @@ static enum err disk_rename(struct disk *disk, const char *from, const char *to)
     return err ? err : self->below->ops->rename(self->below, from, to);
 }
 
+static enum err disk_link(struct disk *disk, const char *from, const char *to)
+{
+    struct flaw *self = own(disk);
+    if (!self->below->ops->link)
+        return ERR_UNSUPPORTED;
+
+    enum err err = strike(self, "link", to, NEEDS_DEVICE | NEEDS_ROOM);
+    return err ? err : self->below->ops->link(self->below, from, to);
+}
+
 static enum err disk_remove(struct disk *disk, const char *path)
 {
     struct flaw *self = own(disk);
@@ -201,6 +211,6 @@ void flaw_init(struct flaw *flaw, struct disk *below)
 {
     static const struct disk_ops ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
                                         disk_sync_dir, disk_list,   disk_space,  NULL,
-                                        NULL,          NULL,        NULL};
+                                        NULL,          NULL,        NULL,        disk_link};
     *flaw = (struct flaw){.disk = {.ops = &ops}, .below = below, .where = ""};
 }
