@@ -144,6 +144,9 @@ const struct command commands[] = {
      "      fails if stopping it would take a partition below min.insync.replicas or cost the quorum, "
      "unless\n"
      "      --force is given; the leaders return after the restart, or with --end"},
+    {"broker release", cli_broker_release, "ID",
+     "Forget the processes that were refused because this node.id was in use, and an unfinished\n"
+     "      replacement of this voter; a running node keeps its id"},
     {"mirror create", cli_mirror_create, MIRROR_SETTINGS,
      "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"
      "      offsets; FILE is a client.properties for it; --throttle limits each broker in bytes per second"},

@@ -58,7 +58,6 @@ const struct option inert_options[] = {
     INERT("group.coordinator.append.linger.ms", INT, "10", "The group coordinator appends records without a linger time."),
     INERT("control.plane.listener.name", STRING, NULL, "KRaft has no control plane listener; see controller.listener.names."),
     INERT("early.start.listeners", LIST, NULL, "Each listener opens when the node is able to serve it."),
-    INERT("initial.broker.registration.timeout.ms", INT, "60000", "A broker retries its registration with the controller without a time limit."),
     INERT("eligible.leader.replicas.enable", BOOLEAN, "false", "Eligible leader replicas (ELR) are always enabled."),
     INERT("controller.socket.timeout.ms", INT, "30000", "Kafka's socket timeout between controller and brokers. Cairn uses its own timeouts."),
     INERT("replica.fetch.backoff.ms", INT, "1000", "Kafka's delay after a failed replica fetch. Not configurable in Cairn."),

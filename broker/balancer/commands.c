@@ -8,6 +8,7 @@
 #include "broker/balancer/state.h"
 
 #include "broker/controller/maintenance.h"
+#include "broker/controller/owners.h"
 #include "broker/metadata/levels.h"
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */
@@ -329,6 +330,14 @@ static void end_maintenance(const struct command *command)
         maintenance_end(command->controller, broker->id);
 }
 
+static void release_id(const struct command *command)
+{
+    int32_t id = command->request->broker_id;
+    if (!owners_release(command->controller, id))
+        command->response->warning = arena_printf(
+            command->call->arena, "Node id %d has no refused process and no unfinished replacement.", id);
+}
+
 /* ---- topics ---- */
 
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)
@@ -453,7 +462,8 @@ void balancer_alter(struct balancer *balancer, const struct balancer_call *call,
         [BALANCER_END_MAINTENANCE] = end_maintenance,
         [BALANCER_SET_REPLICATION] = set_replication,
         [BALANCER_CANCEL_ALL] = cancel_all,
-        [BALANCER_RESUME] = resume};
+        [BALANCER_RESUME] = resume,
+        [BALANCER_RELEASE_ID] = release_id};
     const struct command command = {balancer, balancer->controller, call, request, response};
 
     if (request->action < 0 || request->action >= BALANCER_ACTIONS)

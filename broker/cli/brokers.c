@@ -1,4 +1,4 @@
-/* brokers.c - `cairn broker remove` and `cairn broker maintenance`. */
+/* brokers.c - `cairn broker remove`, `cairn broker release` and `cairn broker maintenance`. */
 #include "broker/cli/balancer_client.h"
 #include "broker/cli/cli.h"
 #include "broker/client/when.h"
@@ -132,6 +132,25 @@ int cli_broker_remove(const struct args *args)
     struct broker_command command =
         begin(args, (struct balancer_change){.action = BALANCER_REMOVE_BROKER}, "remove");
     return end(&command, follow_removal(&command));
+}
+
+/* ---- release ---- */
+
+int cli_broker_release(const struct args *args)
+{
+    struct broker_command command =
+        begin(args, (struct balancer_change){.action = BALANCER_RELEASE_ID}, "release the id of");
+
+    if (arg_json(args)) {
+        struct table table = table_of(args, "broker is_changed");
+        table_int(&table, command.id);
+        table_bool(&table, !command.has_warned);
+        table_print(&table);
+    } else if (!command.has_warned) {
+        printf("Node id %d is released. A running node keeps it; otherwise the next one to start gets it.\n",
+               command.id);
+    }
+    return end(&command, 0);
 }
 
 /* ---- maintenance ---- */

@@ -101,6 +101,7 @@ int cli_mirror_promote(const struct args *args);
 int cli_mirror_delete(const struct args *args);
 int cli_rebalance(const struct args *args);
 int cli_broker_remove(const struct args *args);
+int cli_broker_release(const struct args *args);
 int cli_broker_maintenance(const struct args *args);
 int cli_cluster_describe(const struct args *args);
 int cli_quorum_describe(const struct args *args);

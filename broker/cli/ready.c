@@ -8,15 +8,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A node lets clients in only when it can serve them: that it answers is enough. */
+/* A node lets clients in only when it can serve them: it is ready unless it says otherwise. */
 static const char *self_lacks(struct client *client, struct arena *arena, int32_t *in_service)
 {
     void *response;
     struct describe_cluster_request *request = wire_new(arena, describe_cluster_request);
     if (client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, arena, &response))
         return client_silence(client);
-    *in_service = cluster_count_in_service(response);
-    return NULL;
+
+    const struct describe_cluster_response *cluster = response;
+    *in_service = cluster_count_in_service(cluster);
+    return cluster->unready_reason.size > 0
+               ? "the node is a controller that cannot vote yet; see its /readyz, or run `cairn doctor`"
+               : NULL;
 }
 
 struct readiness {

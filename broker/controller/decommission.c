@@ -1,6 +1,7 @@
 /* decommission.c - see decommission.h. */
 #include "broker/controller/decommission.h"
 
+#include "broker/controller/owners.h"
 #include "broker/metadata/cordons.h"
 
 /* A replica that a reassignment is still filling does not count, nor does one on an unregistered broker. */
@@ -46,5 +47,10 @@ void decommission_unregister(struct controller *controller, const struct unregis
     if (broker && (broker->fenced || broker->in_shutdown) && broker_has_cordon_config(controller->image, id))
         controller_set_config(controller, RESOURCE_BROKER, arena_printf(arena, "%d", id), STR(CORDON_CONFIG),
                               STR_NULL);
+
+    if (broker && broker->removing)
+        owners_on_broker_removed(controller, broker);
+    if (broker)
+        owners_end_replacement(controller, id);
     response->error_code = controller_unregister(controller, id);
 }

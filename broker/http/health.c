@@ -59,10 +59,17 @@ static const char *service_problem(const struct admin *admin)
 
 static const char *quorum_problem(const struct quorum *quorum)
 {
+    if (founding_is_blocked(quorum) && quorum->founding.is_forbidden)
+        return "no leader of the metadata quorum is known; this empty controller forms no cluster, because "
+               "one has been formed before. Check that its data volume is mounted";
     if (founding_is_blocked(quorum))
         return "no leader of the metadata quorum is known; this empty controller waits for the existing "
                "cluster that has contacted it";
-    return raft_known_leader(&quorum->raft) < 0 ? "no leader of the metadata quorum is known" : "";
+    if (raft_known_leader(&quorum->raft) < 0)
+        return "no leader of the metadata quorum is known";
+
+    const char *problem = voters_vote_problem(quorum);
+    return problem ? problem : "";
 }
 
 static const char *controller_problem(const struct quorum *quorum)

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/owners.h"
 #include "broker/http/aside_health.h"
+#include "broker/http/owner_health.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 #include "broker/txn/txn.h"
@@ -133,6 +134,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     response->corrupt_logs = admin->quorum->scrubber.damaged > 0;
 
     listener_health_describe(admin, arena, response);
+    owner_health_describe(admin, arena, response);
     describe_partitions(admin, arena, response);
     describe_coordinators(admin, arena, response);
     directory_health_describe(admin, arena, response);

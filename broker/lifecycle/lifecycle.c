@@ -15,6 +15,7 @@
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/backups.h"
+#include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
@@ -79,6 +80,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     const struct broker_registration_response *response = body;
     (void)arena;
     registration->registering = false;
+    if (!err)
+        id_claim_on_registration(registration->quorum, response->error_code);
     if (!err && response->error_code == KE_NONE) {
         registration->accepted_epoch = response->broker_epoch;
         on_accepted(&registration->accepted);
@@ -421,7 +424,8 @@ static void on_timer(struct timer *timer)
     }
     if (registration->runtime->state == NODE_STARTING) {
         /* The cluster's name is the first record of its metadata. */
-        if (registration->view->image->cluster_id && !registration->registering)
+        if (registration->view->image->cluster_id && id_claim_is_accepted(registration->quorum) &&
+            !registration->registering)
             register_broker(registration);
         else if (!registration->registering)
             again_in(registration, SOON_MS);

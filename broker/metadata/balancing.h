@@ -42,6 +42,7 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                           if it is on. */
                        BALANCER_CANCEL_ALL,
                        BALANCER_RESUME,
+                       BALANCER_RELEASE_ID, /* broker_id: see controller/owners.h. */
                        BALANCER_ACTIONS
 };
 

@@ -59,7 +59,7 @@ enum resource_type {
     RESOURCE_DIRECTORIES = 116, /* See directories.h. */
     RESOURCE_NODE_CONFIGS = 117,
     RESOURCE_CLUSTER_RULES = 118,
-    RESOURCE_NODE_OWNERS = 119,
+    RESOURCE_NODE_OWNERS = 119, /* See controller/owners.h. */
     RESOURCE_CLOCKS = 120,
     RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };

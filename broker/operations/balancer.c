@@ -53,6 +53,7 @@ const char *balancer_change_request(const struct balancer_change *change,
     switch (change->action) {
     case BALANCER_REMOVE_BROKER:
     case BALANCER_CANCEL_REMOVAL:
+    case BALANCER_RELEASE_ID:
     case BALANCER_END_MAINTENANCE: return fill_broker(change, request);
     case BALANCER_BEGIN_MAINTENANCE: return fill_maintenance(change, request);
     case BALANCER_SET_REPLICATION: return fill_replication(change, request);

@@ -3,12 +3,13 @@
 
 #include "broker/cluster/identity.h"
 #include "broker/controller/controller.h"
+#include "broker/quorum/formation_marker.h"
+#include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
 #include "messages.h"
 
-#include <stdio.h>
-
-enum { STEP_MS = 50, SLOW_CALL_STEPS = 10, CALL_TIMEOUT_MS = 2000, CONFLICT_MS = 30000 };
+enum { STEP_MS = 50, SLOW_CALL_STEPS = 10, CONFLICT_MS = 30000 };
 
 static bool knows_other_voters(const struct quorum *quorum)
 {
@@ -69,26 +70,9 @@ static bool has_to_call(const struct quorum *quorum)
     return false;
 }
 
-static void ignore_response(void *context, enum err err, void *body, struct arena *arena)
-{
-    (void)context;
-    (void)err;
-    (void)body;
-    (void)arena;
-}
-
-/* A Fetch without a replica id and an epoch changes nothing in a quorum, but shows that there is metadata. */
 static void call_peer(struct quorum *quorum, struct quorum_peer *peer)
 {
-    struct fetch_request_partition partition = {
-        .current_leader_epoch = -1, .fetch_offset = quorum->log->end_offset, .last_fetched_epoch = -1};
-    struct fetch_request_topic topic = {.topic_id = METADATA_TOPIC_ID, .partitions = {&partition, 1}};
-    struct fetch_request request = {.cluster_id = str_of(node_cluster_id(quorum->log_dirs)),
-                                    .replica_state = {-1, -1},
-                                    .session_epoch = -1,
-                                    .topics = {&topic, 1}};
-    int64_t timeout_ms = CALL_TIMEOUT_MS + 2 * quorum->raft.disk_ms;
-    peer_call(&peer->peer, &(struct call){ignore_response, NULL, API_FETCH, 18, timeout_ms}, &request);
+    id_claim_call(quorum, peer);
 
     /* The next process at that address needs a BeginQuorumEpoch to find the leader. */
     struct raft_voter *voter = raft_voter_of(&quorum->raft, peer->id);
@@ -125,6 +109,7 @@ static void on_timer(struct timer *timer)
 void founding_settle(struct quorum *quorum)
 {
     struct founding *founding = &quorum->founding;
+    formation_marker_settle(quorum);
     if (!timer_is_set(&founding->timer) && (founding->state == FOUNDING_LISTENING || has_to_call(quorum)))
         timer_set(&quorum->runtime->timers, &founding->timer, env_now(quorum->runtime->env) + STEP_MS);
 }
@@ -167,11 +152,6 @@ static void join(struct quorum *quorum, const struct begin_quorum_epoch_request 
 
 /* ---- being called too late ---- */
 
-static void marker_path(const struct quorum *quorum, char path[SEGMENT_PATH_MAX])
-{
-    snprintf(path, SEGMENT_PATH_MAX, "%s/second-cluster", quorum->dir);
-}
-
 static bool leads_alone(const struct quorum *quorum)
 {
     return quorum->raft.role == RAFT_LEADER && is_only_voter(quorum);
@@ -196,7 +176,7 @@ static void stop_if_unused(struct quorum *quorum)
         return;
 
     char path[SEGMENT_PATH_MAX];
-    marker_path(quorum, path);
+    second_cluster_marker_path(quorum, path);
     enum err err = plog_write_safely(quorum->runtime->env->disk, path, "\n", 1);
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "shutting down because this node has formed a new cluster but is a voter of an existing one. "
@@ -292,7 +272,7 @@ enum err founding_open(struct quorum *quorum, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX];
     struct buf marker = {0};
-    marker_path(quorum, path);
+    second_cluster_marker_path(quorum, path);
     enum err err = plog_read_file(quorum->runtime->env->disk, path, &marker);
     buf_free(&marker);
     if (!err) {
@@ -300,7 +280,8 @@ enum err founding_open(struct quorum *quorum, struct buf *why)
             why,
             "%s: this node formed a new cluster, but is a voter of an existing one. To join that, empty "
             "its log directories and list all controllers in controller.quorum.voters or "
-            "controller.quorum.bootstrap.servers. To keep the new cluster, delete this file.",
+            "controller.quorum.bootstrap.servers. If its own volume was not mounted, mount that. To keep the "
+            "new cluster, stop the nodes of the existing one and delete this file.",
             path);
         return ERR_INVALID;
     }
@@ -309,11 +290,17 @@ enum err founding_open(struct quorum *quorum, struct buf *why)
         return err;
     }
 
+    err = formation_marker_open(quorum, why);
+    if (err)
+        return err;
+
     struct founding *founding = &quorum->founding;
     founding->timer.fire = on_timer;
     founding->wait_left_ms = config_int(quorum->runtime->config, "controller.quorum.formation.wait.ms");
-    if (quorum->raft.durable.epoch == 0 && quorum->log->end_offset == 0 && raft_is_voter(&quorum->raft) &&
-        founding->wait_left_ms > 0)
+    if (founding->is_forbidden)
+        set_state(quorum, FOUNDING_CALLED);
+    else if (quorum->raft.durable.epoch == 0 && quorum->log->end_offset == 0 &&
+             raft_is_voter(&quorum->raft) && founding->wait_left_ms > 0)
         set_state(quorum, FOUNDING_LISTENING);
     return OK;
 }

@@ -10,8 +10,11 @@
  *   CALLED --a leader calls it by its node id--> it follows that leader as an observer
  *   MEMBER: the process started with an epoch on disk, or the wait is 0
  *
- * A call can come too late. A node that has formed a quorum of one in this process then stops, but only while
- * its cluster has no topic and no other broker. No request stops any other cluster: the node only reports it.
+ * An empty controller begins as CALLED if formation_marker.h says that its cluster exists.
+ *
+ * A call can come too late. If the caller proves that its cluster is the older one, second_cluster.h stops
+ * the new one. Without that proof, a node that has formed a quorum of one in this process stops while its
+ * cluster has no topic and no other broker. Any other cluster only reports the call.
  *
  * OWNER: struct quorum. THREAD: the control loop. INVARIANTS: founding_check().
  */
@@ -35,6 +38,9 @@ struct founding {
     uint64_t rounds;      /* How often this node has called unreachable controllers. */
     int64_t conflict_until_ms; /* Until this time the node reports that another cluster is calling it. */
     bool names_only_itself;    /* The config names no other controller. */
+    bool is_forbidden;         /* The config or the marker file says that the cluster exists already. */
+    bool is_marked;            /* The marker file is up to date. */
+    int64_t mark_again_ms;     /* When to try again to write the marker file; 0: no attempt has failed. */
 };
 
 /* After raft_init() and voters_scan(). ERR_INVALID: the directory is that of a second cluster. */

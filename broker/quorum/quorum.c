@@ -6,6 +6,8 @@
 #include "broker/controller/node_checks.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
+#include "broker/quorum/id_claim.h"
+#include "broker/quorum/second_cluster.h"
 #include "broker/quorum/watchman.h"
 #include "broker/replica/replicas.h"
 #include "common/bugs.h"
@@ -202,6 +204,7 @@ void quorum_on_controller_timer(struct timer *timer)
     quorum_brief_controller(quorum);
     watchman_listen(quorum, now - timer->at_ms);
     node_checks_review(quorum->controller);
+    second_cluster_record_founding(quorum);
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
     int64_t next = controller_deadline(quorum->controller);
@@ -243,6 +246,7 @@ static void note_role(struct quorum *quorum)
     quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;
+        id_claim_on_accepted(quorum);
         map_free(&quorum->known);
     }
     channel_follow(quorum);
@@ -462,12 +466,17 @@ static void arm(struct quorum *quorum)
 
 static const char *why_lost(const struct quorum *quorum)
 {
+    if (founding_is_blocked(quorum) && quorum->founding.is_forbidden)
+        return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
+               "because one has been formed before. Mount its data volume, or start the other controllers. "
+               "Only for a new cluster, delete controller.quorum.formation.marker.file and remove "
+               "controller.quorum.formation.enable=false";
     if (founding_is_blocked(quorum))
         return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
                "because an existing one has contacted it. To join that cluster, use its cluster id and list "
                "its controllers in controller.quorum.voters or controller.quorum.bootstrap.servers. If it "
                "has lost a majority of them, see 'Lost quorum' in the operations manual. To form a new "
-               "cluster all the same, set controller.quorum.formation.wait.ms=0";
+               "cluster all the same, stop the nodes of the existing one and restart this node";
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
         return "the metadata quorum has no known leader. If this node joins a cluster or replaces one of its "

@@ -6,6 +6,8 @@
  *
  *   quorum_open.c   the beginning, also with damaged metadata, and the end
  *   founding.c      an empty controller forms no second cluster
+ *   second_cluster.c  one that has formed all the same stops
+ *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
@@ -154,6 +156,10 @@ struct quorum {
     struct channel channel;
     struct leader_probe leader_probe;
     struct founding founding;
+    struct second_cluster *second_cluster;
+    struct id_claim *claim;
+    struct id_holders *holders;
+    struct voter_removal *removal;
     struct list knocks; /* In watchman.c. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */
@@ -216,9 +222,18 @@ NODISCARD enum err voters_scan(struct quorum *quorum);
 /* Adds the record of the set that counted below this offset, if the log has one. */
 void voters_add_record(struct quorum *quorum, struct batch_writer *writer, int64_t below);
 void voters_add_first(struct quorum *quorum, struct batch_writer *writer); /* Of a new quorum. */
+/* Why this RemoveRaftVoter request is invalid or comes at the wrong time; NULL: `next` is the set after it.
+ */
+const char *voters_without(struct quorum *quorum, const struct request *request, struct voter_set *next,
+                           int16_t *error);
+/* Each of these two responds to an AddRaftVoter or RemoveRaftVoter request. */
+void voters_change(struct quorum *quorum, struct request *request, const struct voter_set *set, bool wait);
+void voters_reply(struct request *request, int16_t error, const char *why);
 void voters_complete(struct quorum *quorum);
 void voters_settle(struct quorum *quorum);
 void voters_ask(struct quorum *quorum); /* To be taken in, or for its new address, if there is a reason. */
+/* Why this controller is not ready: the quorum counts on a vote that it cannot give. NULL: it is. */
+const char *voters_vote_problem(const struct quorum *quorum);
 /* It could not be reached. The set of voters and the configuration may name different places for it. */
 void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
 
@@ -242,6 +257,7 @@ int32_t quorum_portion(const struct quorum *quorum, const char *most_key);
 void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
 /* After a short pause timers are put off (common/timers.h), but followers are already probing. */
 void quorum_answer_overdue(struct quorum *quorum);
+void quorum_answer_all(struct quorum *quorum); /* Also those without news, so that followers fetch again. */
 void quorum_drop_fetches(struct quorum *quorum);
 /* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
  * soon. */

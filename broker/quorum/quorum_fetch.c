@@ -9,7 +9,11 @@
  */
 #include "broker/cluster/identity.h"
 #include "broker/controller/controller.h"
+#include "broker/quorum/id_claim.h"
+#include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
+#include "broker/quorum/voter_removal.h"
 #include "common/bugs.h"
 
 enum { FRESH_MS = 3 * FETCH_WAIT_MS };
@@ -30,6 +34,13 @@ static int16_t error_of(enum raft_verdict verdict)
            : verdict == RAFT_UNKNOWN_EPOCH ? KE_UNKNOWN_LEADER_EPOCH
            : verdict == RAFT_OK            ? KE_NONE
                                            : KE_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void reject(struct request *request, int16_t error)
+{
+    struct fetch_response *response = wire_new(&request->arena, fetch_response);
+    response->error_code = error;
+    request_reply(request, response);
 }
 
 /* false: nothing new for it, so it can wait. */
@@ -138,6 +149,22 @@ void quorum_answer_overdue(struct quorum *quorum)
     }
 }
 
+void quorum_answer_all(struct quorum *quorum)
+{
+    list_each_safe(&quorum->fetches, link) {
+        struct request *request = ((struct parked *)(void *)link)->request;
+        int16_t error = second_cluster_error(quorum, request->body);
+        if (!request->conn)
+            request_done(request);
+        else if (error)
+            reject(request, error);
+        else
+            answer(quorum, request, true);
+        list_unlink(link);
+        mem_free(link);
+    }
+}
+
 void quorum_drop_fetches(struct quorum *quorum)
 {
     list_each_safe(&quorum->fetches, link) {
@@ -156,16 +183,27 @@ static void note_known(struct quorum *quorum, int32_t id, int64_t watermark)
                     (void *)(intptr_t)(watermark < 0 || watermark == INT64_MAX ? 1 : watermark + 1));
 }
 
+static int16_t check_sender(struct quorum *quorum, struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    int16_t error = second_cluster_on_fetch(quorum, request);
+    if (error)
+        return error;
+
+    bool is_same_log = founding_on_fetch(quorum, request);
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log)
+        return KE_INCONSISTENT_CLUSTER_ID;
+    return id_holders_on_fetch(quorum, request);
+}
+
 void quorum_on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     const struct fetch_request_partition *partition = &asked->topics.items[0].partitions.items[0];
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
-    bool is_same_log = founding_on_fetch(quorum, request);
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log) {
-        struct fetch_response *response = wire_new(&request->arena, fetch_response);
-        response->error_code = KE_INCONSISTENT_CLUSTER_ID;
-        request_reply(request, response);
+    int16_t error = check_sender(quorum, request);
+    if (error) {
+        reject(request, error);
         return;
     }
     struct waiting *waiting = arena_alloc(&request->arena, sizeof *waiting);
@@ -177,6 +215,7 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
                                 .known_watermark = partition->high_watermark,
                                 .max_bytes = partition->partition_max_bytes};
     request->context = waiting;
+    voter_removal_on_fetch(quorum, &waiting->fetch);
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
     if (id >= 0 && quorum->controller) {
@@ -345,6 +384,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         return;
     leader_probe_stop(quorum);
     quorum->fetching = NULL;
+    if (!err)
+        id_claim_on_response(quorum, response);
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
         node_turned_away(quorum->log_dirs, &from->peer);
     if (err || !is_usable(response)) {
@@ -389,6 +430,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         watermark = partition->high_watermark;
     }
     quorum->told_watermark = partition->high_watermark;
+    id_claim_on_accepted(quorum);
     raft_on_fetched(raft, now, leader_id, watermark);
     quorum->hooks.on_contact(quorum->hooks.owner, leader_id);
     quorum->fresh_ms = asked_ms; /* The answer may have waited here while this process slept. */
@@ -452,6 +494,7 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->partition_max_bytes = quorum_portion(quorum, "controller.quorum.fetch.max.bytes");
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
+    id_claim_sign(quorum, peer, request, &arena);
     struct fetching *fetching = mem_alloc(sizeof *fetching);
     *fetching = (struct fetching){quorum, peer, quorum->log->end_offset, env_now(quorum->runtime->env),
                                   request->max_wait_ms};

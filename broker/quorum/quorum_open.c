@@ -3,7 +3,11 @@
 #include "broker/cluster/peers.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
+#include "broker/quorum/id_claim.h"
+#include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
+#include "broker/quorum/voter_removal.h"
 #include "broker/replica/replicas.h"
 #include "storage/scrub.h"
 
@@ -334,7 +338,8 @@ static void move_aside(void *context, const char *name)
     char from[SEGMENT_PATH_MAX + 256], to[SEGMENT_PATH_MAX + 256 + sizeof damaged];
     snprintf(from, sizeof from, "%s/%s", quorum->dir, name);
     snprintf(to, sizeof to, "%s%s", from, damaged);
-    if (!moving->err && strcmp(name, "quorum-state") != 0 && !text_ends_with(name, damaged))
+    if (!moving->err && strcmp(name, "quorum-state") != 0 && strcmp(name, "id-in-use") != 0 &&
+        strcmp(name, "second-cluster") != 0 && !text_ends_with(name, damaged))
         moving->err = disk->ops->rename(disk, from, to);
 }
 
@@ -426,9 +431,8 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     return err ? err : read_metadata(quorum, durable->epoch);
 }
 
-enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
+static void init_parts(struct quorum *quorum)
 {
-    quorum->dir = mem_copy_text(dir, strlen(dir));
     quorum->timer.fire = on_raft_timer;
     quorum->fetch_timer.fire = on_fetch_timer;
     quorum->controller_timer.fire = quorum_on_controller_timer;
@@ -437,6 +441,16 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     list_init(&quorum->waits);
     node_peer_init(quorum->node_peers, &quorum->guide, REMOTE_BROKER, "cairn-quorum");
     node_peer_init(quorum->node_peers, &quorum->probe, REMOTE_CONTROLLER, "cairn-quorum");
+    second_cluster_init(quorum);
+    id_claim_init(quorum);
+    id_holders_init(quorum);
+    voter_removal_init(quorum);
+}
+
+enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
+{
+    quorum->dir = mem_copy_text(dir, strlen(dir));
+    init_parts(quorum);
     enum err err = quorum->runtime->env->disk->ops->make_dir(quorum->runtime->env->disk, dir);
     if (!err)
         err = know_servers(quorum, why);
@@ -481,7 +495,10 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     /* The voters of `kafka-storage format` do not give a node the vote that a running quorum has denied it.
      */
     quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
-    return err ? explain(quorum, why, err) : founding_open(quorum, why);
+    if (err)
+        return explain(quorum, why, err);
+    err = id_claim_open(quorum, why);
+    return err ? err : founding_open(quorum, why);
 }
 
 void quorum_close(struct quorum *quorum)
@@ -495,6 +512,7 @@ void quorum_close(struct quorum *quorum)
         ((struct quorum_wait *)(void *)link)->done((struct quorum_wait *)(void *)link, false);
     }
     quorum_drop_fetches(quorum);
+    voter_removal_free(quorum);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
     snapshot_fetch_forget(quorum);
@@ -506,6 +524,9 @@ void quorum_close(struct quorum *quorum)
     vec_free(&quorum->peers);
     peer_free(&quorum->guide);
     peer_free(&quorum->probe);
+    id_claim_free(quorum);
+    id_holders_free(quorum);
+    second_cluster_free(quorum);
     vec_free(&quorum->brokers);
     vec_free(&quorum->voter_sets);
     timer_cancel(&quorum->runtime->timers, &quorum->timer);

@@ -1,5 +1,6 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
 #include "broker/cluster/identity.h"
+#include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 #include "messages.h"
@@ -34,8 +35,18 @@ static void look_for_strangers(const struct sent *sent, int16_t error)
     if (error != KE_INCONSISTENT_CLUSTER_ID) /* When the quorum closes, some peers are gone already. */
         return;
     struct quorum_peer *peer = quorum_peer_of(sent->quorum, sent->message.to);
+    if (!peer)
+        return;
+    id_claim_call(sent->quorum, peer);
+    node_turned_away(sent->quorum->log_dirs, &peer->peer);
+}
+
+/* A fetch says more about its sender than a Vote or BeginQuorumEpoch request does: see id_claim.h. */
+static void introduce_itself(const struct sent *sent)
+{
+    struct quorum_peer *peer = quorum_peer_of(sent->quorum, sent->message.to);
     if (peer)
-        node_turned_away(sent->quorum->log_dirs, &peer->peer);
+        id_claim_call(sent->quorum, peer);
 }
 
 /* It may lead a second cluster with the same id. If it leads this one, it sends BeginQuorumEpoch itself. */
@@ -65,6 +76,8 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
             raft_on_epoch(raft, now, partition->leader_epoch,
                           mistaken ? sent->message.to : partition->leader_id);
         raft_on_recalled(raft, sent->message.to);
+        if (partition->error_code == KE_INVALID_VOTER_KEY || partition->leader_id == raft->config.node_id)
+            introduce_itself(sent);
         granted = partition->vote_granted || (has_bug(BUG_REFUSAL_COUNTS) && sent->message.pre_vote);
     }
     raft_on_vote_reply(raft, now, sent->message.to, sent->message.epoch, granted, sent->message.pre_vote);
@@ -80,6 +93,8 @@ static void on_begin_reply(void *context, enum err err, void *response, struct a
     if (!err && begin->topics.count == 1 && begin->topics.items[0].partitions.count == 1) {
         const struct begin_quorum_epoch_response_partition *partition =
             &begin->topics.items[0].partitions.items[0];
+        if (partition->error_code == KE_INVALID_VOTER_KEY)
+            introduce_itself(sent);
         if (partition->error_code == KE_NONE)
             raft_on_begin_reply(&sent->quorum->raft, sent->message.to, sent->message.epoch);
         else if (!leads_with_other_disk(sent, partition->error_code, partition->leader_id))

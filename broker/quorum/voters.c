@@ -7,6 +7,7 @@
  */
 #include "broker/cluster/identity.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
 #include "common/bugs.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -128,8 +129,10 @@ void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_
         arena_free(&arena);
     }
     record_iter_free(&iter);
-    if (found)
+    if (found) {
         apply_last(quorum);
+        second_cluster_on_voters(quorum, offset, batch->max_timestamp);
+    }
 }
 
 void voters_cut(struct quorum *quorum, int64_t end)
@@ -222,7 +225,7 @@ struct change {
     struct request *request;
 };
 
-static void answer(struct request *request, int16_t error, const char *why)
+void voters_reply(struct request *request, int16_t error, const char *why)
 {
     struct add_raft_voter_response *response = wire_new(&request->arena, add_raft_voter_response);
     _Static_assert(sizeof(struct add_raft_voter_response) == sizeof(struct remove_raft_voter_response),
@@ -236,13 +239,12 @@ static void on_changed(struct quorum_wait *wait, bool committed)
 {
     struct change *change = (struct change *)(void *)wait;
     if (committed)
-        answer(change->request, KE_NONE, NULL);
+        voters_reply(change->request, KE_NONE, NULL);
     else
         request_abort(change->request);
 }
 
-static void change_voters(struct quorum *quorum, struct request *request, const struct voter_set *set,
-                          bool wait)
+void voters_change(struct quorum *quorum, struct request *request, const struct voter_set *set, bool wait)
 {
     struct change *change = arena_zalloc(&request->arena, sizeof *change);
     change->wait.done = on_changed;
@@ -253,7 +255,7 @@ static void change_voters(struct quorum *quorum, struct request *request, const 
     if (wait)
         quorum_wait_for(quorum, &change->wait, end, 0);
     else
-        answer(request, KE_NONE, NULL);
+        voters_reply(request, KE_NONE, NULL);
 }
 
 /* NULL: the set may change now. */
@@ -326,13 +328,14 @@ static void on_probed(void *context, enum err err, void *response, struct arena 
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "cannot add a voter: no controller responds at its address", "voter=%d host=%s port=%d",
                   body->voter_id, quorum->probe.host, quorum->probe.port);
-        answer(request, error,
-               "No controller responds at this address. A voter must have controller in process.roles.");
+        voters_reply(
+            request, error,
+            "No controller responds at this address. A voter must have controller in process.roles.");
         return;
     }
     const char *why = not_to_add(quorum, body, &error);
     if (why) {
-        answer(request, error, why);
+        voters_reply(request, error, why);
         return;
     }
     if (!request->conn && !request->envelope) { /* Its client has disconnected, and could not be named. */
@@ -344,7 +347,7 @@ static void on_probed(void *context, enum err err, void *response, struct arena 
     struct voter_set next = last_set(quorum);
     add_voter(&next, body->voter_id, body->voter_directory_id, body->listeners.items[0].host,
               body->listeners.items[0].port);
-    change_voters(quorum, request, &next, body->ack_when_committed);
+    voters_change(quorum, request, &next, body->ack_when_committed);
 }
 
 /* Every node fetches. But one that cannot be asked for its vote makes the next election harder, or hopeless.
@@ -356,7 +359,7 @@ void quorum_on_add_voter(struct quorum *quorum, struct request *request)
     int16_t error;
     const char *why = not_to_add(quorum, body, &error);
     if (why || peer_asked_ms(&quorum->probe) != INT64_MAX) {
-        answer(request, error, why ? why : "Another voter change is still in progress. Try again.");
+        voters_reply(request, error, why ? why : "Another voter change is still in progress. Try again.");
         return;
     }
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
@@ -366,52 +369,35 @@ void quorum_on_add_voter(struct quorum *quorum, struct request *request)
               &(struct api_versions_request){0});
 }
 
-/* A new set counts at once. If it cannot commit itself, nothing can take it back. */
-static bool could_commit(struct quorum *quorum, const struct voter_set *set)
-{
-    size_t heard = 0;
-    for (size_t i = 0; i < set->count; i++) {
-        const struct raft_voter *voter = raft_voter_of(&quorum->raft, set->voters[i].id);
-        heard += set->voters[i].id == quorum->runtime->id ||
-                 (voter && voter->end_offset >= 0 &&
-                  env_now(quorum->runtime->env) - voter->fetched_ms <= quorum->raft.config.fetch_ms);
-    }
-    return heard > set->count / 2;
-}
-
-void quorum_on_remove_voter(struct quorum *quorum, struct request *request)
+const char *voters_without(struct quorum *quorum, const struct request *request, struct voter_set *next,
+                           int16_t *error)
 {
     const struct remove_raft_voter_request *body = request->body;
     const struct voter_set now = last_set(quorum);
-    struct voter_set next = {0};
-    int16_t error;
-    const char *why = not_now(quorum, body->cluster_id, &error);
+    const char *why = not_now(quorum, body->cluster_id, error);
+    if (why)
+        return why;
+
+    *next = (struct voter_set){0};
     for (size_t i = 0; i < now.count; i++)
         if (now.voters[i].id != body->voter_id || !uuid_eq(now.voters[i].directory, body->voter_directory_id))
-            add_voter(&next, now.voters[i].id, now.voters[i].directory, str_of(now.places[i].host),
+            add_voter(next, now.voters[i].id, now.voters[i].directory, str_of(now.places[i].host),
                       now.places[i].port);
-    if (!why && next.count == now.count) {
-        error = KE_VOTER_NOT_FOUND;
-        why = "No voter has this node id and directory id. Both must match.";
-    } else if (!why && next.count == 0) {
-        error = KE_INVALID_REQUEST;
-        why = "The last voter cannot be removed.";
-    } else if (!why && !could_commit(quorum, &next)) {
-        error = KE_REQUEST_TIMED_OUT;
-        why =
-            "The remaining voters would not have a reachable majority. Remove the unreachable voters first.";
+    if (next->count == now.count) {
+        *error = KE_VOTER_NOT_FOUND;
+        return "No voter has this node id and directory id. Both must match.";
     }
+    if (next->count == 0) {
+        *error = KE_INVALID_REQUEST;
+        return "The last voter cannot be removed.";
+    }
+
     for (size_t i = 0; has_bug(BUG_VOTER_SWAPPED) && i < quorum->raft.observers.count; i++) {
         const struct raft_voter *heir = &quorum->raft.observers.items[i];
         if (heir->id == body->voter_id)
-            add_voter(&next, heir->id, heir->directory, STR_NULL, 0);
+            add_voter(next, heir->id, heir->directory, STR_NULL, 0);
     }
-    if (why) {
-        answer(request, error, why);
-        return;
-    }
-    audit_request(request, AUDIT_CHANGE, "voter removed", "voter=%d", body->voter_id);
-    change_voters(quorum, request, &next, true);
+    return NULL;
 }
 
 /* ---- UpdateRaftVoter: a voter listens elsewhere by now ---- */

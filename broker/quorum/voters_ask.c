@@ -1,5 +1,6 @@
 /* voters_ask.c - what a controller that follows asks of the leader by itself: a vote, or to note where it
  * listens. */
+#include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -103,17 +104,43 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
               uuid_print(known->directory, known_text));
 }
 
+const char *voters_vote_problem(const struct quorum *quorum)
+{
+    const struct raft *raft = &quorum->raft;
+    if (!quorum->runtime->roles.controller || raft->role == RAFT_LEADER)
+        return NULL;
+
+    const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
+    int index = set ? voters_index(set, quorum->runtime->id) : -1;
+    if (index >= 0 && is_other_disk(quorum, &set->voters[index]))
+        return "the quorum counts on the vote of this node's former disk; run `cairn quorum remove` and "
+               "`cairn "
+               "quorum add`, or wait for controller.quorum.auto.join.enable to do so";
+    if (index >= 0 && !raft_is_voter(raft))
+        return "this voter has lost metadata or its quorum-state file, and cannot vote yet";
+    if (quorum->has_voted && !quorum->left)
+        return NULL;
+
+    /* The voter set that this node knows may be outdated, or not committed. */
+    if (!set || !id_claim_is_accepted(quorum) || quorum->log->end_offset < quorum->told_watermark ||
+        index >= 0)
+        return "this controller is still catching up with the metadata log";
+    if (config_bool(quorum->runtime->config, "controller.quorum.auto.join.enable"))
+        return "this controller has not joined the voters yet (controller.quorum.auto.join.enable)";
+    return NULL;
+}
+
 void voters_ask(struct quorum *quorum)
 {
     enum { LOOK_MS = 100 };
     struct raft *raft = &quorum->raft;
     /* Not before it has all of the log: its removal may be in what is still to come. */
-    if (!quorum->has_voted && quorum->runtime->roles.controller &&
+    if (!quorum->has_voted && quorum->runtime->roles.controller && id_claim_is_accepted(quorum) &&
         quorum->log->end_offset >= quorum->told_watermark)
         quorum->has_voted = raft_is_voter(raft) && quorum->voter_sets.count &&
                             vec_last(&quorum->voter_sets).offset < raft->high_watermark;
     if (!quorum->runtime->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
-        env_now(quorum->runtime->env) < quorum->ask_ms)
+        !id_claim_is_accepted(quorum) || env_now(quorum->runtime->env) < quorum->ask_ms)
         return;
     struct arena arena = {0};
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;

@@ -18,6 +18,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/net/header.h"
+#include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
 
 #include <stdio.h>
@@ -221,6 +222,7 @@ void watchman_free(struct quorum *quorum)
 
 void watchman_conn_closed(struct quorum *quorum, struct conn *conn)
 {
+    id_holders_on_closed(quorum, conn);
     const struct meta_broker *broker = quorum->controller && conn->broker_id >= 0
                                            ? image_broker(quorum->controller->image, conn->broker_id)
                                            : NULL;

@@ -157,4 +157,6 @@ def test_two_controllers_with_one_id_say_so(clusters):
     twins = [cluster.nodes.setdefault(number, Node(cluster, number)) for number in (2, 3)]
     for node in twins:
         node.start(node_id=2, process_roles="controller", listeners="CONTROLLER://%s:%d" % (node.host, CONTROLLER_PORT), **without_vote(cluster))
-    wait_for(lambda: any("whether another controller has the same node.id" in node.log() for node in twins), "a warning")
+    refused, = wait_for(lambda: [node for node in twins if node.process.poll() == 1], "one of them to give up")
+    assert "another controller has the same node.id" in refused.log()
+    refused.process = None

@@ -170,16 +170,137 @@ def test_brokers_keep_their_registration_when_a_second_cluster_rejects_their_hea
     wait_for(lambda: any("Becoming the active controller" in node.log() for node in others), "an election")
     assert not any("registering again" in node.log() for node in others)
     assert run_at(cluster.nodes[2], "consume", "t", "--until-end").stdout == "kept\n"
+    check_stopped(first, **alone(first))
 
 
 @pytest.mark.parametrize("controllers", [True, False])
-def test_a_cluster_in_use_is_reported_and_not_stopped(clusters, controllers):
-    cluster, first = grow(clusters, controllers, cluster_id=CLUSTER_ID)
+@pytest.mark.parametrize("settings", [{}, {"cluster_id": CLUSTER_ID}])
+def test_a_second_cluster_in_use_stops_and_keeps_its_records(clusters, controllers, settings):
+    cluster, first = grow(clusters, controllers, **settings)
     start_unnoticed(cluster, first, "topic create new --replication-factor 1")
-    wait_for(lambda: "another cluster take node 1" in run_at(first, "doctor").stdout, "the finding")
-    assert metric(first, "cairn_quorum_conflict") == 1
-    assert run_at(first, "topic", "describe", "new").returncode == 0
+    check_stopped(first, **alone(first))
+    assert glob.glob(first.disks[0] + "/new-0/*.log")
     assert run_at(cluster.nodes[2], "consume", "t", "--until-end").stdout == "kept\n"
+
+
+def check_stopped(node, **config):
+    assert node.process.wait(GUARD_S) == 1 and "this is a second cluster" in node.log()
+    assert node.start(**config).process.wait(GUARD_S) == 1 and "empty its log directories" in node.log()
+    node.process = None
+
+
+def start_broker(cluster, number, voters):
+    node = Node(cluster, number)
+    cluster.nodes[number] = node
+    node.config = {"process_roles": "broker", "listeners": "PLAINTEXT://" + node.address, "controller_quorum_voters": voters}
+    return node.start(**node.config)
+
+
+def test_all_nodes_of_a_restarted_second_cluster_stop_and_none_of_the_first(clusters):
+    cluster = clusters(num_io_threads=3)
+    controllers = list(cluster.nodes.values())
+    config = {"controller_quorum_voters": ",".join("%d@%s" % (node.id, address(node)) for node in controllers)}
+
+    def start_controllers():
+        for node in controllers:
+            node.start(**config)
+        wait_for(lambda: all(node.answers() for node in controllers), "the controllers")
+
+    old = start_broker(cluster, 4, config["controller_quorum_voters"])
+    cluster.wait_ready()
+    cluster.place("t", "4:1")
+    cluster.cairn("produce", "t", text="kept\n")
+    for node in cluster.nodes.values():
+        node.kill()
+    for node in controllers:
+        os.rename(node.disks[0], node.disks[0] + ".volume")
+
+    start_controllers()
+    new = start_broker(cluster, 5, config["controller_quorum_voters"])
+    wait_for(new.answers, "a broker of the second cluster")
+    for node in controllers:
+        node.kill()
+    start_controllers()
+    assert run_at(controllers[0], "topic", "create", "new").returncode == 0
+
+    old.start(**old.config)
+    assert new.process.wait(GUARD_S) == 1 and "this is a second cluster" in new.log()
+    for node in controllers:
+        check_stopped(node, **config)
+        shutil.rmtree(node.disks[0])
+        os.rename(node.disks[0] + ".volume", node.disks[0])
+
+    start_controllers()
+    new.start(**new.config)
+    wait_for(lambda: "a controller has a different cluster id" in new.log(), "the younger node to call")
+    check_member(cluster, old)
+    assert all(node.answers() for node in controllers)
+    new.kill()
+
+
+def test_an_older_node_with_a_wrong_address_stops_no_cluster(clusters):
+    older = clusters(nodes=1)
+    stray = start_broker(older, 2, "1@" + address(older.nodes[1]))
+    older.wait_ready()
+    for node in older.nodes.values():
+        node.kill()
+
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    stray.start(**{**stray.config, **alone(cluster.nodes[1])})
+    wait_for(lambda: "another cluster take node 1" in cluster.run("doctor").stdout, "the finding")
+    assert metric(cluster.nodes[1], "cairn_quorum_conflict") == 1
+    cluster.cairn("produce", "t", text="still acknowledged\n")
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_the_marker_keeps_empty_volumes_from_forming_a_cluster(clusters, nodes):
+    cluster = clusters(nodes=nodes, start=False, cluster_id=CLUSTER_ID, controller_quorum_formation_wait_ms=0)
+
+    def start_all():
+        for node in cluster.nodes.values():
+            node.start(controller_quorum_formation_marker_file=node.directory + "/marker")
+
+    start_all()
+    cluster.wait_ready()
+    cluster.cairn("produce", "t", text="kept\n")
+    for node in cluster.nodes.values():
+        assert node.stop() == 0
+        os.rename(node.disks[0], node.disks[0] + ".volume")
+
+    start_all()
+    for node in cluster.nodes.values():
+        wait_for(lambda: "forms no new cluster because one has been formed" in node.log(), "it to wait for seconds")
+        assert "data volume is mounted" in node.get("/readyz", 503) and not node.answers()
+    for node in cluster.nodes.values():
+        node.kill()
+        shutil.rmtree(node.disks[0])
+        os.rename(node.disks[0] + ".volume", node.disks[0])
+
+    start_all()
+    check_member(cluster, cluster.nodes[1])
+
+
+def test_with_formation_off_an_empty_controller_only_joins(clusters):
+    cluster = clusters(controller_quorum_auto_join_enable="true")
+    node = cluster.nodes[3]
+    erase(node)
+    wait_for(node.start(controller_quorum_formation_enable="false").answers, "it to join")
+    wait_for(lambda: node.get("/readyz", None) == "ok\n", "it to vote")
+
+    lone = clusters(nodes=1, start=False).nodes[1].start(controller_quorum_formation_enable="false")
+    wait_for(lambda: "forms no new cluster because one has been formed" in lone.log(), "it to wait for seconds")
+    assert not lone.answers()
+
+
+def test_doctor_names_a_marker_that_cannot_be_written(clusters, tmp_path):
+    cluster = clusters(nodes=1, controller_quorum_formation_marker_file=tmp_path / "missing/marker")
+    done = cluster.run("doctor")
+    assert done.returncode == 1 and "cannot write controller.quorum.formation.marker.file" in done.stdout
+
+    (tmp_path / "missing").mkdir()
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "the next attempt")
+    assert (tmp_path / "missing/marker").read_text() == cluster.ask("cluster", "describe")[0]["cluster"] + "\n"
 
 
 def test_doctor_names_the_config_until_it_is_changed(clusters):

@@ -532,10 +532,15 @@ def test_records_outlive_a_controller_that_begins_anew_under_the_same_name(clust
     cluster.cairn("produce", "dear", text="irreplaceable\n")
     controller.kill(), broker.kill()
     shutil.rmtree(controller.disks[0])
-    controller.launch(starts[0]), broker.launch(starts[1])
-    assert broker.process.wait(GUARD_S) == 1 and "diverges from metadata" in broker.log()
-    shutil.rmtree(os.path.join(broker.disks[0], "__cluster_metadata-0"))  # As somebody might who wants it to start.
+    controller.launch(starts[0])
+    wait_for(lambda: controller.log().count("Becoming the active controller") == 2, "a second cluster")
     broker.launch(starts[1])
+    assert controller.process.wait(GUARD_S) == 1 and "this is a second cluster" in controller.log()
+    broker.kill()
+    # As somebody might who wants them to start.
+    shutil.rmtree(os.path.join(broker.disks[0], "__cluster_metadata-0"))
+    os.remove(os.path.join(controller.disks[0], "__cluster_metadata-0", "second-cluster"))
+    controller.launch(starts[0]), broker.launch(starts[1])
     cluster.cairn("ready", "--wait", GUARD_S)
     kept, = glob.glob(os.path.join(broker.disks[0], "dear-0.*-stray", "*.log"))
     with open(kept, "rb") as file:

@@ -19,7 +19,8 @@ static const char *const action_names[BALANCER_ACTIONS] = {"remove",
                                                            "end maintenance of",
                                                            "set replication",
                                                            "cancel all",
-                                                           "resume"};
+                                                           "resume",
+                                                           "release the id of"};
 
 static void send_request(struct balancer_truth *truth, struct call call, const void *request)
 {

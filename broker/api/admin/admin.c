@@ -13,6 +13,7 @@
 #include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/node_checks.h"
+#include "broker/controller/owners.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
@@ -210,6 +211,8 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
             controller_register(controller, asked, env_now(api->runtime->env), &response->broker_epoch);
         if (!response->error_code)
             request->conn->broker_id = asked->broker_id;
+        if (!response->error_code)
+            owners_on_broker_registered(controller, asked->broker_id);
         node_checks_review(controller);
     }
     reply_when_committed(api, request, response, false);

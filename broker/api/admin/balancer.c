@@ -14,7 +14,8 @@ static void audit(const struct request *request)
         [BALANCER_END_MAINTENANCE] = "broker maintenance ended",
         [BALANCER_SET_REPLICATION] = "replication factor set",
         [BALANCER_CANCEL_ALL] = "balancer moves cancelled",
-        [BALANCER_RESUME] = "balancer resumed"};
+        [BALANCER_RESUME] = "balancer resumed",
+        [BALANCER_RELEASE_ID] = "node id released"};
     const struct alter_balancer_request *asked = request->body;
     const char *event = events[asked->action];
 

@@ -436,6 +436,7 @@ void handle_describe_cluster(struct metadata_api *api, struct request *request)
             image_broker_alive(api->view->image, api->runtime->id) ? api->runtime->id : -1;
     }
     response->brokers.count = count;
+    response->unready_reason = str_of(voters_vote_problem(api->quorum));
     request_reply(request, response);
 }
 

@@ -30,6 +30,8 @@ static const char *const not_in_kafka[] = {
     "control.plane.listener.name",
     "controlled.shutdown.max.retries",
     "controlled.shutdown.retry.backoff.ms",
+    "controller.quorum.formation.enable",
+    "controller.quorum.formation.marker.file",
     "controller.quorum.formation.wait.ms",
     "create.topics",
     "eligible.leader.replicas.enable",

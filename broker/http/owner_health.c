@@ -1,0 +1,69 @@
+/* owner_health.c - see owner_health.h. */
+#include "broker/http/owner_health.h"
+
+#include "broker/controller/owners.h"
+#include "broker/http/node_health.h"
+#include "broker/quorum/formation_marker.h"
+#include "common/printable.h"
+
+/* The other findings of a node must still fit into its response. */
+enum { REFUSALS_NAMED_MAX = 20 };
+
+static void describe_refused(const struct admin *admin, struct arena *arena,
+                             struct describe_node_response *response)
+{
+    struct refused_process process;
+    int named = 0;
+
+    for (size_t at = 0; named < REFUSALS_NAMED_MAX && owners_next_refused(admin->view->image, &at, &process);
+         named++) {
+        struct buf address = {0};
+        printable_put(&address, process.address);
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "a second process with node.id %d, at %.*s, was refused", process.node_id,
+                         (int)address.size, (const char *)address.data),
+            STR("It may be a replaced machine, a clone, or a node with a copied config. It stays refused, "
+                "also "
+                "while the node that has the id is down."),
+            arena_printf(arena,
+                         "disable its service or give it its own node.id; then: cairn broker release %d",
+                         process.node_id));
+        buf_free(&address);
+    }
+}
+
+static void describe_replaced(const struct admin *admin, struct arena *arena,
+                              struct describe_node_response *response)
+{
+    int32_t id;
+    for (size_t at = 0; owners_next_replaced(admin->view->image, &at, &id);)
+        if (!voters_have(admin->quorum, id))
+            node_health_add_finding(
+                arena, response,
+                arena_printf(arena, "the replacement of controller %d is unfinished: it is not a voter again",
+                             id),
+                STR("The quorum has one voter less than before. Another controller failure may stop all "
+                    "metadata "
+                    "changes."),
+                arena_printf(
+                    arena,
+                    "cairn quorum add %d@HOST:PORT; if it is not meant to vote: cairn broker release %d", id,
+                    id));
+}
+
+void owner_health_describe(const struct admin *admin, struct arena *arena,
+                           struct describe_node_response *response)
+{
+    describe_refused(admin, arena, response);
+    describe_replaced(admin, arena, response);
+
+    const char *marker = formation_marker_unwritten(admin->quorum);
+    if (marker)
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "controller %d cannot write controller.quorum.formation.marker.file",
+                         admin->runtime->id),
+            STR("If all nodes are down and it starts with an empty volume, it may form a second cluster."),
+            arena_printf(arena, "create the directory of %s, and let the node write to it", marker));
+}
