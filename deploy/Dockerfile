@@ -18,7 +18,8 @@ RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
     && sed -i 's/^balancer.enable=/#&/' /image/etc/cairn/server.properties \
     && install -D -m 644 /image/etc/cairn/server.properties /image/usr/share/cairn/server.properties \
     && install -d -m 1777 /image/tmp \
-    && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/kafka /image/var/lib/kafka/data \
+    && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/cairn-marker \
+        /image/var/lib/kafka /image/var/lib/kafka/data \
     && mkdir -p /image/etc/kafka/secrets /image/mnt/shared/config /image/opt/kafka \
     && ln -s /usr/bin /image/opt/kafka/bin \
     && rm -rf /image/usr/lib/systemd /image/usr/share/man /image/usr/share/bash-completion \

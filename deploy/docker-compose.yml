@@ -24,6 +24,8 @@ x-settings: &settings
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@cairn1:9093,2@cairn2:9093,3@cairn3:9093
+  # While this file exists, a node with an empty data volume forms no new cluster.
+  KAFKA_CONTROLLER_QUORUM_FORMATION_MARKER_FILE: /var/lib/cairn-marker/cluster-id
   KAFKA_ADMIN_LISTENERS: http://:9644
   KAFKA_ADMIN_ACCESS: full
   KAFKA_SCHEMA_REGISTRY_LISTENERS: http://:8081
@@ -35,7 +37,7 @@ services:
   cairn1:
     <<: *node
     ports: ["19092:19092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081"]
-    volumes: ["data1:/var/lib/cairn"]
+    volumes: ["data1:/var/lib/cairn", "marker1:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
@@ -45,7 +47,7 @@ services:
   cairn2:
     <<: *node
     ports: ["29092:19092", "127.0.0.1:9645:9644", "127.0.0.1:8082:8081"]
-    volumes: ["data2:/var/lib/cairn"]
+    volumes: ["data2:/var/lib/cairn", "marker2:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
@@ -55,7 +57,7 @@ services:
   cairn3:
     <<: *node
     ports: ["39092:19092", "127.0.0.1:9646:9644", "127.0.0.1:8083:8081"]
-    volumes: ["data3:/var/lib/cairn"]
+    volumes: ["data3:/var/lib/cairn", "marker3:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
@@ -66,3 +68,6 @@ volumes:
   data1:
   data2:
   data3:
+  marker1:
+  marker2:
+  marker3:

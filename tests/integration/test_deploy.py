@@ -1,6 +1,7 @@
 """What is handed out to run Cairn for real does run."""
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -115,10 +116,14 @@ def test_the_compose_file_makes_a_cluster_of_three():
             value = value.replace(name, address)
         return value.replace("://:", "://%s:" % host).replace("localhost", host)
 
-    try:
+    def start_all():
         for node, service in zip(cluster.nodes.values(), services.values()):
-            start(node, environment={name: place(str(value), node.host)
+            os.makedirs(node.directory + "-marker", exist_ok=True)
+            start(node, environment={name: place(str(value), node.host).replace("/var/lib/cairn", node.directory)
                                      for name, value in service["environment"].items()})
+
+    try:
+        start_all()
         cluster.wait_ready()
         wait_for(lambda: all(node.get("/readyz", None) == "ok\n" for node in cluster.nodes.values()), "them to be ready")
         cluster.create("t")
@@ -129,6 +134,13 @@ def test_the_compose_file_makes_a_cluster_of_three():
         alive = cluster.nodes[1].address
         assert subprocess.run([CAIRN, "ready", "--self", "--bootstrap-server", alive]).returncode == 0
         assert subprocess.run([CAIRN, "ready", "--self", "--bootstrap-server", cluster.nodes[2].address]).returncode == 1
+
+        for node in cluster.nodes.values():
+            node.kill()
+            shutil.rmtree(node.directory)
+        start_all()
+        for node in cluster.nodes.values():
+            wait_for(lambda: "has been formed before" in pathlib.Path(node.directory + ".log").read_text(), "the refusal")
     finally:
         cluster.close()
 

@@ -41,6 +41,7 @@ class Pod:
         self.host = f"{self.spec['hostname']}.{self.spec['subdomain']}.{manifest['metadata']['namespace']}.svc.cluster.local"
         self.root, self.log = machine.directory / self.name, machine.directory / f"{self.name}.log"
         self.claim = machine.directory / f"data-{self.name}"
+        self.binds = {}  # The directory of each claim -> its mount point.
         self.user = self.spec["securityContext"]
         self.process = None
         self.network = NetworkNamespace()
@@ -75,16 +76,17 @@ class Pod:
                 for item in volume["secret"]["items"]:
                     self.write(f"{path}/{item['path']}", base64.b64decode(data[item["key"]]), volume["secret"]["defaultMode"])
             else:
-                assert volume["persistentVolumeClaim"]["claimName"] == self.claim.name
-                self.data_path = self.root / path.lstrip("/")
-                self.data_path.mkdir(parents=True)
-                self.new_volume()
+                claim = self.machine.directory / volume["persistentVolumeClaim"]["claimName"]
+                self.binds[claim] = self.root / path.lstrip("/")
+                self.binds[claim].mkdir(parents=True)
+                self.new_volume(claim)
 
-    def new_volume(self):
-        shutil.rmtree(self.claim, ignore_errors=True)
-        (self.claim / "lost+found").mkdir(parents=True, mode=0o700)
-        os.chown(self.claim, 0, self.user["fsGroup"])
-        self.claim.chmod(0o2775)
+    def new_volume(self, claim=None):
+        claim = claim or self.claim
+        shutil.rmtree(claim, ignore_errors=True)
+        (claim / "lost+found").mkdir(parents=True, mode=0o700)
+        os.chown(claim, 0, self.user["fsGroup"])
+        claim.chmod(0o2775)
 
     def command(self, words):
         """The command line that runs `words` in the container, with $(NAME) expanded as Kubernetes does."""
@@ -96,8 +98,9 @@ class Pod:
         for one in self.container["env"]:
             variables[one["name"]] = expand(one["value"]) if "value" in one else fields[one["valueFrom"]["fieldRef"]["fieldPath"]]
         assert self.container["securityContext"]["readOnlyRootFilesystem"]
-        root, claim, data = (shlex.quote(str(path)) for path in (self.root, self.claim, self.data_path))
-        mounts = (f"hostname {self.spec['hostname']} && mount --bind -o ro {root} {root} && mount --bind {claim} {data}"
+        root = shlex.quote(str(self.root))
+        binds = " && ".join(shlex.join(["mount", "--bind", str(claim), str(path)]) for claim, path in self.binds.items())
+        mounts = (f"hostname {self.spec['hostname']} && mount --bind -o ro {root} {root} && {binds}"
                   f' && mount -t proc proc {root}/proc && mount --bind /dev/null {root}/dev/null && exec "$@"')
         return [*self.network.enter, "unshare", "-m", "-u", "sh", "-c", mounts, "sh",
                 "env", "-i", *(f"{name}={value}" for name, value in variables.items()),

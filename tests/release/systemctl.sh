@@ -1,6 +1,6 @@
 #!/bin/bash
 # Takes the place of systemctl in a root without a running systemd. It starts and stops the installed unit's
-# ExecStart as its User, with its StateDirectory. The unit's sandbox is not applied.
+# ExecStart as its User, with its Environment and StateDirectory. The unit's sandbox is not applied.
 set -eu
 unit=/usr/local/lib/systemd/system/cairn.service
 [ -e $unit ] || unit=/usr/lib/systemd/system/cairn.service
@@ -10,10 +10,12 @@ case $* in
 'enable --now cairn')
     uid=61184 gid=61184
     [ "$(value DynamicUser)" = yes ] || uid=$(id -u "$(value User)") gid=$(id -g "$(value User)")
-    install -d -m "$(value StateDirectoryMode)" -o "$uid" "/var/lib/$(value StateDirectory)"
+    read -ra directories < <(value StateDirectory)
+    install -d -m "$(value StateDirectoryMode)" -o "$uid" "${directories[@]/#//var/lib/}"
     read -ra command < <(value ExecStart)
     cd /
-    setpriv --reuid "$uid" --regid "$gid" --clear-groups "${command[@]}" >>/var/log/cairn.log 2>&1 &
+    env "$(value Environment)" setpriv --reuid "$uid" --regid "$gid" --clear-groups "${command[@]}" \
+        >>/var/log/cairn.log 2>&1 &
     echo $! >/run/cairn.pid
     ;;
 'disable --now cairn')

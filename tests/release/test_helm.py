@@ -106,6 +106,20 @@ def test_the_schema_registry_is_opened_only_when_asked_for(plane, values, lines)
     assert (8081 in [port["port"] for port in objects["Service", "cairn"]["spec"]["ports"]]) == bool(lines)
 
 
+@pytest.mark.parametrize("values, options, claims, lines", [
+    ({}, [], ["data", "marker"], ["controller.quorum.formation.marker.file=/var/lib/cairn-marker/cluster-id"]),
+    ({"storage": {"markerSize": ""}}, [], ["data"], []),
+    ({"storage": {"markerSize": ""}}, ["--is-upgrade"], ["data"], ["controller.quorum.formation.enable=false"]),
+])
+def test_an_empty_volume_forms_no_second_cluster(plane, values, options, claims, lines):
+    done = plane.run("helm", "template", "cairn", CHART, *options, "-f", "-", text=json.dumps(values))
+    assert done.returncode == 0, done.stderr
+    objects = {one["kind"]: one for one in yaml.safe_load_all(done.stdout) if one}
+
+    assert [claim["metadata"]["name"] for claim in objects["StatefulSet"]["spec"]["volumeClaimTemplates"]] == claims
+    assert [line for line in objects["ConfigMap"]["data"]["cairn-0.properties"].splitlines() if "formation" in line] == lines
+
+
 def test_the_namespace_does_reject_a_pod_that_may_run_as_root(namespace):
     assert namespace.try_install({"podSecurityContext": {"runAsNonRoot": False}}).returncode == 0
     wait_for(lambda: 'violates PodSecurity \\"restricted' in json.dumps(namespace.get("events")), "the rejection")
@@ -168,6 +182,7 @@ def test_an_existing_cluster_gets_the_balancer_only_when_asked_for(plane, namesp
         namespace.install({}, *options)
         assert balancer_lines(namespace) == []
         assert namespace.get("statefulset", "cairn")["spec"]["template"] == revision
+        assert "formation.enable=false" in namespace.get("configmap", "cairn")["data"]["cairn-0.properties"]
 
     assert plane.run("helm", "uninstall", "cairn", "-n", namespace.name).returncode == 0
     assert namespace.try_install({}).returncode == 0

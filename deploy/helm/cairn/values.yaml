@@ -26,6 +26,9 @@ storage:
   size: 10Gi
   # Empty: the cluster's default StorageClass.
   className: ""
+  # A second claim for each pod, where a controller records that the cluster exists, so that an empty data
+  # volume forms no new one. Empty: none. A StatefulSet's claims cannot change, so only an installation reads this.
+  markerSize: 1Gi
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. Setting it turns on TLS for all Kafka listeners.

@@ -60,6 +60,29 @@ installation onto existing claims switches it on, because it may move replicas t
 {{- end -}}
 {{- end -}}
 
+{{/* The size of the claim for the formation marker, or nothing. An existing StatefulSet keeps what it has. */}}
+{{- define "cairn.markerSize" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.name" .) -}}
+  {{- range .spec.volumeClaimTemplates -}}
+    {{- if eq .metadata.name "marker" }}{{ .spec.resources.requests.storage }}{{ end -}}
+  {{- end -}}
+{{- else -}}
+  {{- .Values.storage.markerSize | default "" -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Keeps a controller with an empty volume from forming a second cluster. Without a marker claim, only an upgrade
+shows that the cluster exists. These lines matter only at a start, so they are not in the pods' checksum.
+*/}}
+{{- define "cairn.formationProperties" -}}
+{{- if include "cairn.markerSize" . -}}
+controller.quorum.formation.marker.file=/var/lib/cairn-marker/cluster-id
+{{- else if and .Release.IsUpgrade (not (hasKey (.Values.config | default dict) "controller.quorum.formation.enable")) -}}
+controller.quorum.formation.enable=false
+{{- end -}}
+{{- end -}}
+
 {{- define "cairn.commonProperties" -}}
 {{- $protocol := include "cairn.protocol" . -}}
 {{- $voters := list -}}

@@ -26,7 +26,7 @@
 {{- end -}}
 
 {{- define "cairn.validateConfig" -}}
-{{- $managed := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "log.dir" "metadata.log.dir" "cluster.id" "controller.quorum.bootstrap.servers" -}}
+{{- $managed := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "log.dir" "metadata.log.dir" "cluster.id" "controller.quorum.bootstrap.servers" "controller.quorum.formation.marker.file" -}}
 {{- range splitList "\n" (include "cairn.commonProperties" .) -}}
   {{- $managed = append $managed (splitList "=" . | first) -}}
 {{- end -}}

@@ -102,6 +102,9 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/cairn}
+            {{- if include "cairn.markerSize" . }}
+            - {name: marker, mountPath: /var/lib/cairn-marker}
+            {{- end }}
             - {name: config, mountPath: /etc/cairn/config, readOnly: true}
             {{- if .Values.tls.secretName }}
             - {name: tls, mountPath: /etc/cairn/tls, readOnly: true}
@@ -144,3 +147,16 @@ spec:
         resources:
           requests:
             storage: {{ .Values.storage.size }}
+    {{- with include "cairn.markerSize" . }}
+    - metadata:
+        name: marker
+        labels: {{- include "cairn.selector" $ | nindent 10 }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $.Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ . }}
+    {{- end }}
