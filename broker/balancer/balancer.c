@@ -13,6 +13,8 @@
 #include "broker/controller/maintenance.h"
 #include "broker/metadata/cordons.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/reach.h"
+#include "broker/metadata/rules.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
 
@@ -120,10 +122,14 @@ static unsigned shape_of(const struct balancer *balancer, const struct watched_b
 {
     const struct image *image = balancer->controller->image;
     const struct meta_broker *broker = image_broker(image, watched->id);
-    const bool facts[] = {
-        watched->down_ms >= 0,         is_unreachable(balancer, watched, now_ms),
-        watched->repair == REPAIR_DUE, broker && (broker->in_shutdown || broker->in_maintenance),
-        broker && broker->removing,    broker && broker_is_cordoned(image, broker)};
+    const bool facts[] = {watched->down_ms >= 0,
+                          is_unreachable(balancer, watched, now_ms),
+                          watched->repair == REPAIR_DUE,
+                          broker && (broker->in_shutdown || broker->in_maintenance),
+                          broker && broker->removing,
+                          broker && broker_is_cordoned(image, broker),
+                          broker_is_misconfigured(image, watched->id),
+                          broker_awaits_check(image, watched->id)};
     unsigned shape = 0;
 
     for (size_t i = 0; i < countof(facts); i++)
@@ -335,6 +341,8 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
     const struct meta_broker *broker = image_broker(image, watched->id);
     struct usage_report *report = watched_recent_report(balancer, watched, now_ms);
 
+    if (broker_awaits_check(image, watched->id)) /* It gets nothing until another broker has reached it. */
+        report = NULL;
     if (report)
         report->refs++;
     vec_push(&plan->brokers,
@@ -344,7 +352,8 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
                                    .is_unreachable = is_unreachable(balancer, watched, now_ms),
                                    .is_stopping = broker && (broker->in_shutdown || broker->in_maintenance),
                                    .is_removing = broker && broker->removing,
-                                   .is_cordoned = !broker || broker_is_cordoned(image, broker),
+                                   .is_cordoned = !broker || broker_is_cordoned(image, broker) ||
+                                                  broker_is_misconfigured(image, watched->id),
                                    .was_empty = watched->was_empty,
                                    .repair = watched->repair,
                                    .report = report,

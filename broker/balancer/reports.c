@@ -1,5 +1,6 @@
 /* reports.c - collects the pages of the brokers' reports; see lifecycle/usage.h for the other end. */
 #include "broker/balancer/state.h"
+#include "broker/metadata/reach.h"
 
 /* Of one report. A broker may still have replicas of topics that were deleted. */
 enum { REPORT_REPLICAS_MAX = 1000000, DELETED_REPLICAS_MAX = 100000 };
@@ -24,7 +25,8 @@ bool balancer_has_reports_since(const struct balancer *balancer, int64_t since_m
 {
     const struct watched_broker *watched;
     for (size_t at = 0; map_next(&balancer->brokers, &at, &watched);)
-        if (watched->down_ms < 0 && (!watched->report || watched->report->taken_ms < since_ms))
+        if (watched->down_ms < 0 && (!watched->report || watched->report->taken_ms < since_ms ||
+                                     broker_awaits_check(balancer->controller->image, watched->id)))
             return false;
     return true;
 }

@@ -45,5 +45,7 @@ void view_init(struct cluster_view *view, struct runtime *runtime)
 void view_free(struct cluster_view *view)
 {
     image_free(view->image);
+    if (view->logged_access)
+        image_free(view->logged_access);
     acl_rules_free(&view->acl_rules);
 }

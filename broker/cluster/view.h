@@ -22,7 +22,8 @@ struct cluster_view {
     struct listeners listeners;
     char host_name[HOST_MAX]; /* Told to others for listeners without an address; empty: there are none. */
     struct acl_rules acl_rules;
-    int64_t complain_ms; /* A node of another cluster is not logged again before this time. */
+    struct image *logged_access; /* See access_rules_read_log(). NULL: the metadata decides. */
+    int64_t complain_ms;         /* A node of another cluster is not logged again before this time. */
 };
 
 void view_init(struct cluster_view *view, struct runtime *runtime); /* `view` must be zeroed. */

@@ -6,6 +6,7 @@
  */
 #include "broker/config/dynamic_review.h"
 #include "broker/controller/backups.h"
+#include "broker/controller/cluster_rules.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
 #include "broker/controller/registry_topic.h"
@@ -537,15 +538,20 @@ static void alter(struct controller *controller, const struct incremental_alter_
         bool broker = asked.type == RESOURCE_BROKER;
         if (broker && ++brokers > VALIDATED_UNAUTHORIZED_MAX)
             result->error_code = check_right(controller, asked.type, asked.name, &why);
-        if (!result->error_code)
+        bool switches_off = !replace && cluster_rules_is_switch_off(controller, &request->resources.items[r]);
+        if (!result->error_code && switches_off)
+            result->error_code = cluster_rules_switch_off(controller, request->validate_only, &why);
+        else if (!result->error_code)
             result->error_code = broker ? check_broker(controller, &asked, arena, &why)
                                         : check_other(controller, &asked, arena, &why);
         if (result->error_code)
             result->error_message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
-        else if (!request->validate_only)
+        else if (!request->validate_only && !switches_off)
             apply(controller, &asked);
         buf_free(&why);
     }
+    if (brokers > 0)
+        cluster_rules_review(controller);
     if (controller->review_due) /* Once, however many settings were changed: it looks at all partitions. */
         controller_review_leaders(controller);
     controller->review_due = false;

@@ -30,8 +30,9 @@ struct live_broker {
     int64_t applied_offset; /* How much of the metadata it has... */
     int64_t fenced_offset;  /* ...and must have to be in service again: the record that says it is not. */
     bool wants_shutdown;
-    bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
-    bool met;     /* It has registered with this very controller, or reported to it. */
+    bool cut_off;       /* The connection over which it reported has closed, and no report has come since. */
+    bool met;           /* It has registered with this very controller, or reported to it. */
+    int64_t reached_ms; /* When another broker last reported that it reaches this one; 0: never. */
     struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
     /* In directories.c: */
     int64_t stamps[BROKER_DIRECTORIES_MAX]; /* As reported, in the order of its registration; 0: none. */
@@ -66,6 +67,7 @@ struct controller {
     unsigned retired_told;       /* A bit for each setting that controller_tell_retired() has named. */
     int64_t balance_ms;          /* When leaders were last balanced. */
     int64_t tokens_ms;           /* When delegation tokens were last looked through. */
+    int64_t rules_ms;            /* When the cluster's rules were last reviewed. */
     int64_t report_ms;           /* When any broker reported last. */
     int64_t wall_ms;             /* Stamps the records. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */

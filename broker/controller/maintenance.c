@@ -1,21 +1,29 @@
 /* maintenance.c - see maintenance.h. */
 #include "broker/controller/maintenance.h"
 
+#include "broker/metadata/reach.h"
+
 bool maintenance_has(const struct image *image, int32_t broker_id)
 {
     const struct meta_broker *broker = image_broker(image, broker_id);
     return broker && broker->in_maintenance;
 }
 
+/* Nobody could follow a leader that other brokers do not reach. */
+static bool should_not_lead(const struct image *image, int32_t broker_id)
+{
+    return maintenance_has(image, broker_id) || broker_reach(image, broker_id) == REACH_NO;
+}
+
 void maintenance_spare_leader(const struct controller *controller, struct meta_partition *next)
 {
-    if (next->leader < 0 || !maintenance_has(controller->image, next->leader))
+    if (next->leader < 0 || !should_not_lead(controller->image, next->leader))
         return;
 
     for (int32_t i = 0; i < next->replicas.count; i++) {
         int32_t id = next->replicas.ids[i];
         if (ids_has(&next->isr, id) && controller_is_able(controller, next, id) &&
-            !maintenance_has(controller->image, id)) {
+            !should_not_lead(controller->image, id)) {
             next->leader = id;
             return;
         }

@@ -7,6 +7,7 @@
  */
 #include "broker/controller/controller.h"
 #include "broker/metadata/cordons.h"
+#include "broker/metadata/reach.h"
 
 struct ring {
     const struct meta_broker **brokers;
@@ -95,6 +96,11 @@ void place_partitions(const struct meta_broker **brokers, int32_t count, const s
     mem_free(ring.loads);
 }
 
+static bool is_avoided(const struct image *image, const struct meta_broker *broker)
+{
+    return is_away(broker) || broker_reach(image, broker->id) == REACH_NO;
+}
+
 const char *controller_place(struct controller *controller, int32_t first, int32_t partitions,
                              int32_t replicas, struct id_list *placed, struct arena *arena)
 {
@@ -104,7 +110,8 @@ const char *controller_place(struct controller *controller, int32_t first, int32
     for (int away = 0; away < 2 && (ring.count < replicas || !away); away++) {
         struct image_broker *broker;
         for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
-            if (is_away(&broker->info) == away && !broker_is_cordoned(controller->image, &broker->info))
+            if (is_avoided(controller->image, &broker->info) == away &&
+                !broker_is_cordoned(controller->image, &broker->info))
                 ring.brokers[ring.count++] = &broker->info;
     }
     if (replicas > ring.count)

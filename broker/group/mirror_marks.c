@@ -2,6 +2,7 @@
 #include "broker/group/mirror_marks.h"
 
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/rules.h"
 #include "common/bugs.h"
 
 enum { MARK_BYTES = 192 }; /* With its place in the map, and without the group's id. */
@@ -115,7 +116,7 @@ static bool is_needed(const struct groups *groups, struct mirror_mark_key key, c
 {
     const struct coordinators *coordinators = coordinators_of(groups);
     const struct image *image = coordinators->settings->image;
-    int64_t keep_ms = config_int(coordinators->settings->config, "offsets.retention.minutes") * 60000;
+    int64_t keep_ms = cluster_setting_int(coordinators->settings, "offsets.retention.minutes") * 60000;
 
     return is_mirrored(image, image_topic_by_id(image, key.topic_id)) &&
            (group_find(groups, key.group) || env_now(coordinators->env) - mark->used_ms < keep_ms);

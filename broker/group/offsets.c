@@ -2,6 +2,7 @@
 #include "broker/coordinator/partition_key.h"
 #include "broker/group/group.h"
 #include "broker/group/mirror_marks.h"
+#include "broker/metadata/rules.h"
 #include "common/bugs.h"
 
 /* What a transaction will commit: group id -> struct map: partition and topic -> struct group_offset. */
@@ -255,7 +256,7 @@ static int64_t expiry_base(const struct group *group, const struct group_offset 
 void group_expire_offsets(struct group *group, int64_t wall_ms)
 {
     int64_t keep_ms =
-        config_int(coordinators_of(group->groups)->settings->config, "offsets.retention.minutes") * 60000;
+        cluster_setting_int(coordinators_of(group->groups)->settings, "offsets.retention.minutes") * 60000;
     struct group_offset *offset;
     struct read_topics read = {0};
     bool asked = false;

@@ -4,6 +4,7 @@
 #include "broker/coordinator/owners.h"
 #include "broker/http/aside_health.h"
 #include "broker/http/owner_health.h"
+#include "broker/http/rule_findings.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 #include "broker/txn/txn.h"
@@ -139,6 +140,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     describe_coordinators(admin, arena, response);
     directory_health_describe(admin, arena, response);
     aside_health_describe(admin, arena, response);
+    rule_findings_describe(admin->view, arena, response);
 }
 
 /* ---- metrics ---- */

@@ -10,11 +10,14 @@
  */
 #include "broker/lifecycle/lifecycle.h"
 
+#include "broker/cluster/config_reports.h"
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/limits.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/backups.h"
+#include "broker/metadata/levels.h"
+#include "broker/metadata/rules.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
@@ -135,6 +138,7 @@ static void send_registration(struct registration *registration,
         if (!registration->log_dirs->dirs.items[i]->failed)
             request->log_dirs.items[request->log_dirs.count++] = registration->log_dirs->dirs.items[i]->id;
     stamps_put_registration(registration, &arena, request);
+    config_reports_put_broker(registration->view, &arena, request);
     channel_call(registration->quorum,
                  &(struct call){.on_reply = on_reply,
                                 .context = registration,
@@ -161,14 +165,18 @@ static void on_amended(void *context, enum err err, void *body, struct arena *ar
     registration->amending = false;
 }
 
-/* The same incarnation registers again when its listeners have changed. An older controller ignores that. */
+/*
+ * The same incarnation registers again when its listeners have changed, or the metadata lacks its configs. An
+ * older controller ignores that.
+ */
 static void amend_registration(struct registration *registration)
 {
     const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
     struct endpoint endpoints[LISTENERS_MAX];
     if (registration->amending || registration->runtime->state == NODE_LEAVING || !self ||
         self->epoch != registration->replicas->broker_epoch ||
-        meta_broker_has_endpoints(self, endpoints, list_endpoints(registration->view, endpoints)))
+        (meta_broker_has_endpoints(self, endpoints, list_endpoints(registration->view, endpoints)) &&
+         !config_reports_is_due(registration->view)))
         return;
     registration->amending = true;
     send_registration(registration, on_amended);
@@ -221,6 +229,7 @@ static void begin_service(struct registration *registration)
               "The broker has been unfenced. Transitioning from RECOVERY to RUNNING", "epoch=%lld",
               (long long)registration->replicas->broker_epoch);
     registration->on_running(registration->owner);
+    address_checks_update(&registration->address_checks);
     internal_growth_start(&registration->internal_growth);
 }
 
@@ -377,6 +386,7 @@ static void report(struct registration *registration, bool shuts_down)
     }
     tell_logs(registration, &arena, request);
     stamps_put_heartbeat(registration, &arena, request);
+    address_checks_put(&registration->address_checks, &arena, request);
     if (registration->runtime->state == NODE_RUNNING)
         usage_put_page(&registration->usage, registration->replicas, request);
     registration->cordons_untold = false;
@@ -461,12 +471,19 @@ static int64_t previous_epoch(const struct registration *registration, bool trus
     return epoch;
 }
 
+static void on_address_checked(struct address_checks *checks)
+{
+    lifecycle_report_soon(container_of(checks, struct registration, address_checks));
+}
+
 void lifecycle_start(struct registration *registration, bool trusted)
 {
     registration->previous_epoch = previous_epoch(registration, trusted);
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
     registration->stamps.broker_epoch = -1;
+    registration->address_checks =
+        (struct address_checks){.peers = registration->quorum->node_peers, .on_result = on_address_checked};
     registration->heartbeat.fire = on_timer;
     registration->accepted.fire = on_accepted;
     registration->rejected.fire = on_rejected;
@@ -499,6 +516,10 @@ void lifecycle_report_now(struct registration *registration)
 void lifecycle_applied(struct registration *registration)
 {
     begin_service(registration);
+    address_checks_update(&registration->address_checks);
+    if (image_checks_nodes(registration->view->image) &&
+        !node_has_report(registration->view->image, registration->runtime->id))
+        amend_registration(registration); /* The level has just been set. */
     const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
     /* The controller took it for dead. The sooner he hears that it is not, the better. */
     bool mistaken = registration->runtime->state == NODE_RUNNING && !registration->reporting && self &&

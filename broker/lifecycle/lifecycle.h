@@ -8,6 +8,7 @@
 #define BROKER_LIFECYCLE_LIFECYCLE_H
 
 #include "broker/cluster/view.h"
+#include "broker/lifecycle/address_checks.h"
 #include "broker/lifecycle/assignment_report.h"
 #include "broker/lifecycle/internal_topics.h"
 #include "broker/lifecycle/stalls.h"
@@ -36,6 +37,7 @@ struct registration {
     struct usage_pages usage;
     struct stamps stamps;
     struct assignment_reporter assignments;
+    struct address_checks address_checks;
     struct timer heartbeat;
     /* These steps need all loops paused, and wait for late ones. */
     struct timer accepted, rejected, unfenced;

@@ -56,10 +56,10 @@ enum resource_type {
     RESOURCE_BACKUP = 114,     /* The same: see backups.h. */
     RESOURCE_LEVEL_HOLD = 115, /* The same: see controller/node_checks.h. */
     /* The same. These need CAIRN_NODE_CHECKS, and are dropped when the level is lowered. */
-    RESOURCE_DIRECTORIES = 116, /* See directories.h. */
-    RESOURCE_NODE_CONFIGS = 117,
-    RESOURCE_CLUSTER_RULES = 118,
-    RESOURCE_NODE_OWNERS = 119, /* See controller/owners.h. */
+    RESOURCE_DIRECTORIES = 116,   /* See directories.h. */
+    RESOURCE_NODE_CONFIGS = 117,  /* See rules.h and reach.h. */
+    RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
+    RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
     RESOURCE_CLOCKS = 120,
     RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };

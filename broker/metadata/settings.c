@@ -1,6 +1,8 @@
 /* settings.c - see settings.h. */
 #include "broker/metadata/settings.h"
 
+#include "broker/metadata/rules.h"
+
 #include "common/duration.h"
 
 #include <stdio.h>
@@ -77,15 +79,34 @@ int64_t listener_setting_int(const struct settings *settings, const char *listen
     return listener_own_int(settings, listener, name, broker_setting_int(settings, name));
 }
 
-const char *topic_setting(const struct settings *settings, struct str topic, const char *name,
-                          char number[NUMBER_TEXT])
+static const char *topic_value(const struct settings *settings, struct str topic, const char *name,
+                               bool is_shared, char number[NUMBER_TEXT])
 {
     const struct topic_option *option = topic_option(str_of(name));
     verify(option != NULL);
     const char *value = settings->image ? image_config(settings->image, RESOURCE_TOPIC, topic, name) : NULL;
+    if (!value && option->broker_name && is_shared)
+        value = rule_in_force(settings, option->broker_name);
     if (!value && option->broker_name)
         value = dynamic_value(settings, option->broker_name);
     return value ? value : config_topic_default(settings->config, option, number);
+}
+
+const char *topic_setting(const struct settings *settings, struct str topic, const char *name,
+                          char number[NUMBER_TEXT])
+{
+    return topic_value(settings, topic, name, true, number);
+}
+
+bool topic_requires_keys(const struct settings *settings, struct str topic)
+{
+    char number[NUMBER_TEXT];
+    const char *at = topic_value(settings, topic, "cleanup.policy", false, number);
+    struct str found;
+    while (list_next(&at, &found))
+        if (str_is(found, "compact"))
+            return true;
+    return topic_setting_has(settings, topic, "cleanup.policy", "compact");
 }
 
 int64_t topic_setting_int(const struct settings *settings, struct str topic, const char *name)

@@ -3,6 +3,7 @@
 
 #include "broker/api/api.h"
 #include "broker/api/common/first_topics.h"
+#include "broker/cluster/access_rules.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/kafka_metadata.h"
 #include "broker/cluster/limits.h"
@@ -387,6 +388,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
             buf_printf(why, "%s: %s", path, err_text(err));
         if (!err) {
             scram_fallback_read_log(&node->auth, node->quorum.log);
+            access_rules_read_log(&node->view, node->quorum.log);
             node->replicas.first_new_offset = node->quorum.log->end_offset;
             init_coordinators(node);
             telemetry_init(&node->telemetry);
@@ -438,6 +440,7 @@ void node_destroy(struct node *node)
     telemetry_free(&node->telemetry);
     fetchers_free(&node->replication);
     watchman_free(&node->quorum);
+    address_checks_free(&node->registration.address_checks);
     colleagues_free(&node->peers);
     coordinators_free(&node->coordinators);
     matches_free(&node->coordinators);

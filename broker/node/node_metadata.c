@@ -1,12 +1,14 @@
 /* node_metadata.c - see node_metadata.h. */
 #include "broker/node/node_metadata.h"
 #include "broker/api/api.h"
+#include "broker/cluster/access_rules.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/limits.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/rules.h"
 #include "broker/node/data_loop.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
@@ -73,10 +75,27 @@ static void note_numbers(struct node *node, const struct meta_broker *broker)
         lifecycle_report_now(&node->registration);
 }
 
+/* The values in force apply to this broker from its first report on, and until the level is lowered. */
+static void note_rules(struct node *node, const struct meta_record *record, bool had_report)
+{
+    bool is_rule = record->type == META_CONFIG && record->config.type == RESOURCE_CLUSTER_RULES;
+    if (is_rule || record->type == META_FEATURE)
+        access_rules_refresh(&node->view);
+
+    bool is_in_force = is_rule && str_is(record->config.name, RULES_IN_FORCE);
+    if (node->runtime.published &&
+        (is_in_force || had_report != node_has_report(node->view.image, node->runtime.id)))
+        node->settings_due = true;
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
     loops_pause_all(&node->loops);
-    if (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER)
+    bool concerns_rules = record->type == META_FEATURE ||
+                          (record->type == META_CONFIG && (record->config.type == RESOURCE_NODE_CONFIGS ||
+                                                           record->config.type == RESOURCE_CLUSTER_RULES));
+    bool had_report = concerns_rules && node_has_report(node->view.image, node->runtime.id);
+    if (!concerns_rules && (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER))
         node_take_settings(node);
     struct topic *gone =
         record->type == META_TOPIC_GONE ? image_topic_by_id(node->view.image, record->topic.id) : NULL;
@@ -99,6 +118,8 @@ void node_apply(struct node *node, const struct meta_record *record)
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(&node->registration);
     note_keys(node, record);
+    if (concerns_rules)
+        note_rules(node, record, had_report);
     if (node->runtime.published || only_controls(node))
         stored_configs_on_record(&node->view, record);
     if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
@@ -150,6 +171,7 @@ void node_adopt(struct node *node, struct image *image)
             api_on_metadata(node->apis, &(struct meta_record){.type = META_BROKER, .broker = broker->info});
     }
     node->view.settings.image = image;
+    access_rules_refresh(&node->view);
     node->auth.keys_changed |= node_own_settings(&node->view, image) || node_own_settings(&node->view, old);
     node->auth.listeners_changed |= node->auth.keys_changed;
     if (image->cluster_id)

@@ -7,6 +7,7 @@
  * Nobody has to unregister one. Who has no vote and has stopped fetching is struck off; if that was a
  * mistake, he sees it and registers again.
  */
+#include "broker/cluster/config_reports.h"
 #include "broker/controller/roster.h"
 #include "broker/metadata/signers.h"
 #include "broker/quorum/quorum.h"
@@ -55,7 +56,8 @@ static bool has_to_announce_key(const struct quorum *quorum)
 
 static bool has_to_register(struct quorum *quorum, const struct controller_registration_request *request)
 {
-    if (has_to_announce_key(quorum))
+    if (has_to_announce_key(quorum) ||
+        (!quorum->runtime->roles.broker && config_reports_is_due(quorum->view)))
         return true;
     if (!quorum->runtime->roles.broker && !features_are_registered(quorum->view->image, quorum->runtime->id))
         return true;
@@ -86,10 +88,14 @@ static void register_if_needed(struct quorum *quorum)
     for (size_t i = 0; i < feature_count; i++)
         ranges[i] = (struct controller_registration_request_feature){str_of(features[i].name),
                                                                      features[i].min, features[i].max};
+    struct arena arena = {0};
+    if (!quorum->runtime->roles.broker)
+        config_reports_put_controller(quorum->view, &arena, &request);
     quorum->enrol.ask_ms = INT64_MAX;
     channel_call(quorum,
                  &(struct call){on_registered, quorum, API_CONTROLLER_REGISTRATION, 0, CALL_TIMEOUT_MS},
                  &request);
+    arena_free(&arena);
 }
 
 static bool is_gone(struct quorum *quorum, int32_t id, int64_t now)

@@ -1,8 +1,10 @@
 /* quorum.c - the turn of the metadata quorum on this node; see quorum.h. */
 #include "broker/quorum/quorum.h"
 
+#include "broker/cluster/access_rules.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
+#include "broker/controller/cluster_rules.h"
 #include "broker/controller/node_checks.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
@@ -205,6 +207,7 @@ void quorum_on_controller_timer(struct timer *timer)
     watchman_listen(quorum, now - timer->at_ms);
     node_checks_review(quorum->controller);
     second_cluster_record_founding(quorum);
+    cluster_rules_tick(quorum->controller, now);
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
     int64_t next = controller_deadline(quorum->controller);
@@ -316,8 +319,10 @@ static void apply_committed(struct quorum *quorum)
     quorum->hooks.take_settings(quorum->hooks.owner);
     if (!quorum->view->acl_rules.known && quorum->raft.high_watermark >= 0 &&
         (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&
-        may_apply(quorum))
+        may_apply(quorum)) {
         quorum->view->acl_rules.known = true;
+        access_rules_refresh(quorum->view);
+    }
     if (any)
         quorum->hooks.on_applied(quorum->hooks.owner);
 }

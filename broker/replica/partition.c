@@ -1,4 +1,5 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
+#include "broker/metadata/rules.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/replicas.h"
 
@@ -336,7 +337,7 @@ void partition_configure(struct partition *partition)
     partition->registry_managed = topic_is_registry_managed(settings->image, topic);
     partition->max_message_bytes = (int32_t)topic_setting_int(settings, topic, "max.message.bytes");
     take_record_max(partition);
-    partition->keys_required = topic_setting_has(settings, topic, "cleanup.policy", "compact");
+    partition->keys_required = topic_requires_keys(settings, topic);
     partition->validation = topic_validation(settings, topic);
     partition->append_time =
         strcmp(topic_setting(settings, topic, "message.timestamp.type", number), "LogAppendTime") == 0;
@@ -370,7 +371,7 @@ void partition_configure(struct partition *partition)
         config->min_compaction_lag_ms = topic_setting_int(settings, topic, "min.compaction.lag.ms");
         config->max_compaction_lag_ms = topic_setting_int(settings, topic, "max.compaction.lag.ms");
         config->min_dirty_ratio = topic_setting_double(settings, topic, "min.cleanable.dirty.ratio");
-        config->compact = partition->keys_required;
+        config->compact = topic_setting_has(settings, topic, "cleanup.policy", "compact");
         config->record_max = partition->record_max;
         int64_t jitter_ms = topic_setting_int(settings, topic, "segment.jitter.ms");
         if (jitter_ms > 0 &&

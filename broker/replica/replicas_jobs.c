@@ -1,4 +1,5 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
+#include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -466,7 +467,7 @@ static void apply_retention(struct timer *timer)
     int64_t now = env_now(replicas->env);
     look_at_clock(replicas, now);
     expiry_note_ids(replicas, now);
-    int64_t forget = broker_setting_int(replicas->settings, "producer.id.expiration.ms");
+    int64_t forget = cluster_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         if (partition->log && partition->loop == CONTROL_LOOP)

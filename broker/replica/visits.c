@@ -1,6 +1,7 @@
 /* visits.c - see visits.h. */
 #include "broker/replica/visits.h"
 
+#include "broker/metadata/rules.h"
 #include "broker/replica/ownership.h"
 
 enum { IDLE_TURNS = 64 };
@@ -195,7 +196,7 @@ static void on_regular(struct timer *timer)
 static void on_retention(struct timer *timer)
 {
     struct visits *visits = container_of(timer, struct visits, retention);
-    int64_t expiration_ms = broker_setting_int(visits->replicas->settings, "producer.id.expiration.ms");
+    int64_t expiration_ms = cluster_setting_int(visits->replicas->settings, "producer.id.expiration.ms");
     list_each(&visits->loop->partitions, link) {
         struct partition *partition = container_of(link, struct partition, owned);
         if (partition->log && !partition_dir_failed(partition))

@@ -1,4 +1,5 @@
 /* txns.c - all transactional ids of one shard: records, replay, expiry; see txn.h. */
+#include "broker/metadata/rules.h"
 #include "broker/txn/txn.h"
 
 #include "common/bugs.h"
@@ -105,7 +106,7 @@ static void look_after(struct timer *timer)
     struct txns *txns = container_of(timer, struct txns, regular);
     struct coordinators *coordinators = txns->shard->coordinators;
     int64_t oldest = replicas_wall(coordinators->replicas) -
-                     config_int(coordinators->settings->config, "transactional.id.expiration.ms");
+                     cluster_setting_int(coordinators->settings, "transactional.id.expiration.ms");
     struct txn *txn;
     for (size_t at = 0; coordinator_writable(txns->shard) && map_next(&txns->by_id, &at, &txn);)
         if (txn->state != TXN_ONGOING && !txn_is_ending(txn) && txn->update_ms < oldest) {

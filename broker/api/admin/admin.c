@@ -9,11 +9,13 @@
 #include "broker/api/admin/controller_api.h"
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
+#include "broker/controller/cluster_rules.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/node_checks.h"
 #include "broker/controller/owners.h"
+#include "broker/controller/reachability.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
@@ -214,6 +216,8 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
         if (!response->error_code)
             owners_on_broker_registered(controller, asked->broker_id);
         node_checks_review(controller);
+        if (!response->error_code)
+            cluster_rules_on_broker(controller, asked);
     }
     reply_when_committed(api, request, response, false);
 }
@@ -226,6 +230,8 @@ void handle_controller_registration(struct controller_api *api, struct request *
     REFUSE_WITHOUT_CONTROLLER()
     response->error_code = controller_register_voter(controller, request->body);
     node_checks_review(controller);
+    if (!response->error_code)
+        cluster_rules_on_controller(controller, request->body);
     reply_when_committed(api, request, response, false);
 }
 
@@ -239,6 +245,7 @@ void handle_broker_heartbeat(struct controller_api *api, struct request *request
     if (!response->error_code) {
         watch_session(api);
         request->conn->broker_id = asked->broker_id;
+        reachability_on_heartbeat(controller, asked, env_now(api->runtime->env));
         response->usage_wanted = balancing_on_heartbeat(api->quorum, asked);
     }
     /* Whoever leaves may be this very controller: those who take over have to know it before he goes. */
