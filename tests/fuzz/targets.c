@@ -57,6 +57,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"certificate", fuzz_certificate}, /* Names in certificates. */
     {"keystore", fuzz_keystore},       /* JKS and PEM stores. */
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
+    {"rules", fuzz_rules},             /* The configs that a node reports. */
     {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
     {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
     {"kerberos_rules", fuzz_kerberos_rules},

@@ -10,7 +10,6 @@
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
-#include "broker/metadata/rules.h"
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
 
@@ -222,17 +221,6 @@ static void drop_node_record(void *context, const struct meta_record *record)
     image_apply(draft->image, &removal);
 }
 
-/* Nodes enforce the restored cluster's authorizer whatever their files say, unless the operator waives it. */
-static void review_authorizer(const struct restore *restore, struct restore_draft *draft)
-{
-    if (!arg_flag(restore->node.args, "--allow-weaker-security") ||
-        !str_empty(str_of(config_given(&restore->node.config, AUTHORIZER_CONFIG))))
-        return;
-
-    for (size_t i = 0; i < RULE_COUNT; i++)
-        restore_image_set(draft->image, RESOURCE_CLUSTER_RULES, RULES_ACCESS, cluster_rules[i].name, NULL);
-}
-
 /* The restored brokers have other addresses and files, so they start with the listeners of their own files.
  */
 static void suspend_listener_marks(struct restore_draft *draft)
@@ -293,7 +281,6 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         set_partitions(draft, &brokers);
         review_topics(draft);
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
-        review_authorizer(restore, draft);
         set_generations(draft);
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {
             struct voters_record_voter *voter = &restore->voters->voters.items[i];
