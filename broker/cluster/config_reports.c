@@ -1,6 +1,8 @@
 /* config_reports.c - see config_reports.h. */
 #include "broker/cluster/config_reports.h"
 
+#include "broker/metadata/client_auth.h"
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/rules.h"
 #include "protocol/wire.h"
@@ -8,7 +10,7 @@
 struct entries {
     struct {
         struct str name, value;
-    } items[1 + RULE_COUNT];
+    } items[2 + RULE_COUNT];
     int32_t count;
 };
 
@@ -17,10 +19,42 @@ static const char *own_roles(const struct cluster_view *view)
     return rules_roles_text(view->runtime->roles.broker, view->runtime->roles.controller);
 }
 
+/* Of the listeners in the file. A SASL_SSL listener does not inherit the general config (KIP-684). */
+static const char *list_client_auth(const struct cluster_view *view, struct arena *arena)
+{
+    const struct config *config = view->runtime->config;
+    const char *list = NULL;
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *listener = &view->listeners.list[i];
+        bool has_tls = listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL;
+        if (!has_tls || listener->removed ||
+            !listener_is_listed(config_text(config, "listeners"), listener->name))
+            continue;
+
+        char own[OPTION_NAME_MAX];
+        listener_option_name(listener->name, CLIENT_AUTH_CONFIG, own);
+        const char *value = config_given(config, own);
+        if (!value && listener->security == SECURITY_SSL)
+            value = config_given(config, CLIENT_AUTH_CONFIG);
+        list = arena_printf(arena, "%s%s%s=%s", list ? list : "", list ? "," : "", listener->name,
+                            value ? value : "")
+                   .data;
+    }
+    return list;
+}
+
 bool config_reports_is_due(const struct cluster_view *view)
 {
-    return image_checks_nodes(view->image) &&
-           !node_report_is_current(view->image, view->runtime->id, own_roles(view), view->runtime->config);
+    const struct runtime *runtime = view->runtime;
+    if (!image_checks_nodes(view->image))
+        return false;
+
+    struct arena arena = {0};
+    bool is_current =
+        node_report_is_current(view->image, runtime->id, own_roles(view), runtime->config) &&
+        str_is(str_of(client_auth_reported(view->image, runtime->id)), list_client_auth(view, &arena));
+    arena_free(&arena);
+    return !is_current;
 }
 
 static struct entries list_entries(const struct cluster_view *view, struct arena *arena)
@@ -33,6 +67,12 @@ static struct entries list_entries(const struct cluster_view *view, struct arena
 
         entries.items[entries.count].name = str_of(cluster_rules[i].name);
         entries.items[entries.count++].value = str_of(value);
+    }
+
+    const char *client_auth = list_client_auth(view, arena);
+    if (client_auth) {
+        entries.items[entries.count].name = STR(CLIENT_AUTH_CONFIG);
+        entries.items[entries.count++].value = str_of(client_auth);
     }
     return entries;
 }

@@ -3,11 +3,12 @@
 
 #include "broker/controller/config_request.h"
 #include "broker/controller/roster.h"
+#include "broker/metadata/client_auth.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
 
-enum { REVIEW_MS = 1000 };
+enum { REVIEW_MS = 1000, CLIENT_AUTH_MAX = 4096 };
 
 /* One pass over the rules. */
 struct review {
@@ -23,6 +24,7 @@ struct report {
     bool is_broker;
     const char *roles;              /* NULL: the node has left the cluster. */
     const char *values[RULE_COUNT]; /* NULL: its file does not set it. */
+    const char *client_auth;
 };
 
 static bool is_same(const char *a, const char *b)
@@ -97,6 +99,8 @@ static void store_report(struct review *review, const struct report *report)
         if (has_changed && !report->values[i] && report->is_broker && has_other_broker(review, report->id))
             store_rule(review, RULES_KEPT, rule, NULL);
     }
+    store(review, RESOURCE_NODE_CONFIGS, id_as_text(report->id).text, CLIENT_AUTH_CONFIG,
+          report->client_auth);
     store_of_node(review, RULES_ROLES, report->id, report->roles);
     list_nodes(review);
 }
@@ -327,6 +331,11 @@ static void derive_differences(struct review *review, const char *const *before)
 
     for (size_t i = 0; i < review->nodes.count; i++) {
         int32_t id = review->nodes.items[i].id;
+        const char *client_auth = client_auth_reported(review->image, id);
+        if (review->nodes.items[i].is_broker &&
+            client_auth_find_gap(review->image, &review->nodes, id, client_auth, false).requiring_id >= 0)
+            marks[i] = CLIENT_AUTH_CONFIG;
+
         if (marks[i] && !broker_differs_in(review->image, id))
             log_event(review->controller->logger, LOG_INFO, "controller",
                       "a broker's config differs from the cluster's; the balancer gives it nothing meanwhile",
@@ -397,6 +406,10 @@ static void take_report(struct controller *controller, const struct report *repo
 
 static void take_value(struct report *report, struct str name, struct str value, struct arena *arena)
 {
+    if (str_is(name, CLIENT_AUTH_CONFIG) && value.size > 0 && value.size <= CLIENT_AUTH_MAX &&
+        !str_has_nul(value))
+        report->client_auth = arena_str(arena, value).data;
+
     const struct cluster_rule *rule = rule_named(name);
     if (!rule || value.size > RULE_VALUE_MAX)
         return;
@@ -414,20 +427,47 @@ static bool is_report(struct str first_name)
 
 enum { ENTRIES_MAX = 4 * RULE_COUNT }; /* A later release may report more configs. */
 
-void cluster_rules_on_broker(struct controller *controller, const struct broker_registration_request *request)
+static bool read_broker(const struct controller *controller,
+                        const struct broker_registration_request *request, struct arena *arena,
+                        struct report *report)
 {
     const struct broker_registration_request_config *items = request->configs.items;
     if (!image_checks_nodes(controller->image) || request->configs.count < 1 || !is_report(items[0].name))
-        return;
+        return false;
+
+    *report = (struct report){.id = request->broker_id,
+                              .is_broker = true,
+                              .roles = rules_roles_text(true, !str_is(items[0].value, "broker"))};
+    for (int32_t i = 1; i < request->configs.count && i < ENTRIES_MAX; i++)
+        take_value(report, items[i].name, items[i].value, arena);
+    return true;
+}
+
+bool cluster_rules_rejects(const struct controller *controller,
+                           const struct broker_registration_request *request)
+{
+    const struct meta_broker *known = image_broker(controller->image, request->broker_id);
+    if (known && uuid_eq(known->incarnation, request->incarnation_id))
+        return false;
 
     struct arena arena = {0};
-    struct report report = {.id = request->broker_id,
-                            .is_broker = true,
-                            .roles = rules_roles_text(true, !str_is(items[0].value, "broker"))};
-    for (int32_t i = 1; i < request->configs.count && i < ENTRIES_MAX; i++)
-        take_value(&report, items[i].name, items[i].value, &arena);
+    struct report report;
+    bool rejects = false;
+    if (read_broker(controller, request, &arena, &report)) {
+        const struct rule_nodes nodes = rule_nodes_of(controller->image, &arena);
+        rejects = client_auth_find_gap(controller->image, &nodes, report.id, report.client_auth, true)
+                      .requiring_id >= 0;
+    }
+    arena_free(&arena);
+    return rejects;
+}
 
-    take_report(controller, &report);
+void cluster_rules_on_broker(struct controller *controller, const struct broker_registration_request *request)
+{
+    struct arena arena = {0};
+    struct report report;
+    if (read_broker(controller, request, &arena, &report))
+        take_report(controller, &report);
     arena_free(&arena);
 }
 

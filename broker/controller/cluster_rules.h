@@ -15,6 +15,11 @@
 
 #include "broker/controller/controller.h"
 
+/* Whether a new process would let clients in without the certificate that others require: see client_auth.h.
+ */
+bool cluster_rules_rejects(const struct controller *controller,
+                           const struct broker_registration_request *request);
+
 /* After a registration was accepted. Unknown configs and invalid values count as not set. */
 void cluster_rules_on_broker(struct controller *controller,
                              const struct broker_registration_request *request);

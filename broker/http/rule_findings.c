@@ -2,6 +2,7 @@
 #include "broker/http/rule_findings.h"
 
 #include "broker/http/node_health.h"
+#include "broker/metadata/client_auth.h"
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
 
@@ -131,6 +132,20 @@ static void report_missing_authorizers(const struct rule_survey *survey)
     }
 }
 
+static void report_client_auth(const struct rule_survey *survey, int32_t id)
+{
+    struct client_auth_gap gap = client_auth_find_gap(survey->image, &survey->nodes, id,
+                                                      client_auth_reported(survey->image, id), false);
+    if (gap.requiring_id >= 0)
+        add(survey,
+            TEXT(CLIENT_AUTH_CONFIG " differs between nodes: listener %.*s requires a client certificate on "
+                                    "node %d, and not on node %d",
+                 STR_ARG(gap.listener), gap.requiring_id, id),
+            STR("Clients without a certificate get in there. The balancer gives nothing to such a broker."),
+            STR("give " CLIENT_AUTH_CONFIG
+                " the same value on all nodes and restart the changed ones, or finish the rolling change"));
+}
+
 /* ---- addresses ---- */
 
 static struct str inter_broker_address(const struct rule_survey *survey, const struct meta_broker *broker)
@@ -184,7 +199,10 @@ void rule_findings_describe(const struct cluster_view *view, struct arena *arena
         report_lost_line(&survey, &cluster_rules[i]);
     }
 
-    for (size_t i = 0; i < survey.nodes.count; i++)
-        if (image_broker_alive(view->image, survey.nodes.items[i].id))
-            report_address(&survey, image_broker(view->image, survey.nodes.items[i].id));
+    for (size_t i = 0; i < survey.nodes.count; i++) {
+        int32_t id = survey.nodes.items[i].id;
+        report_client_auth(&survey, id);
+        if (image_broker_alive(view->image, id))
+            report_address(&survey, image_broker(view->image, id));
+    }
 }

@@ -74,6 +74,10 @@ static const char *describe_rejection(int16_t error)
         return "the controller rejected the broker registration: its directories were not restored, and lack "
                "a partition's last replica or have logs from before the restore. Stop it, move their "
                "content away, and run `cairn restore`";
+    if (error == KE_INVALID_CONFIG)
+        return "the controller rejected the broker registration: a TLS listener has no ssl.client.auth, "
+               "though it requires client certificates elsewhere in the cluster, or did so here. Set it to "
+               "required, or to none if that is intended, and restart";
     return "the controller rejected the broker registration";
 }
 

@@ -1,5 +1,5 @@
 /* rules.c - the configs that a node reports; see fuzz.h. */
-#include "broker/metadata/rules.h"
+#include "broker/metadata/client_auth.h"
 #include "tests/fuzz/fuzz.h"
 
 /* A byte that picks the rule, and two values with a newline between them. */
@@ -21,5 +21,10 @@ void fuzz_rules(const uint8_t *data, size_t size)
     }
     if (a && b && rule->kind != RULE_WORD)
         verify(strcmp(rule_safer(rule, a, b, &arena), rule_safer(rule, b, a, &arena)) == 0);
+
+    struct image *image = image_new();
+    const char *report = arena_printf(&arena, "%.*s", STR_ARG(first)).data;
+    verify(client_auth_find_gap(image, &(struct rule_nodes){0}, 1, report, false).requiring_id < 0);
+    image_free(image);
     arena_free(&arena);
 }

@@ -11,6 +11,7 @@ from confluent_kafka import Producer
 from clients import text
 from cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
 from test_sasl import PLAIN, Talk, token
+from test_tls import Certificates, listeners
 
 STANDARD = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 AUTHORIZER = {"authorizer_class_name": STANDARD, "super_users": "User:ANONYMOUS"}
@@ -156,6 +157,26 @@ def test_one_file_does_not_allow_everyone(clusters):
     for node in nodes[1:]:
         restart(node, start_with_logins, **AUTHORIZER, allow_everyone_if_no_acl_found="true")
     wait_for(lambda: all(eve_sees_topic(node) for node in nodes), "the complete change to take effect")
+
+
+def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_path):
+    cluster = clusters(start=False, num_io_threads=3, **PATIENT)
+    certificates = Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.keystore.location": certificates["server.pem"],
+                             "ssl.truststore.location": certificates["ca.crt"]})
+    for node in cluster.nodes.values():
+        node.start(listeners=listeners(node), ssl_client_auth="required")
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    node.start(listeners=listeners(node))
+    wait_for(lambda: "a TLS listener has no ssl.client.auth" in node.log(), "the rejection")
+    assert not node.answers() and connect(node) is None
+
+    restart(node, listeners=listeners(node), ssl_client_auth="none")
+    wait_for_finding(cluster, "listener SSL requires a client certificate on node 2, and not on node 1")
 
 
 def write_old_record(cluster, topic):

@@ -208,6 +208,8 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
     REFUSE_WITHOUT_CONTROLLER()
     if (!str_eq(asked->cluster_id, str_of(controller->image->cluster_id))) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
+    } else if (cluster_rules_rejects(controller, asked)) {
+        response->error_code = KE_INVALID_CONFIG;
     } else {
         response->error_code =
             controller_register(controller, asked, env_now(api->runtime->env), &response->broker_epoch);

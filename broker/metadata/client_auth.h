@@ -1,0 +1,34 @@
+/*
+ * client_auth.h - which listeners of which nodes require client certificates.
+ *
+ * A node reports ssl.client.auth beside the configs of rules.h, as "LISTENER=VALUE,..." for its TLS
+ * listeners. The value is empty where its file has none. Listeners are compared by name.
+ *
+ * A node has set up TLS before it has the metadata, so it cannot take this config from the cluster. Instead,
+ * the controller rejects a broker that lacks the line. One that states another value is admitted, so that a
+ * rolling change works.
+ *
+ * PURE.
+ */
+#ifndef BROKER_METADATA_CLIENT_AUTH_H
+#define BROKER_METADATA_CLIENT_AUTH_H
+
+#include "broker/metadata/rules.h"
+
+#define CLIENT_AUTH_CONFIG "ssl.client.auth"
+
+const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no TLS listener. */
+
+struct client_auth_gap {
+    struct str listener;  /* It points into the report. */
+    int32_t requiring_id; /* A node on which that listener requires a certificate; -1: there is no gap. */
+};
+
+/*
+ * The first listener in this report of node `id` that is more open than on some node, or than it was on that
+ * very node. With `only_unset`, a listener whose value is stated does not count.
+ */
+struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
+                                            int32_t id, const char *report, bool only_unset);
+
+#endif
