@@ -8,8 +8,10 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from backup_tools import backup_settings, wait_for_backup
 from clients import text
 from cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
+from test_restore import lose, restore
 from test_sasl import PLAIN, Talk, token
 from test_tls import Certificates, listeners
 
@@ -234,6 +236,25 @@ def test_the_only_broker_keeps_its_retention_until_a_file_states_another(cluster
     restart(node, log_retention_hours=168)
     wait_for(lambda: not has_old_record(cluster, "alone"), "the stated retention to take effect")
     wait_for_health(cluster)
+
+
+def test_a_restored_cluster_keeps_its_authorizer_and_its_retention(clusters, tmp_path):
+    cluster = clusters(nodes=1, start=False, **{**backup_settings(tmp_path), **LOGINS, **CLEANING})
+    node = cluster.nodes[1]
+    start_with_logins(node, log_retention_ms=-1, **AUTHORIZER)
+    cluster.wait_ready()
+    cluster.create("private")
+    write_old_record(cluster, "private")
+    wait_for_backup(cluster)
+
+    lose(cluster)
+    restore(node)
+    start_with_logins(node)
+    cluster.wait_ready()
+    assert not eve_sees_topic(node)
+    wait_for_finding(cluster, "log.retention.ms was -1")
+    wait_for_retention(cluster, node, "witness")
+    assert has_old_record(cluster, "private")
 
 
 @ONE_CONTROLLER
