@@ -3,6 +3,7 @@
 
 #include "broker/shell/handshakes.h"
 #include "broker/shell/shell.h"
+#include "broker/shell/tls_expiry.h"
 #include "broker/shell/tls_parts.h"
 
 #include <event2/event_struct.h>
@@ -38,6 +39,7 @@ struct tls_socket {
     struct handshake handshake;
     bool internal;
     int64_t setup_ms;
+    int64_t end_s; /* Once it is open: when the client's certificate expires. */
 };
 
 static struct tls_socket *own(struct socket *socket)
@@ -234,6 +236,7 @@ static void shake(struct tls_socket *self)
     }
     if (done == 1) {
         event_del(&self->timer);
+        self->end_s = self->host ? TLS_NEVER_EXPIRES : tls_expiry_of(self->ssl);
         self->state = TLS_OPEN;
         self->socket.handshaking = false;
         self->rest = SSL_has_pending(self->ssl);
@@ -322,9 +325,17 @@ static void on_ready(struct socket *below, int events)
 
 /* ---- for the node ---- */
 
+/* An idle connection needs no timer: nothing passes it in either direction without this check. */
+static void end_if_expired(struct tls_socket *self)
+{
+    if (self->state == TLS_OPEN && tls_expiry_has_passed(self->end_s))
+        fail(self, "the client's certificate has expired during the connection");
+}
+
 static int64_t tls_read(struct socket *socket, void *data, size_t size)
 {
     struct tls_socket *self = own(socket);
+    end_if_expired(self);
     if (self->state != TLS_OPEN)
         return self->state == TLS_BROKEN ? SOCKET_BROKEN : SOCKET_AGAIN;
     size_t got = 0, part;
@@ -353,6 +364,7 @@ static int64_t tls_read(struct socket *socket, void *data, size_t size)
 /* false: nothing can be written now; `result` says why. */
 static bool may_write(struct tls_socket *self, int64_t *result)
 {
+    end_if_expired(self);
     bool ready = self->state == TLS_OPEN && flush(self);
     *result = self->state == TLS_BROKEN ? SOCKET_BROKEN : SOCKET_AGAIN;
     return ready && self->state == TLS_OPEN;

@@ -2,6 +2,7 @@
 #include "broker/shell/tls_parts.h"
 
 #include "broker/shell/java_tls.h"
+#include "broker/shell/tls_expiry.h"
 #include "common/timers.h"
 
 #include <stdio.h>
@@ -16,7 +17,8 @@ static bool make_context(struct tls *tls)
     SSL_CTX_set_options(tls->context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_read_ahead(tls->context, 1);                          /* A record with its head at once. */
     SSL_CTX_set_session_cache_mode(tls->context, SSL_SESS_CACHE_OFF); /* Tickets do without. */
-    return !server || SSL_CTX_set_session_id_context(tls->context, (const unsigned char *)"cairn", 5) == 1;
+    return !server || (SSL_CTX_set_session_id_context(tls->context, (const unsigned char *)"cairn", 5) == 1 &&
+                       tls_expiry_limit_tickets(tls->context));
 }
 
 enum err tls_check_client_auth(const char *value, struct buf *why)

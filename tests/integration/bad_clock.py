@@ -20,3 +20,9 @@ class SkewedCluster(Cluster):
     def turn(self, node, seconds):
         with open(self.control, "r+b") as file:
             file.write(struct.pack("=qq", node.process.pid, seconds))
+
+    def boot(self, node, seconds, **settings):
+        """Starts a node whose clock is already turned."""
+        self.environment["BAD_CLOCK_SECONDS"] = str(seconds)
+        node.start(**settings)
+        del self.environment["BAD_CLOCK_SECONDS"]
