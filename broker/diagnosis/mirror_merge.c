@@ -188,7 +188,7 @@ struct str mirror_note_explain(const struct describe_mirrors_response_note *note
         [NOTE_ABORTED] = {"the promotion aborted open transactions (producer id@first offset): ",
                           ". If the source committed one, other partitions may have its records"},
         [NOTE_MISSING] = {"offsets ", " are missing: the source had them, and they were not copied before "
-                                      "the promotion"}};
+                                      "the promotion; it may have compacted some"}};
     for (int kind = 0; kind < NOTE_KINDS; kind++)
         if (str_is(note->kind, mirror_note_name((enum mirror_note)kind)))
             return arena_printf(arena, "%s%.*s%s", words[kind].before, STR_ARG(note->text),

@@ -170,7 +170,8 @@ static void unlocate(struct mirror_copy *copy, int64_t at_ms)
     copy->retry_ms = at_ms;
     txn_search_free(copy->search); /* The source's next leader may have another log. */
     copy->search = NULL;
-    copy->safe_end = copy->final_gap_end = copy->empty.count = copy->withheld.count = 0;
+    copy->safe_end = copy->final_gap_end = copy->empty.count = 0;
+    copy->probe = (struct gap_probe){0};
     wake_by(copy->copier, &copy->copier->timer, at_ms);
 }
 

@@ -25,6 +25,7 @@
 #ifndef BROKER_MIRROR_COPY_H
 #define BROKER_MIRROR_COPY_H
 
+#include "broker/mirror/gap_probe.h"
 #include "broker/mirror/mirrors.h"
 #include "broker/mirror/source_read.h"
 #include "broker/replica/mirrored.h"
@@ -91,10 +92,11 @@ struct mirror_copy {
     int64_t caught_up_ms; /* When the log last had all of the source's. */
     struct copy_delay delay;
     int64_t stale_end; /* Of the NOTE_STALE in the metadata; 0: there is none. */
-    struct empty_responses empty, withheld;
+    struct empty_responses empty;
+    struct gap_probe probe;
     int64_t final_gap_end; /* The source has no batch from this log's end up to its own, here; 0: it has. */
     struct txn_search *search; /* The last one with this leader of the source; NULL: none. */
-    struct empty_responses search_empty;
+    struct gap_probe search_probe;
     int32_t search_bytes;   /* What its next request asks for. */
     int64_t search_gap_end; /* Of the gap that it began at. */
     int64_t safe_end;       /* No gap below this offset has had the marker of an open transaction. */
@@ -176,6 +178,8 @@ void copier_locate(struct copier *copier);
 bool lane_check(struct lane *lane);
 bool lane_fetch(struct lane *lane);
 
+int64_t copy_fetch_offset(const struct mirror_copy *copy); /* Of its step; a control read begins earlier. */
+
 /* Appends a batch of batch_is_filler(). false: the copy waits, retries or has failed. */
 bool copy_append_filler(struct mirror_copy *copy, const struct buf *batch);
 
@@ -204,7 +208,8 @@ bool copy_has_all_replicas(struct mirror_copy *copy);
 /* Up to which offset the batches of a response may be appended. The copy may have left its lane. */
 int64_t copy_append_limit(struct mirror_copy *copy, const struct fetch_response_partition *answer);
 /* A response had room for records. `withheld`: see source_withholds(). */
-void copy_take_nothing(struct mirror_copy *copy, int64_t source_end, bool withheld);
+void copy_take_nothing(struct mirror_copy *copy, const struct fetch_response_partition *answer,
+                       bool withheld);
 bool copy_is_at_final_gap(const struct mirror_copy *copy); /* It lacks only offsets without records. */
 void copy_close_final_gap(struct mirror_copy *copy);       /* If there is one, and that is needed. */
 

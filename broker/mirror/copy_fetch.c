@@ -19,6 +19,11 @@ static struct mirror_copy *copy_of(struct list *link)
     return container_of(link, struct mirror_copy, link);
 }
 
+int64_t copy_fetch_offset(const struct mirror_copy *copy)
+{
+    return copy->step == STEP_COMPARE ? copy_compare_offset(copy) : copy->partition->log->end_offset;
+}
+
 /* ---- responses ---- */
 
 /* false: it does not go on fetching. */
@@ -71,11 +76,13 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     /* The frame is ours to change. */
     struct source_batches batches = {.data = (uint8_t *)(uintptr_t)answer->records.data,
                                      .size = answer->records.size > 0 ? (size_t)answer->records.size : 0};
+    if (batches.size)
+        copy->probe = (struct gap_probe){0};
     if (batches.size && copy->step == STEP_COMPARE && !copy_compare(copy, &answer->records))
         return;
     copy_measure_delay(copy, answer->high_watermark);
     if (batches.size)
-        copy->final_gap_end = copy->empty.count = copy->withheld.count = 0;
+        copy->final_gap_end = copy->empty.count = 0;
     if (batches.size && copy->step == STEP_FETCH)
         batches.limit = copy_append_limit(copy, answer);
     if (!copy->lane)
@@ -105,7 +112,7 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     if (copy->problem)
         copy_set_problem(copy, NULL);
     if (!batches.size && is_first)
-        copy_take_nothing(copy, answer->high_watermark, withheld);
+        copy_take_nothing(copy, answer, withheld);
 }
 
 static void take_partition(struct mirror_copy *copy, const struct fetch_response_partition *answer,
@@ -121,8 +128,12 @@ static void take_partition(struct mirror_copy *copy, const struct fetch_response
         copy_retry(copy, "the source reports that its log differs from this one");
     else if (answer->high_watermark < 0 || answer->log_start_offset > answer->high_watermark)
         copy_retry(copy, "the source does not tell the offsets of the partition");
-    else
+    else if (!gap_probe_is_due(&copy->probe, copy_fetch_offset(copy)))
         take_records(copy, answer, is_first, withheld);
+    else if (is_first || answer->records.size > 0)
+        gap_probe_take_control(&copy->probe, answer);
+    else /* The response had no room for it. */
+        copy->probe.state = PROBE_IDLE;
 }
 
 /* Yields the bytes of its records. */
@@ -219,13 +230,14 @@ static int32_t request_bytes(const struct mirror *mirror, bool reserves)
 static void put_partition(struct mirror_copy *copy, struct fetch_request_partition *out, int32_t max_bytes)
 {
     const struct plog *log = copy->partition->log;
-    bool compares = copy->step == STEP_COMPARE;
+    bool reads_back = copy->step == STEP_COMPARE || gap_probe_is_due(&copy->probe, log->end_offset);
     copy->asked_end = log->end_offset;
     out->partition = copy->partition->index;
     out->current_leader_epoch = copy->source_epoch;
-    out->fetch_offset = compares ? copy_compare_offset(copy) : log->end_offset;
-    out->last_fetched_epoch =
-        compares || copy->source_epoch < 0 || has_bug(BUG_SOURCE_UNCHECKED) ? -1 : epochs_last(&log->epochs);
+    out->fetch_offset = gap_probe_offset(&copy->probe, copy_fetch_offset(copy));
+    out->last_fetched_epoch = reads_back || copy->source_epoch < 0 || has_bug(BUG_SOURCE_UNCHECKED)
+                                  ? -1
+                                  : epochs_last(&log->epochs);
     out->partition_max_bytes = max_bytes;
 }
 

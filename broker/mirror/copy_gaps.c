@@ -4,8 +4,8 @@
  * TOMBSTONES. A copy that is more than delete.retention.ms behind may miss some. It goes on only once the
  * metadata says so (NOTE_STALE), and keeps all its records. Each replica repairs its log later: recopy.h.
  *
- * A FINAL GAP. A source that is only slow can look the same, and skipping its records would lose them. So
- * this log is taken to the source's end offset only when a promotion or that repair needs it.
+ * A FINAL GAP. It takes the evidence of gap_probe.h. Only a later batch would be proof, so this log is taken
+ * to the source's end offset only for a promotion, which reports those offsets as missing.
  */
 #include "broker/mirror/copy.h"
 
@@ -196,18 +196,25 @@ void copy_close_final_gap(struct mirror_copy *copy)
 {
     const struct partition *partition = copy->partition;
     if (!copy_is_at_final_gap(copy) || copy_is_stopped(copy) ||
-        !(copy->stale_end || image_mirrored_topic(image_of(copy), str_of(partition->topic)).promoting))
+        !image_mirrored_topic(image_of(copy), str_of(partition->topic)).promoting)
         return;
 
     int64_t first = partition->log->end_offset, last = copy->final_gap_end - 1;
     struct buf bytes = {0};
     mirrored_put_filler(last, final_epoch(copy), &bytes);
-    if (copy_append_filler(copy, &bytes))
-        log_event(copy->copier->loop->server->logger, LOG_WARN, "mirror",
-                  "the source sends no records for its last offsets; continuing at its end offset",
-                  "mirror=%s topic=%s partition=%d offsets=%lld-%lld", copy->mirror->name, partition->topic,
-                  partition->index, (long long)first, (long long)last);
+    bool is_closed = copy_append_filler(copy, &bytes);
     buf_free(&bytes);
+    if (!is_closed)
+        return;
+
+    char range[sizeof "9223372036854775807-9223372036854775807"];
+    snprintf(range, sizeof range, "%lld-%lld", (long long)first, (long long)last);
+    copy_note(copy, NOTE_MISSING, str_of(range));
+    mirrors_wake(copy->mirror->mirrors, copy->copier->loop);
+    log_event(copy->copier->loop->server->logger, LOG_WARN, "mirror",
+              "the source sends no records for its last offsets; continuing at its end offset",
+              "mirror=%s topic=%s partition=%d offsets=%s", copy->mirror->name, partition->topic,
+              partition->index, range);
 }
 
 bool copy_is_at_final_gap(const struct mirror_copy *copy)
@@ -217,23 +224,38 @@ bool copy_is_at_final_gap(const struct mirror_copy *copy)
            copy->final_gap_end > log->end_offset && log->producers.open.count == 0;
 }
 
-void copy_take_nothing(struct mirror_copy *copy, int64_t source_end, bool withheld)
+/* true: the source's log ends in a gap. */
+static bool shows_final_gap(struct mirror_copy *copy, const struct fetch_response_partition *answer,
+                            bool withheld)
+{
+    int64_t now = copier_now(copy->copier);
+    if (withheld || !copy->partition->log->config.compact) {
+        copy->probe = (struct gap_probe){0};
+        return false;
+    }
+
+    if (copy->final_gap_end == answer->high_watermark)
+        return true;
+    return gap_probe_take_empty(&copy->probe, copy_fetch_offset(copy), answer, now);
+}
+
+void copy_take_nothing(struct mirror_copy *copy, const struct fetch_response_partition *answer, bool withheld)
 {
     const struct plog *log = copy->partition->log;
+    int64_t source_end = answer->high_watermark;
     bool ends_in_gap =
         copy->step == STEP_COMPARE ? source_end >= log->end_offset : source_end > log->end_offset;
-    if (!ends_in_gap || !withheld)
-        copy->withheld.count = 0;
     if (!ends_in_gap) {
         copy->empty.count = 0;
         return;
     }
-    if (!empty_responses_add(withheld ? &copy->withheld : &copy->empty, source_end, copier_now(copy->copier)))
-        return;
-    if (withheld || !log->config.compact) {
-        copy_set_problem(copy,
-                         "the source sends no records below its high watermark; check its disks and remote "
-                         "store. If compaction has removed them, produce one more record there");
+
+    bool has_lasted = empty_responses_add(&copy->empty, log->end_offset, copier_now(copy->copier));
+    if (!shows_final_gap(copy, answer, withheld)) {
+        if (has_lasted && copy->probe.pairs.count == 0)
+            copy_set_problem(
+                copy, "the source sends no records below its high watermark; check its disks and remote "
+                      "store. If compaction has removed them, produce one more record there");
         return;
     }
 

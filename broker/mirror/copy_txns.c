@@ -132,7 +132,7 @@ static void begin_search(struct mirror_copy *copy)
     txn_search_free(copy->search);
     copy->search = txn_search_new(&log->producers, copy->source_start, log->end_offset);
     copy->search_bytes = SEARCH_BYTES_MIN;
-    copy->search_empty.count = 0;
+    copy->search_probe = (struct gap_probe){0};
 }
 
 /* true: no marker belongs into the gap from the log's end up to `gap_end`. */
@@ -210,9 +210,15 @@ static void take_answer(struct mirror_copy *copy, const struct fetch_response_pa
     }
 
     int64_t offset = copy->search->next;
+    if (gap_probe_is_due(&copy->search_probe, offset)) {
+        gap_probe_take_control(&copy->search_probe, answer);
+        return;
+    }
+
     bool is_empty = answer->records.size <= 0;
+    bool is_in_known_gap = copy->final_gap_end == answer->high_watermark && offset >= copy->probe.gap;
     bool is_last = is_empty && !withheld &&
-                   (copy->final_gap_end > 0 || empty_responses_add(&copy->search_empty, offset, now));
+                   (is_in_known_gap || gap_probe_take_empty(&copy->search_probe, offset, answer, now));
     if (txn_search_take(copy->search, answer, is_last))
         copy->lane->progress_ms = now;
     else if (is_empty)
@@ -263,7 +269,7 @@ bool lane_search(struct lane *lane)
                                    .topic = str_of(copy->partition->topic),
                                    .index = copy->partition->index,
                                    .leader_epoch = copy->source_epoch,
-                                   .offset = copy->search->next,
+                                   .offset = gap_probe_offset(&copy->search_probe, copy->search->next),
                                    .max_bytes = copy->search_bytes < most ? copy->search_bytes : most,
                                    .wait_ms = SEARCH_WAIT_MS,
                                    .committed_only = copy->search->phase == SEARCH_OUTCOMES};

@@ -2,7 +2,7 @@
 #include "broker/mirror/recopy.h"
 
 #include "broker/metadata/stale_note.h"
-#include "broker/mirror/source_read.h"
+#include "broker/mirror/gap_probe.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
@@ -34,7 +34,7 @@ struct recopy {
 
     struct source_read read; /* The source was read up to its offset. */
     bool located;
-    struct empty_responses empty;
+    struct gap_probe probe;
     struct buf records;
     int64_t source_end, wait_ms;
     offset_ranges absent;
@@ -94,7 +94,7 @@ static void retry(struct recopy *self, const char *why)
                   "mirror=%s topic=%s partition=%d reason=\"%s\"", self->mirror->name, self->topic,
                   self->key.index, why);
     self->located = false;
-    self->empty.count = 0;
+    self->probe = (struct gap_probe){0};
     go_on_in(self, RETRY_MS);
 }
 
@@ -198,6 +198,11 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
 
     self->source_end = answer.high_watermark;
     self->wait_ms = response->throttle_time_ms > 0 ? wait_ms : 0;
+    if (gap_probe_is_due(&self->probe, self->read.offset)) {
+        gap_probe_take_control(&self->probe, &answer);
+        go_on_in(self, self->wait_ms);
+        return;
+    }
     if (answer.records.size > 0) {
         buf_put(&self->records, answer.records.data, (size_t)answer.records.size);
         submit(self, (struct job){.work = find_absent, .done = on_found});
@@ -205,7 +210,7 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
     }
 
     /* Only a later batch proves that records are gone, so those in a final gap stay. */
-    if (!source_withholds(response) && empty_responses_add(&self->empty, self->read.offset, now))
+    if (!source_withholds(response) && gap_probe_take_empty(&self->probe, self->read.offset, &answer, now))
         self->read.offset = self->end;
     go_on_in(self, POLL_MS + self->wait_ms);
 }
@@ -255,7 +260,9 @@ static void read_source(struct recopy *self)
     } else if (wait_ms > 0) {
         go_on_in(self, wait_ms < RETRY_MS ? wait_ms : RETRY_MS);
     } else if (self->located) {
-        source_ask_records(mirror->recopies->source, &self->read,
+        struct source_read read = self->read;
+        read.offset = gap_probe_offset(&self->probe, read.offset);
+        source_ask_records(mirror->recopies->source, &read,
                            (struct call){.on_reply = on_records, .context = self});
     } else {
         source_ask_leader(mirror->recopies->source, self->read.topic,
@@ -379,7 +386,7 @@ static void try_to_begin(struct recopy *self, const struct partition *partition,
     self->number = partition->number;
     self->cuts = log->cuts;
     self->located = false;
-    self->empty.count = 0;
+    self->probe = (struct gap_probe){0};
     self->read = (struct source_read){.topic = str_of(self->topic),
                                       .index = self->key.index,
                                       .leader_epoch = -1,

@@ -46,11 +46,7 @@ static inline bool source_withholds(const struct fetch_response *response)
     return response->throttle_time_ms > 0;
 }
 
-/*
- * Any other response without records below the high watermark means that compaction has removed the last
- * batches (KAFKA-17076), or only that the source is slow. The protocol does not tell which, so it has to be
- * repeated.
- */
+/* Counts responses without records. They alone prove no gap: see gap_probe.h. */
 struct empty_responses {
     int64_t offset, since_ms;
     int count;

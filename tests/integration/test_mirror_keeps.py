@@ -256,8 +256,30 @@ def test_final_gap_ends_a_transaction_and_is_not_reused(case, target, how):
     case.becomes(case.log.batches[:1], end=9)
     case.mirror.wait_for(case.topic, "no lag", lambda row: (row["end"], row["lag"]) == (3, 0))
     case.mirror.run("promote", *how)
+    assert case.mirror.partitions()[case.topic, 0]["notes"]["missing"] == "3-8"
     assert write(target, case.topic, b"own") == 9
     assert case.read() == [b"kept", b"own"]
+
+
+@pytest.mark.parametrize("copied", [0, 2])
+@pytest.mark.parametrize("restarts", [False, True], ids=["copying", "comparing"])
+def test_a_source_that_sends_nothing_has_no_final_gap(case, target, copied, restarts):
+    batches = [plain(n, b"%d" % n) for n in range(4)]
+    case.copy(batches[:copied], COMPACTED)
+    case.mirror.wait_for_state(case.topic, "MIRRORING")
+    read = case.log.read
+    case.log.read = lambda offset, size: {**read(offset, size), "records": b""}
+    case.log.batches = batches
+    if restarts:
+        change_leader(target, case.topic)
+
+    case.mirror.run("promote", "--timeout", 0, status=1)
+    row = case.mirror.wait_for(case.topic, "a problem or a skip", lambda row: row["end"] > copied or "sends no records" in (row["problem"] or ""))
+    assert (row["end"], row["lag"]) == (copied, 4 - copied)
+
+    case.log.read = read
+    case.mirror.wait_for_state(case.topic, "STOPPED")
+    assert case.read() == [b"0", b"1", b"2", b"3"]
 
 
 def test_a_source_that_waits_for_its_disk_has_no_final_gap(clusters, tmp_path):
