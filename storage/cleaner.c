@@ -82,7 +82,10 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
         cleaner->filter.wall_ms = how->wall_ms;
         cleaner->filter.wall_doubted = how->wall_doubted;
         cleaner->filter.awaited = how->awaited;
-        cleaner->filter.delete_retention_ms = log->config.delete_retention_ms;
+        cleaner->filter.delete_retention_ms =
+            log->config.delete_retention_ms < INT64_MAX - how->horizon_lead_ms
+                ? log->config.delete_retention_ms + how->horizon_lead_ms
+                : INT64_MAX;
         cleaner->filter.record_max = how->only ? 0 : log->config.record_max;
         cleaner->need = *need;
         cleaner->cuts = log->cuts;

@@ -30,6 +30,7 @@ NODISCARD enum err cleaner_look(struct plog *log, int64_t stable_offset, int64_t
 
 struct clean_how {
     int64_t wall_ms;
+    int64_t horizon_lead_ms;   /* A new delete horizon counts from so much after `wall_ms`. */
     bool wall_doubted;         /* It may be much later: delete horizons are left to the next compaction. */
     bool awaited;              /* Some replica may still lack tombstones and markers: none of them goes. */
     size_t map_bytes;          /* For the keys. When there are more, the rest waits for the next time. */

@@ -88,14 +88,16 @@ struct plog {
     bool epochs_unsaved;   /* ...the one of the epochs, which waits for a flush anyway... */
     bool snapshots_left;   /* ...or producers' snapshots could not be removed: all but... */
     int64_t snapshots_first, snapshots_last; /* ...these. */
-    bool epochs_stale;      /* That one differs in epochs without records: it counts once there are more. */
-    bool epochs_unsynced;   /* Their file must reach the platter before the next recovery point... */
-    int flushes;            /* Under way. */
-    bool names_unsynced;    /* ...and so must the names of segments that came or went... */
-    bool is_new;            /* ...and the directory itself, with what it says of its owner. */
-    bool tallied;           /* It has lists of aborted transactions, or had: see plog_tally.c... */
-    bool tally_unsaved;     /* ...whose file waits for a flush, and is synced with that of the epochs. */
-    int64_t clean_offset;   /* First offset that no compaction has seen. */
+    bool epochs_stale;    /* That one differs in epochs without records: it counts once there are more. */
+    bool epochs_unsynced; /* Their file must reach the platter before the next recovery point... */
+    int flushes;          /* Under way. */
+    bool names_unsynced;  /* ...and so must the names of segments that came or went... */
+    bool is_new;          /* ...and the directory itself, with what it says of its owner. */
+    bool tallied;         /* It has lists of aborted transactions, or had: see plog_tally.c... */
+    bool tally_unsaved;   /* ...whose file waits for a flush, and is synced with that of the epochs. */
+    int64_t clean_offset; /* First offset that no compaction has seen. */
+    /* How far the clock that dates its files is behind the time that retention is given. */
+    int64_t file_clock_lag_ms;
     int64_t gaps_end;       /* Up to here Kafka left gaps between segments: plog_gaps.c. 0: none. */
     uint32_t cuts;          /* How often its end was cut: who works on its files looks for a change. */
     uint32_t swaps;         /* The same for what compaction did. */

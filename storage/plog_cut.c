@@ -253,14 +253,15 @@ void plog_cut_start(struct plog *log, int64_t offset)
         plog_save_epochs(log);
 }
 
-static bool is_old(struct segment *segment, int64_t wall_ms, int64_t retention_ms)
+static bool is_old(const struct plog *log, struct segment *segment, int64_t wall_ms, int64_t retention_ms)
 {
     struct file *file;
     if (has_bug(BUG_AGE_OF_FIRST))
         return wall_ms - segment->first_timestamp > retention_ms;
     if (segment->max_timestamp >= 0) /* Records need not have a time of their own. */
         return wall_ms - segment->max_timestamp > retention_ms;
-    return !segment_file(segment, false, &file) && wall_ms - file->ops->changed_ms(file) > retention_ms;
+    return !segment_file(segment, false, &file) &&
+           wall_ms - log->file_clock_lag_ms - file->ops->changed_ms(file) > retention_ms;
 }
 
 static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms, int64_t retention_ms)
@@ -268,8 +269,8 @@ static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms, 
     struct file *file;
     int64_t interval = log->config.index_interval_bytes;
     return retention_ms >= 0 && !segment_load_dates(segment, interval) &&
-           is_old(segment, wall_ms, retention_ms) && !segment_file(segment, false, &file) &&
-           !segment_check_age(segment, interval) && is_old(segment, wall_ms, retention_ms);
+           is_old(log, segment, wall_ms, retention_ms) && !segment_file(segment, false, &file) &&
+           !segment_check_age(segment, interval) && is_old(log, segment, wall_ms, retention_ms);
 }
 
 /* Of an empty one. Other replicas still have its records, and would follow. */

@@ -189,7 +189,7 @@ void controller_review_tokens(struct controller *controller, int64_t now_ms)
     if (now_ms < controller_tokens_deadline(controller))
         return;
     for (size_t at = 0; count < FORGOTTEN_MAX && map_next(&controller->image->tokens, &at, &token);)
-        if (token_is_over(&token->info, controller->wall_ms)) {
+        if (!controller->wall_is_doubted && token_is_over(&token->info, controller->wall_ms)) {
             decide(controller, META_TOKEN_GONE, &token->info);
             count++;
         }

@@ -262,7 +262,7 @@ int64_t coordinator_put(struct shard *shard, const struct wire_message *key_type
     if (value)
         encode(value_type, version, value, &value_bytes);
     batch_add(&shard->batch,
-              &(struct record_data){.timestamp = env_wall(shard->coordinators->env),
+              &(struct record_data){.timestamp = replicas_stamp(shard->coordinators->replicas),
                                     .key = {key_bytes.data, (int32_t)key_bytes.size},
                                     .value = {value_bytes.data, value ? (int32_t)value_bytes.size : -1}});
     buf_free(&key_bytes);
@@ -313,8 +313,9 @@ static void write_batch(struct shard *shard, const struct batch_meta *meta)
     if (shard->batch.records.size <= COMPRESS_INPUT_MAX)
         compressed.attributes = (int16_t)(meta->attributes | (int16_t)shard->codec);
     batch_finish(&shard->batch, &compressed, &batch);
-    struct append_how how = {
-        .internal = true, .now_ms = env_now(coordinators->env), .wall_ms = env_wall(coordinators->env)};
+    struct append_how how = {.internal = true,
+                             .now_ms = env_now(coordinators->env),
+                             .wall_ms = replicas_stamp(coordinators->replicas)};
     struct append_result result;
     int16_t error = shard->lost ? KE_NOT_COORDINATOR
                                 : partition_append(shard->partition, &how, batch.data, batch.size, &result);

@@ -8,7 +8,7 @@
 void classic_enter(struct group *group, enum classic_state state)
 {
     group->classic.state = state;
-    group->classic.since_ms = env_wall(coordinators_of(group->groups)->env);
+    group->classic.since_ms = replicas_stamp(coordinators_of(group->groups)->replicas);
 }
 
 /* ---- members ---- */

@@ -12,7 +12,7 @@ void consumer_put_epoch(struct group *group)
 {
     struct consumer_group_metadata_key key = {str_of(group->id)};
     struct consumer_group_metadata_value value = {group->consumer->epoch, group->consumer->metadata_hash};
-    group->epoch_ms = env_wall(coordinators_of(group->groups)->env);
+    group->epoch_ms = replicas_stamp(coordinators_of(group->groups)->replicas);
     PUT(group, consumer_group_metadata, &key, &value);
 }
 

@@ -180,7 +180,7 @@ void migrate_back_if_due(struct group *group)
     int32_t count = 0;
     value->protocol_type = STR("consumer");
     value->generation = group->consumer->epoch;
-    value->current_state_timestamp = env_wall(coordinators_of(group->groups)->env);
+    value->current_state_timestamp = replicas_stamp(coordinators_of(group->groups)->replicas);
     wire_array(&arena, &value->members, group_metadata_value_member, (int32_t)group->consumer->members.count);
     for (size_t at = 0; map_next(&group->consumer->members, &at, &member);) {
         struct buf assignment = {0};

@@ -207,7 +207,7 @@ void group_commit(struct group *group, const struct commit *commit)
                                   .leader_epoch = commit->leader_epoch,
                                   .metadata =
                                       mem_copy_str(commit->metadata.size < 0 ? STR("") : commit->metadata),
-                                  .commit_ms = env_wall(coordinators_of(groups)->env),
+                                  .commit_ms = replicas_stamp(coordinators_of(groups)->replicas),
                                   .expire_ms = commit->expire_ms};
     struct offset_commit_value value = {.offset = offset.offset,
                                         .leader_epoch = offset.leader_epoch,

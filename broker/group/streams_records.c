@@ -26,7 +26,7 @@ void streams_put_epoch(struct group *group)
         .failed_description_topology_epoch = -1};
     value.last_assignment_configs.items = &config;
     value.last_assignment_configs.count = streams->copies >= 0;
-    group->epoch_ms = env_wall(coordinators_of(group->groups)->env);
+    group->epoch_ms = replicas_stamp(coordinators_of(group->groups)->replicas);
     PUT(group, streams_group_metadata, &key, &value);
 }
 

@@ -134,6 +134,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     response->stalled_loop_ms = health_stalled_loop_ms(admin);
     response->corrupt_logs = admin->quorum->scrubber.damaged > 0;
 
+    clock_health_describe(admin, arena, response);
     listener_health_describe(admin, arena, response);
     owner_health_describe(admin, arena, response);
     describe_partitions(admin, arena, response);

@@ -60,8 +60,8 @@ enum resource_type {
     RESOURCE_NODE_CONFIGS = 117,  /* See rules.h and reach.h. */
     RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
     RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
-    RESOURCE_CLOCKS = 120,
-    RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
+    RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
+    RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 static inline bool resource_needs_node_checks(int32_t type)

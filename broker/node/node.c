@@ -219,6 +219,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->node_id = node->runtime.id;
     replicas->broker_epoch = -1;
     replicas->owner = node;
+    cluster_time_init(&replicas->time, env_now(replicas->env));
     replicas->is_informed = is_informed;
     replicas->on_role = on_role;
     replicas->on_moved = on_moved;

@@ -192,6 +192,7 @@ void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
     controller->wall_ms = env_wall(quorum->runtime->env);
+    controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
     controller->voters.count = 0;
     for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++)
         ids_add(&controller->voters, quorum->raft.voters.items[i].id);
@@ -543,6 +544,7 @@ void quorum_settle(struct quorum *quorum)
     node_note_vote(quorum);
     voters_complete(quorum);
     enrol_settle(quorum);
+    clocks_settle(quorum);
     quorum_flush(quorum);
     apply_committed(quorum);
     start_controller(quorum);

@@ -24,6 +24,7 @@
 #include "broker/net/conn.h"
 #include "broker/net/peer.h"
 #include "broker/quorum/channel.h"
+#include "broker/quorum/clocks.h"
 #include "broker/quorum/founding.h"
 #include "broker/quorum/leader_probe.h"
 #include "broker/quorum/quorum_stats.h"
@@ -154,6 +155,7 @@ struct quorum {
     struct balancer *balancer; /* It exists while `controller` does. */
     struct timer balancer_timer;
     struct channel channel;
+    struct clocks clocks;
     struct leader_probe leader_probe;
     struct founding founding;
     struct second_cluster *second_cluster;

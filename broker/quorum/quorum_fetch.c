@@ -76,6 +76,7 @@ static bool answer(struct quorum *quorum, struct request *request, bool now)
         response->node_endpoints.items[0] =
             (struct fetch_response_node_endpoint){leader->id, str_of(leader->host), leader->port, STR_NULL};
     }
+    clocks_put(quorum, arena, response);
     if (answer.diverged) {
         partition->diverging_epoch.epoch = answer.common.epoch;
         partition->diverging_epoch.end_offset = answer.common.offset;
@@ -216,6 +217,7 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
                                 .max_bytes = partition->partition_max_bytes};
     request->context = waiting;
     voter_removal_on_fetch(quorum, &waiting->fetch);
+    clocks_on_fetch(quorum, id, asked->wall_ms);
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
     if (id >= 0 && quorum->controller) {
@@ -429,6 +431,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         take_records(quorum, partition);
         watermark = partition->high_watermark;
     }
+    clocks_on_response(quorum, response, asked_ms);
     quorum->told_watermark = partition->high_watermark;
     id_claim_on_accepted(quorum);
     raft_on_fetched(raft, now, leader_id, watermark);
@@ -480,6 +483,7 @@ void quorum_fetch_next(struct quorum *quorum)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->replica_state.replica_id = quorum->runtime->id;
+    request->wall_ms = env_wall(quorum->runtime->env);
     request->max_wait_ms = leader_probe_fetch_wait_ms(quorum);
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;

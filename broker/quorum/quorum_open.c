@@ -513,6 +513,7 @@ void quorum_close(struct quorum *quorum)
     }
     quorum_drop_fetches(quorum);
     voter_removal_free(quorum);
+    clocks_free(&quorum->clocks);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
     snapshot_fetch_forget(quorum);

@@ -149,10 +149,12 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
 {
     int64_t threads = thread_count(replicas);
     int64_t map_bytes = broker_setting_int(replicas->settings, "log.cleaner.dedupe.buffer.size") / threads;
+    int64_t wall_ms = replicas_wall(replicas), lead_ms = replicas_stamp(replicas) - wall_ms;
     struct clean_how how = {
-        .wall_ms = replicas_wall(replicas),
+        .wall_ms = wall_ms,
+        .horizon_lead_ms = lead_ms > 0 ? lead_ms : 0,
         .only = only,
-        .wall_doubted = replicas_doubt_wall(replicas),
+        .wall_doubted = lead_ms > CLOCK_IGNORED_MS,
         .awaited = partition->state.isr.count < partition->state.replicas.count,
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
                               : map_bytes < INT32_MAX   ? map_bytes

@@ -350,8 +350,10 @@ int16_t mirrored_abort_txn(struct partition *partition)
     verify(partition->mirror.phase == PHASE_DETACHED);
     verify(producers->open.count > 0);
     const struct producer *producer = producers_find(producers, producers->open.items[0].producer_id);
-    struct append_how how = {
-        .internal = true, .promotes = true, .now_ms = env_now(env), .wall_ms = env_wall(env)};
+    struct append_how how = {.internal = true,
+                             .promotes = true,
+                             .now_ms = env_now(env),
+                             .wall_ms = replicas_stamp(partition->replicas)};
     struct append_result result;
     struct buf batch = {0};
     txn_marker_write(producer->id, producer->epoch, (struct txn_marker){false, producer->coordinator_epoch},

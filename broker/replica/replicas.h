@@ -13,6 +13,7 @@
 #include "broker/loop/loops.h"
 #include "broker/replica/assignment.h"
 #include "broker/replica/backlog.h"
+#include "broker/replica/cluster_time.h"
 #include "broker/replica/moving.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/shared_rate.h"
@@ -122,6 +123,7 @@ struct replicas {
     _Atomic int64_t wall_ahead_ms; /* How far the wall clock was ahead of the monotonic one when it was
                               believed last... */
     int64_t leapt_ms;              /* ...and since when it is not, plus one; 0: it is. */
+    struct cluster_time time;
     _Atomic bool wall_known;
     bool wall_compared;   /* With that of the controller. */
     bool is_frozen;       /* No log grows any more: see tier/closing.h. Set with all loops paused. */
@@ -175,15 +177,18 @@ void replicas_broker_back(struct replicas *replicas, int32_t id);
  * other replicas would follow this one when it leads.
  */
 bool replicas_are_informed(const struct replicas *replicas);
-/*
- * The wall clock, for whoever deletes what is old. One that leaps ahead would make all too old at once: so it
- * is not believed for a day, and this goes on from what it showed before.
- */
+/* The time for whoever deletes what is old (wall_clock.c). It is 0 until the nodes agree on one. */
 int64_t replicas_wall(const struct replicas *replicas);
-bool replicas_doubt_wall(const struct replicas *replicas); /* Is that so now? */
+/* The same, but this node's clock stands in: the full disk may be the reason why there is no quorum. */
+int64_t replicas_wall_if_full(const struct replicas *replicas);
+/* The time for a timestamp by which something is deleted later, on any node. */
+int64_t replicas_stamp(const struct replicas *replicas);
+int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms); /* Saves reading env_now(). */
+bool replicas_doubt_wall(const struct replicas *replicas); /* Is this node's clock known to be off? */
+void replicas_review_wall(struct replicas *replicas);      /* Before each check of retention. */
 /*
- * What the controller's clock showed a moment ago. A process has seen no leap that was before its start, so
- * it takes the first of these for what its own clock showed before. That can only put deletions off.
+ * Below CAIRN_NODE_CHECKS: what the controller's clock showed a moment ago. A process has seen no jump that
+ * was before its start, so it takes the first of these for what its own clock showed before.
  */
 void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms);
 /* At the end of each turn. */

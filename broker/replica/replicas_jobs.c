@@ -382,59 +382,6 @@ static void each_second(struct timer *timer)
     timer_set(replicas->timers, timer, !is_complete ? now + 1 : next_ms > now ? next_ms : now + REGULAR_MS);
 }
 
-enum { DAY_MS = 24 * 60 * 60 * 1000 };
-
-/* One that leaps ahead gets a day to be set right, and is believed then. */
-static void look_at_clock(struct replicas *replicas, int64_t now)
-{
-    int64_t ahead = env_wall(replicas->env) - now, leap = ahead - replicas->wall_ahead_ms;
-    bool believed =
-        !replicas->wall_known || leap <= DAY_MS || (replicas->leapt_ms && now - replicas->leapt_ms >= DAY_MS);
-    if (believed) {
-        replicas->wall_ahead_ms = ahead;
-        replicas->leapt_ms = 0;
-        replicas->wall_known = true;
-    } else if (!replicas->leapt_ms) {
-        replicas->leapt_ms = now + 1;
-        log_event(replicas->logger, LOG_ERROR, "replica",
-                  "the system clock jumped ahead by more than a day; time-based retention ignores the jump "
-                  "for 24 hours. Check the clock",
-                  "hours=%lld", (long long)leap / (60 * 60 * 1000));
-    }
-}
-
-static bool has_leapt(const struct replicas *replicas, int64_t ahead_ms)
-{
-    return replicas->wall_known && ahead_ms - replicas->wall_ahead_ms > DAY_MS;
-}
-
-bool replicas_doubt_wall(const struct replicas *replicas)
-{
-    return has_leapt(replicas, env_wall(replicas->env) - env_now(replicas->env));
-}
-
-int64_t replicas_wall(const struct replicas *replicas)
-{
-    int64_t now = env_now(replicas->env), ahead = env_wall(replicas->env) - now;
-    return now + (has_leapt(replicas, ahead) ? replicas->wall_ahead_ms : ahead);
-}
-
-void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
-{
-    int64_t now = env_now(replicas->env), wall = replicas_wall(replicas);
-    bool first = !replicas->wall_compared;
-    replicas->wall_compared = true;
-    if (!first || wall_ms < 0 || wall - DAY_MS <= wall_ms)
-        return;
-    replicas->wall_ahead_ms = wall_ms - now;
-    replicas->wall_known = true;
-    replicas->leapt_ms = now + 1;
-    log_event(replicas->logger, LOG_ERROR, "replica",
-              "the system clock is more than a day ahead of the controller's; time-based retention ignores "
-              "the difference for 24 hours. Check the clock",
-              "hours=%lld", (long long)(wall - wall_ms) / (60 * 60 * 1000));
-}
-
 bool replicas_are_informed(const struct replicas *replicas)
 {
     if (loops_on_data_loop(replicas->loops))
@@ -449,7 +396,10 @@ void partition_retain(struct partition *partition)
 {
     if (!replicas_are_informed(partition->replicas) && !partition->dir->full)
         return;
-    int64_t wall = replicas_wall(partition->replicas), watermark = partition->isr.high_watermark;
+    int64_t wall = partition->dir->full ? replicas_wall_if_full(partition->replicas)
+                                        : replicas_wall(partition->replicas);
+    int64_t watermark = partition->isr.high_watermark, lag_ms = wall - env_wall(partition->replicas->env);
+    partition->log->file_clock_lag_ms = lag_ms > 0 ? lag_ms : 0;
     int64_t warm = partition_warm_ages(partition, wall);
     int64_t limit = tiered_retention_limit(partition);
     limit = limit < watermark ? limit : watermark;
@@ -465,7 +415,7 @@ static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
     int64_t now = env_now(replicas->env);
-    look_at_clock(replicas, now);
+    replicas_review_wall(replicas);
     expiry_note_ids(replicas, now);
     int64_t forget = cluster_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;

@@ -339,7 +339,7 @@ static void describe_batch(struct dlq_write *write, const struct partition *sour
         (struct dlq_spec){.group = arena_str(&write->arena, leader->id.group),
                           .topic = arena_str(&write->arena, str_of(source->topic)),
                           .partition = leader->id.partition,
-                          .timestamp = env_wall(coordinators->env),
+                          .timestamp = replicas_stamp(coordinators->replicas),
                           .runs = runs,
                           .run_count = share_archiving(&leader->share, runs, RUNS_MAX),
                           .copy_from = INT64_MAX,

@@ -24,7 +24,7 @@ int64_t backup_now(const struct backup_work *work)
 
 int64_t backup_wall(const struct backup_work *work)
 {
-    int64_t ms = span_of(env_wall(work->tiers->runtime->env));
+    int64_t ms = span_of(replicas_stamp(work->tiers->replicas));
     return ms > 0 ? ms : 1;
 }
 

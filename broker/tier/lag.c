@@ -29,8 +29,8 @@ static int64_t due_time(const struct partition *partition, struct segment *segme
     int64_t latest_ms = segment->max_timestamp;
     if (latest_ms < 0 && !segment_file(segment, false, &file))
         latest_ms = file->ops->changed_ms(file);
-    return latest_ms < 0 || latest_ms > replicas_wall(partition->replicas) ? 0
-                                                                           : add_capped(latest_ms, lag_ms);
+    return latest_ms < 0 || latest_ms > replicas_stamp(partition->replicas) ? 0
+                                                                            : add_capped(latest_ms, lag_ms);
 }
 
 /* The size of the log at which enough bytes follow the segment of this number. */
@@ -66,5 +66,5 @@ bool lag_holds_back(struct partition *partition, int64_t base)
 bool lag_still_holds(const struct partition *partition, int64_t size)
 {
     const struct tiered *tier = partition->tier;
-    return size < tier->held_until_size && replicas_wall(partition->replicas) < tier->held_until_ms;
+    return size < tier->held_until_size && replicas_stamp(partition->replicas) < tier->held_until_ms;
 }

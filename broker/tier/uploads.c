@@ -35,9 +35,10 @@ void tiers_describe_upload(const struct tiers *tiers, const struct partition *pa
     upload->chunk_bytes = (int32_t)setting(tiers, "remote.log.chunk.bytes");
     upload->page_segments = (int32_t)setting(tiers, "remote.log.index.page.segments");
 
+    int64_t stamp_ms = replicas_stamp(partition->replicas);
     upload->name.generation = image_tier_generations(tiers->view->image).ids[0];
     upload->name.leader_epoch = partition->state.leader_epoch;
-    upload->name.uploaded_ms = env_wall(env) > 0 ? env_wall(env) : 0;
+    upload->name.uploaded_ms = stamp_ms > 0 ? stamp_ms : 0;
     env->ops->random(env, &upload->name.id, sizeof upload->name.id);
 }
 

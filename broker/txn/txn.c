@@ -16,7 +16,7 @@ static struct coordinators *coordinators_of(const struct txn *txn)
 
 static int64_t wall_ms(const struct txn *txn)
 {
-    return env_wall(coordinators_of(txn)->env);
+    return replicas_stamp(coordinators_of(txn)->replicas);
 }
 
 static const char *const state_names[] = {"Empty",        "Ongoing",        "PrepareCommit",

@@ -13,7 +13,7 @@ void txn_record(struct txn *txn)
     struct transaction_log_key key = {str_of(txn->id)};
     struct transaction_log_value *value = wire_new(&arena, transaction_log_value);
     if (!txn_is_ending(txn)) /* Otherwise it stays the time of the decision, which the markers carry. */
-        txn->update_ms = env_wall(shard->coordinators->env);
+        txn->update_ms = replicas_stamp(shard->coordinators->replicas);
     value->producer_id = txn->producer_id;
     value->previous_producer_id = txn->previous_id;
     value->next_producer_id = txn->next_id;

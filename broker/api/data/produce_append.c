@@ -219,9 +219,10 @@ static int16_t produced_write(const struct produced *produced, struct partition 
                               struct append_result *appended)
 {
     const struct produce_api *api = owner_of(produced);
+    int64_t now_ms = env_now(api->runtime->env);
     struct append_how how = {.all = wants_all(produced),
-                             .now_ms = env_now(api->runtime->env),
-                             .wall_ms = env_wall(api->runtime->env),
+                             .now_ms = now_ms,
+                             .wall_ms = replicas_stamp_at(partition->replicas, now_ms),
                              .review = produced->reviewing ? &produced->reviewing->review : NULL};
     const struct records *records = &produced->asked->records;
     /* The frame is ours: the leader writes offset and epoch where the client left room for them. */

@@ -46,8 +46,7 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
     reviewing->produced = produced;
     reviewing->batch = batch;
     reviewing->state = is_cheap || batch.size <= PACKED_MOST ? REVIEW_DUE : REVIEW_TOO_LONG;
-    review_begin(&reviewing->review, partition, &reviewing->batch,
-                 env_wall(producing_api(produced->producing)->runtime->env));
+    review_begin(&reviewing->review, partition, &reviewing->batch, replicas_stamp(partition->replicas));
     produced->reviewing = reviewing;
     if (partition->validation)
         validating_begin(produced, partition);

@@ -126,17 +126,18 @@ void handle_offset_commit(struct group_api *api, struct request *request)
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
                 continue;
-            group_commit(group, &(struct commit){.topic = str_of(topic->name),
-                                                 .topic_id = topic->id,
-                                                 .partition = from->partition_index,
-                                                 .offset = from->committed_offset,
-                                                 .leader_epoch = from->committed_leader_epoch,
-                                                 .metadata = from->committed_metadata,
-                                                 .expire_ms = body->retention_time_ms >= 0
-                                                                  ? env_wall(api->runtime->env) +
-                                                                        span_of(body->retention_time_ms)
-                                                                  : -1,
-                                                 .producer_id = -1});
+            group_commit(group,
+                         &(struct commit){.topic = str_of(topic->name),
+                                          .topic_id = topic->id,
+                                          .partition = from->partition_index,
+                                          .offset = from->committed_offset,
+                                          .leader_epoch = from->committed_leader_epoch,
+                                          .metadata = from->committed_metadata,
+                                          .expire_ms = body->retention_time_ms >= 0
+                                                           ? replicas_stamp(api->coordinators->replicas) +
+                                                                 span_of(body->retention_time_ms)
+                                                           : -1,
+                                          .producer_id = -1});
         }
     }
     if (refused) {

@@ -58,7 +58,7 @@ static bool is_aging(const struct delivery *self, const struct group_offset *off
 {
     const struct runtime *runtime = self->api->runtime;
 
-    return env_wall(runtime->env) - offset->commit_ms >=
+    return replicas_stamp(self->api->coordinators->replicas) - offset->commit_ms >=
            config_int(runtime->config, "offsets.retention.minutes") * 60000 / 2;
 }
 

@@ -40,7 +40,7 @@ static bool is_wanted(const struct txn *txn, const struct listing *listing, int6
 static void collect(struct txn_api *api, struct listing *listing)
 {
     struct request *request = listing->request;
-    int64_t wall_ms = env_wall(api->runtime->env);
+    int64_t wall_ms = replicas_stamp(api->coordinators->replicas);
     struct shard *shard;
     for (size_t at = 0; map_next(&api->coordinators->shards[COORDINATOR_TXN], &at, &shard);) {
         const struct txns *txns = shard->state;

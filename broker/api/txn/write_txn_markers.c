@@ -57,7 +57,7 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
     struct append_how how = {.all = true,
                              .internal = true,
                              .now_ms = env_now(api->runtime->env),
-                             .wall_ms = env_wall(api->runtime->env)};
+                             .wall_ms = replicas_stamp(partition->replicas)};
     struct append_result result;
     /*
      * `cairn restore` keeps or aborts a transaction by this time, so all its markers need the same. That

@@ -213,7 +213,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Offline log directories", dirs);
     metric_gauge(out, "cairn_log_full_directories", "Log directories whose disk is full", full);
     metric_gauge(out, "cairn_clock_doubted",
-                 "1 while time-based deletion ignores a forward jump of the system clock",
+                 "1 while the system clock differs from the other nodes', or has jumped forward",
                  replicas_doubt_wall(replicas));
     metric_gauge(out, "cairn_log_damaged", "Corrupt log ranges that are not repaired yet", rotten);
     metric_counter(out, "cairn_log_damage_found_total", "Corrupt log ranges found", replicas->rot_found);

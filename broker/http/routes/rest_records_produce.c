@@ -99,7 +99,7 @@ static void add_record(struct rest_call *call, const struct topic *topic, json_t
     struct production *production = call->state;
     struct records_encoder *encoder = production->encoder;
     struct record_json reader = {.arena = encoder ? &encoder->arena : &call->arena,
-                                 .record = {.timestamp = env_wall(call->admin->runtime->env)},
+                                 .record = {.timestamp = replicas_stamp(call->admin->replicas)},
                                  .partition = production->default_partition};
     if (!record_json_read(&reader, given))
         INVALID(call, "%.*s", STR_ARG(reader.error));

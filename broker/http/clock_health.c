@@ -1,0 +1,52 @@
+/* clock_health.c - the clocks that are off, for `cairn doctor`; see node_health.h. */
+#include "broker/http/node_health.h"
+
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
+
+#include <stdlib.h>
+
+/* It is rounded, so that all brokers report the same text. */
+static struct str describe_difference(struct arena *arena, int64_t ahead_ms)
+{
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } units[] = {{"days", 86400000}, {"hours", 3600000}, {"minutes", 60000}, {"seconds", 1000}};
+
+    int64_t ms = llabs(ahead_ms);
+    size_t i = 0;
+    while (i + 1 < countof(units) && ms < units[i].ms * 7 / 4)
+        i++;
+
+    return arena_printf(arena, "%lld %s %s", (long long)((ms + units[i].ms / 2) / units[i].ms), units[i].name,
+                        ahead_ms > 0 ? "ahead of" : "behind");
+}
+
+static const char *meaning_of(const struct admin *admin, const struct clock_off *off)
+{
+    if (admin->replicas->time.source != TIME_AGREED)
+        return "Until cairn.version is 8, each broker deletes by its own clock.";
+    if (off->is_disputed)
+        return "No majority tells which clock is right, so retention goes by the earlier one.";
+    return "Retention goes by the time of the majority. Certificates, tokens and log lines go by the node's "
+           "own clock.";
+}
+
+void clock_health_describe(const struct admin *admin, struct arena *arena,
+                           struct describe_node_response *response)
+{
+    const struct clocks *clocks = &admin->quorum->clocks;
+    for (size_t i = 0; i < clocks->off_count; i++) {
+        const struct clock_off *off = &clocks->off[i];
+        struct str difference = describe_difference(arena, off->ahead_ms);
+        struct str text =
+            arena_printf(arena, "the clock of node %d is %.*s %s", off->node_id, STR_ARG(difference),
+                         off->is_disputed ? "another node's" : "the other nodes'");
+        struct str cure = off->is_disputed
+                              ? STR("compare the clocks of all nodes, and check NTP")
+                              : arena_printf(arena, "set the clock of node %d, and check NTP", off->node_id);
+
+        node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
+    }
+}

@@ -1,0 +1,267 @@
+/* clocks.c - see clocks.h. */
+#include "broker/quorum/clocks.h"
+
+#include "broker/controller/controller.h"
+#include "broker/metadata/levels.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define RECORDED_KEY "agreed.ms"
+#define WALL_MS_MAX (INT64_C(1) << 53) /* Sums and differences of such times do not overflow. */
+
+enum {
+    REVIEW_MS = 250,
+    SAMPLE_AGE_MS_MAX = 10000,
+    RECORD_INTERVAL_MS = 60 * 60 * 1000,
+    OUTVOTING_VOTERS = 3,
+};
+
+struct sample {
+    int32_t node_id;
+    int64_t offset_ms, at_ms;
+};
+
+static struct cluster_time *time_of(const struct quorum *quorum)
+{
+    return &quorum->replicas->time;
+}
+
+static struct clock_reading read_clocks(const struct quorum *quorum)
+{
+    return (struct clock_reading){env_now(quorum->runtime->env), env_wall(quorum->runtime->env)};
+}
+
+static bool is_time(int64_t wall_ms)
+{
+    return wall_ms > 0 && wall_ms < WALL_MS_MAX;
+}
+
+/* ---- the leader ---- */
+
+static void note_sample(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
+{
+    struct clocks *clocks = &quorum->clocks;
+    int64_t now = env_now(quorum->runtime->env);
+    struct sample *sample = map_get_int(&clocks->samples, node_id);
+
+    if (!sample) {
+        sample = mem_alloc(sizeof *sample);
+        map_put_int(&clocks->samples, node_id, sample);
+        clocks->review_ms = now;
+    }
+    *sample = (struct sample){node_id, wall_ms - now, now};
+}
+
+void clocks_on_fetch(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
+{
+    if (quorum->raft.role != RAFT_LEADER || node_id == quorum->runtime->id || !is_time(wall_ms))
+        return;
+
+    if (raft_voter_of(&quorum->raft, node_id) || image_broker(quorum->view->image, node_id))
+        note_sample(quorum, node_id, wall_ms);
+}
+
+static void drop_old_samples(struct clocks *clocks, int64_t now)
+{
+    struct sample *sample;
+    for (size_t at = 0; map_next(&clocks->samples, &at, &sample);)
+        if (now - sample->at_ms > SAMPLE_AGE_MS_MAX) {
+            map_remove_int(&clocks->samples, sample->node_id);
+            mem_free(sample);
+        }
+}
+
+static struct time_range compare_samples(struct quorum *quorum)
+{
+    struct raft *raft = &quorum->raft;
+    bool brokers_count = raft->voters.count < OUTVOTING_VOTERS;
+    VEC(int64_t) offsets = {0};
+    const struct sample *sample;
+
+    for (size_t at = 0; map_next(&quorum->clocks.samples, &at, &sample);)
+        if (brokers_count || raft_voter_of(raft, sample->node_id))
+            vec_push(&offsets, sample->offset_ms);
+
+    size_t majority = brokers_count ? offsets.count / 2 + 1 : raft_majority(raft);
+    struct time_range range = time_range_of(offsets.items, offsets.count, majority);
+    vec_free(&offsets);
+    return range;
+}
+
+static void list_clocks_off(struct quorum *quorum)
+{
+    struct clocks *clocks = &quorum->clocks;
+    int64_t earliest_ms = time_of(quorum)->earliest_ms, latest_ms = time_of(quorum)->latest_ms;
+    const struct sample *sample;
+
+    clocks->off_count = 0;
+    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN)
+        return;
+
+    for (size_t at = 0; clocks->off_count < CLOCKS_OFF_MAX && map_next(&clocks->samples, &at, &sample);) {
+        int64_t ahead_ms = sample->offset_ms - earliest_ms;
+        bool is_disputed = ahead_ms > 0 && sample->offset_ms <= latest_ms + CLOCK_TOLERANCE_MS;
+        if (llabs(ahead_ms) > CLOCK_TOLERANCE_MS)
+            clocks->off[clocks->off_count++] = (struct clock_off){sample->node_id, ahead_ms, is_disputed};
+    }
+}
+
+/* 0: there is none. */
+static int64_t recorded_ms(const struct image *image)
+{
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), RECORDED_KEY);
+    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
+    return is_time(wall_ms) ? wall_ms : 0;
+}
+
+static void record_time(struct quorum *quorum, int64_t wall_ms)
+{
+    char text[sizeof "-9223372036854775808"];
+    int64_t end;
+
+    snprintf(text, sizeof text, "%lld", (long long)wall_ms);
+    quorum_brief_controller(quorum);
+    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(RECORDED_KEY), str_of(text));
+    quorum_append_decided(quorum, &end);
+}
+
+static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t now)
+{
+    struct cluster_time *time = time_of(quorum);
+    const struct image *image = quorum->controller->image;
+    int64_t last_ms = recorded_ms(image);
+    bool lost_others = quorum->clocks.had_others && !has_others;
+
+    /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
+    if (!has_others)
+        time->latest_ms = LATEST_UNKNOWN;
+    if (last_ms && !cluster_time_is_known(time))
+        time->earliest_ms = last_ms - now;
+    if (!cluster_time_is_known(time) || time->source != TIME_AGREED || !image_checks_nodes(image))
+        return;
+
+    int64_t agreed_ms = now + time->earliest_ms;
+    if (lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS)
+        record_time(quorum, agreed_ms);
+    quorum->clocks.had_others = has_others;
+}
+
+static void review(struct quorum *quorum, struct clock_reading own)
+{
+    if (is_time(own.wall_ms))
+        note_sample(quorum, quorum->runtime->id, own.wall_ms);
+    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
+    drop_old_samples(&quorum->clocks, own.now_ms);
+
+    struct time_range range = compare_samples(quorum);
+    cluster_time_take(time_of(quorum), range);
+    if (quorum->raft.voters.count == 1 && quorum->controller && quorum_still_leads(quorum))
+        review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
+    list_clocks_off(quorum);
+}
+
+void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_response *response)
+{
+    const struct clocks *clocks = &quorum->clocks;
+    const struct cluster_time *time = time_of(quorum);
+    int64_t now = env_now(quorum->runtime->env);
+    if (quorum->raft.role != RAFT_LEADER || !cluster_time_is_known(time))
+        return;
+
+    wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
+    struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
+    out->earliest_ms = now + time->earliest_ms;
+    out->latest_ms = time->latest_ms == LATEST_UNKNOWN ? 0 : now + time->latest_ms;
+
+    wire_array(arena, &out->wrong_clocks, fetch_response_wrong_clock, (int32_t)clocks->off_count);
+    for (size_t i = 0; i < clocks->off_count; i++)
+        out->wrong_clocks.items[i] = (struct fetch_response_wrong_clock){
+            clocks->off[i].node_id, clocks->off[i].ahead_ms, clocks->off[i].is_disputed};
+}
+
+/* ---- a follower ---- */
+
+void clocks_on_response(struct quorum *quorum, const struct fetch_response *response, int64_t asked_ms)
+{
+    struct clocks *clocks = &quorum->clocks;
+    int64_t now = env_now(quorum->runtime->env);
+    const struct fetch_response_agreed_time *leader = response->agreed_times.items;
+    if (response->agreed_times.count != 1 || !is_time(leader->earliest_ms) ||
+        now - asked_ms > SAMPLE_AGE_MS_MAX)
+        return;
+
+    struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
+    if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
+        range.latest_ms = leader->latest_ms - now;
+    cluster_time_take(time_of(quorum), range);
+
+    clocks->off_count = 0;
+    for (int32_t i = 0; i < leader->wrong_clocks.count && i < CLOCKS_OFF_MAX; i++) {
+        const struct fetch_response_wrong_clock *off = &leader->wrong_clocks.items[i];
+        if (off->ahead_ms > -WALL_MS_MAX && off->ahead_ms < WALL_MS_MAX)
+            clocks->off[clocks->off_count++] =
+                (struct clock_off){off->node_id, off->ahead_ms, off->is_disputed};
+    }
+}
+
+/* ---- every node ---- */
+
+static enum time_source find_source(const struct quorum *quorum)
+{
+    const struct image *image = quorum->view->image;
+    int32_t id = quorum->runtime->id;
+    if (!quorum->runtime->published && !quorum->controller)
+        return time_of(quorum)->source;
+
+    bool is_only_voter = quorum->raft.voters.count == 1 && quorum->raft.voters.items[0].id == id;
+    bool is_only_node = is_only_voter && image->brokers.count == (image_broker(image, id) ? 1U : 0U);
+    return is_only_node || !image_checks_nodes(image) ? TIME_OWN : TIME_AGREED;
+}
+
+static void log_own_clock(struct quorum *quorum, struct clock_reading own)
+{
+    const struct cluster_time *time = time_of(quorum);
+    int64_t error_ms = time->source == TIME_OWN ? 0 : cluster_time_error_ms(time, own);
+
+    if (error_ms && !quorum->clocks.is_own_off)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "the system clock differs from the time that the other nodes agree on. Check NTP",
+                  "ahead_seconds=%lld", (long long)error_ms / 1000);
+    quorum->clocks.is_own_off = error_ms != 0;
+}
+
+bool clocks_own_may_be_ahead(const struct quorum *quorum)
+{
+    struct clock_reading own = read_clocks(quorum);
+    return time_of(quorum)->source != TIME_OWN &&
+           own.wall_ms - CLOCK_TOLERANCE_MS > cluster_time_for_deletion(time_of(quorum), own);
+}
+
+void clocks_settle(struct quorum *quorum)
+{
+    enum time_source source = find_source(quorum);
+    if (source != time_of(quorum)->source) {
+        time_of(quorum)->source = source;
+        quorum->clocks.review_ms = 0;
+        if (quorum->runtime->published)
+            replicas_review_wall(quorum->replicas);
+    }
+
+    if (env_now(quorum->runtime->env) < quorum->clocks.review_ms)
+        return;
+
+    struct clock_reading own = read_clocks(quorum);
+    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
+    if (quorum->raft.role == RAFT_LEADER)
+        review(quorum, own);
+    log_own_clock(quorum, own);
+}
+
+void clocks_free(struct clocks *clocks)
+{
+    drop_old_samples(clocks, INT64_MAX / 2);
+    map_free(&clocks->samples);
+}

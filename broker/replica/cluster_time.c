@@ -1,0 +1,68 @@
+/* cluster_time.c - see cluster_time.h. */
+#include "broker/replica/cluster_time.h"
+
+#include <stdlib.h>
+
+void cluster_time_init(struct cluster_time *time, int64_t now_ms)
+{
+    time->source = TIME_PENDING;
+    time->earliest_ms = EARLIEST_UNKNOWN;
+    time->latest_ms = LATEST_UNKNOWN;
+    time->start_ms = now_ms;
+}
+
+static int by_offset(const void *a, const void *b)
+{
+    int64_t left = *(const int64_t *)a, right = *(const int64_t *)b;
+    return (left > right) - (left < right);
+}
+
+struct time_range time_range_of(int64_t *offsets, size_t count, size_t majority)
+{
+    size_t needed = majority > 2 ? majority : 2;
+    if (count < needed)
+        return (struct time_range){EARLIEST_UNKNOWN, LATEST_UNKNOWN};
+
+    qsort(offsets, count, sizeof offsets[0], by_offset);
+    return (struct time_range){offsets[count - needed], offsets[needed - 1]};
+}
+
+static int64_t move_into(struct time_range range, int64_t offset_ms)
+{
+    if (offset_ms < range.earliest_ms)
+        return range.earliest_ms;
+    return offset_ms > range.latest_ms ? range.latest_ms : offset_ms;
+}
+
+void cluster_time_take(struct cluster_time *time, struct time_range range)
+{
+    time->earliest_ms = move_into(range, time->earliest_ms);
+    time->latest_ms = move_into(range, time->latest_ms);
+}
+
+int64_t cluster_time_for_deletion(const struct cluster_time *time, struct clock_reading own)
+{
+    int64_t earliest_ms = time->earliest_ms;
+    if (earliest_ms == EARLIEST_UNKNOWN)
+        return 0;
+
+    int64_t agreed_ms = own.now_ms + earliest_ms;
+    bool own_is_earlier = own.wall_ms < agreed_ms && own.wall_ms >= agreed_ms - CLOCK_IGNORED_MS;
+    return own_is_earlier ? own.wall_ms : agreed_ms;
+}
+
+int64_t cluster_time_for_stamps(const struct cluster_time *time, struct clock_reading own)
+{
+    int64_t latest_ms = time->latest_ms, own_ms = own.wall_ms - own.now_ms;
+    int64_t least_ms = latest_ms == LATEST_UNKNOWN ? time->earliest_ms : latest_ms;
+
+    bool is_usable = own_ms + CLOCK_TOLERANCE_MS >= least_ms && own_ms - CLOCK_IGNORED_MS <= latest_ms;
+    return is_usable ? own.wall_ms : own.now_ms + least_ms;
+}
+
+int64_t cluster_time_error_ms(const struct cluster_time *time, struct clock_reading own)
+{
+    int64_t own_ms = own.wall_ms - own.now_ms;
+    int64_t error_ms = own_ms - move_into((struct time_range){time->earliest_ms, time->latest_ms}, own_ms);
+    return llabs(error_ms) > CLOCK_TOLERANCE_MS ? error_ms : 0;
+}

@@ -1,0 +1,112 @@
+/*
+ * wall_clock.c - the time by which a broker deletes, and the one that it writes; see replicas.h.
+ *
+ * It is the agreed one of cluster_time.h. A node that has no other clock to compare with (TIME_OWN) can only
+ * notice that its own jumps ahead, and ignores a large jump for a day.
+ */
+#include "broker/replica/replicas.h"
+
+#include "broker/metadata/levels.h"
+
+enum {
+    HOUR_MS = 60 * 60 * 1000,
+    DAY_MS = 24 * HOUR_MS,
+    AGREEMENT_WAIT_MS = 10000, /* After a start, even a full disk waits so long for the other nodes. */
+};
+
+static struct clock_reading read_clocks(const struct replicas *replicas)
+{
+    return (struct clock_reading){env_now(replicas->env), env_wall(replicas->env)};
+}
+
+/* ---- a node's own clock ---- */
+
+static bool has_jumped(const struct replicas *replicas, struct clock_reading own)
+{
+    return replicas->wall_known && own.wall_ms - own.now_ms - replicas->wall_ahead_ms > DAY_MS;
+}
+
+static int64_t own_wall(const struct replicas *replicas, struct clock_reading own)
+{
+    return has_jumped(replicas, own) ? own.now_ms + replicas->wall_ahead_ms : own.wall_ms;
+}
+
+void replicas_review_wall(struct replicas *replicas)
+{
+    struct clock_reading own = read_clocks(replicas);
+    if (replicas->time.source == TIME_PENDING)
+        return;
+
+    if (replicas->time.source == TIME_AGREED) {
+        replicas->wall_ahead_ms = cluster_time_for_deletion(&replicas->time, own) - own.now_ms;
+        replicas->wall_known = cluster_time_is_known(&replicas->time);
+        replicas->leapt_ms = 0;
+        return;
+    }
+
+    bool has_lasted = replicas->leapt_ms && own.now_ms - replicas->leapt_ms >= DAY_MS;
+    if (!has_jumped(replicas, own) || has_lasted) {
+        replicas->wall_ahead_ms = own.wall_ms - own.now_ms;
+        replicas->leapt_ms = 0;
+        replicas->wall_known = true;
+    } else if (!replicas->leapt_ms) {
+        replicas->leapt_ms = own.now_ms + 1;
+        log_event(replicas->logger, LOG_ERROR, "replica",
+                  "the system clock jumped ahead by more than a day; time-based retention ignores the jump "
+                  "for 24 hours. Check the clock",
+                  "hours=%lld", (long long)(own.wall_ms - own_wall(replicas, own)) / HOUR_MS);
+    }
+}
+
+void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
+{
+    struct clock_reading own = read_clocks(replicas);
+    int64_t ahead_ms = own_wall(replicas, own) - (wall_ms > 0 ? wall_ms : 0);
+    bool is_first = !replicas->wall_compared;
+    replicas->wall_compared = true;
+    if (!is_first || wall_ms < 0 || ahead_ms <= DAY_MS || image_checks_nodes(replicas->settings->image))
+        return;
+
+    replicas->wall_ahead_ms = wall_ms - own.now_ms;
+    replicas->wall_known = true;
+    replicas->leapt_ms = own.now_ms + 1;
+    log_event(replicas->logger, LOG_ERROR, "replica",
+              "the system clock is more than a day ahead of the controller's; time-based retention ignores "
+              "the difference for 24 hours. Check the clock",
+              "hours=%lld", (long long)ahead_ms / HOUR_MS);
+}
+
+/* ---- for those who delete and write ---- */
+
+int64_t replicas_wall(const struct replicas *replicas)
+{
+    struct clock_reading own = read_clocks(replicas);
+    return replicas->time.source == TIME_OWN ? own_wall(replicas, own)
+                                             : cluster_time_for_deletion(&replicas->time, own);
+}
+
+int64_t replicas_wall_if_full(const struct replicas *replicas)
+{
+    struct clock_reading own = read_clocks(replicas);
+    bool has_waited = own.now_ms - replicas->time.start_ms >= AGREEMENT_WAIT_MS;
+    return has_waited && !cluster_time_is_known(&replicas->time) ? own_wall(replicas, own)
+                                                                 : replicas_wall(replicas);
+}
+
+int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms)
+{
+    struct clock_reading own = {now_ms, env_wall(replicas->env)};
+    return replicas->time.source == TIME_OWN ? own.wall_ms : cluster_time_for_stamps(&replicas->time, own);
+}
+
+int64_t replicas_stamp(const struct replicas *replicas)
+{
+    return replicas_stamp_at(replicas, env_now(replicas->env));
+}
+
+bool replicas_doubt_wall(const struct replicas *replicas)
+{
+    struct clock_reading own = read_clocks(replicas);
+    return replicas->time.source == TIME_OWN ? has_jumped(replicas, own)
+                                             : cluster_time_error_ms(&replicas->time, own) != 0;
+}
