@@ -2,6 +2,7 @@
 #include "broker/cluster/access_rules.h"
 
 #include "broker/metadata/rules.h"
+#include "common/bugs.h"
 #include "protocol/record_iter.h"
 
 enum { READ_BYTES = 1024 * 1024 };
@@ -103,7 +104,7 @@ static void adopt(struct cluster_view *view, const struct image *image)
     struct acl_rules *rules = &view->acl_rules;
     bool was_on = rules->on, is_known = rules->known;
     bool is_on = rules_value(image, RULES_ACCESS, AUTHORIZER_CONFIG) != NULL;
-    if (!is_on && !was_on)
+    if ((!is_on && !was_on) || has_bug(BUG_OWN_AUTHORIZER))
         return;
 
     struct arena arena = {0};
@@ -142,7 +143,8 @@ void access_rules_refresh(struct cluster_view *view)
     bool was_on = rules->on, was_open = rules->open;
     if (has_own_authorizer(view)) /* One file alone does not open what all had closed. */
         rules->open = config_bool(view->runtime->config, ALLOW_EVERYONE_CONFIG) &&
-                      !is_false(rules_value(view->image, RULES_AGREED, ALLOW_EVERYONE_CONFIG));
+                      (!is_false(rules_value(view->image, RULES_AGREED, ALLOW_EVERYONE_CONFIG)) ||
+                       has_bug(BUG_ONE_FILE_OPENS));
     else
         adopt(view, view->logged_access ? view->logged_access : view->image);
 

@@ -19,15 +19,16 @@ static const char *own_roles(const struct cluster_view *view)
     return rules_roles_text(view->runtime->roles.broker, view->runtime->roles.controller);
 }
 
-/* Of the listeners in the file. A SASL_SSL listener does not inherit the general config (KIP-684). */
-static const char *list_client_auth(const struct cluster_view *view, struct arena *arena)
+/* A SASL_SSL listener does not inherit the general config (KIP-684). */
+const char *config_reports_client_auth(const struct cluster_view *view, bool only_controller,
+                                       struct arena *arena)
 {
     const struct config *config = view->runtime->config;
     const char *list = NULL;
     for (int i = 0; i < view->listeners.count; i++) {
         const struct listener *listener = &view->listeners.list[i];
         bool has_tls = listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL;
-        if (!has_tls || listener->removed ||
+        if (!has_tls || listener->removed || (only_controller && !listener->controller) ||
             !listener_is_listed(config_text(config, "listeners"), listener->name))
             continue;
 
@@ -50,9 +51,9 @@ bool config_reports_is_due(const struct cluster_view *view)
         return false;
 
     struct arena arena = {0};
-    bool is_current =
-        node_report_is_current(view->image, runtime->id, own_roles(view), runtime->config) &&
-        str_is(str_of(client_auth_reported(view->image, runtime->id)), list_client_auth(view, &arena));
+    bool is_current = node_report_is_current(view->image, runtime->id, own_roles(view), runtime->config) &&
+                      str_is(str_of(client_auth_reported(view->image, runtime->id)),
+                             config_reports_client_auth(view, false, &arena));
     arena_free(&arena);
     return !is_current;
 }
@@ -69,7 +70,7 @@ static struct entries list_entries(const struct cluster_view *view, struct arena
         entries.items[entries.count++].value = str_of(value);
     }
 
-    const char *client_auth = list_client_auth(view, arena);
+    const char *client_auth = config_reports_client_auth(view, false, arena);
     if (client_auth) {
         entries.items[entries.count].name = STR(CLIENT_AUTH_CONFIG);
         entries.items[entries.count++].value = str_of(client_auth);

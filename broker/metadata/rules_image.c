@@ -2,6 +2,7 @@
 #include "broker/metadata/rules.h"
 
 #include "broker/metadata/reach.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,7 +123,8 @@ const char *rules_value(const struct image *image, const char *set, const char *
 const char *rule_in_force(const struct settings *settings, const char *name)
 {
     const struct image *image = settings->image;
-    const char *value = image ? rules_value(image, RULES_IN_FORCE, name) : NULL;
+    const char *value =
+        image && !has_bug(BUG_OWN_RETENTION) ? rules_value(image, RULES_IN_FORCE, name) : NULL;
     if (value && image_broker(image, settings->node_id) && !node_has_report(image, settings->node_id))
         return NULL;
     return value;

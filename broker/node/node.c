@@ -4,6 +4,7 @@
 #include "broker/api/api.h"
 #include "broker/api/common/first_topics.h"
 #include "broker/cluster/access_rules.h"
+#include "broker/cluster/controller_tls.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/kafka_metadata.h"
 #include "broker/cluster/limits.h"
@@ -385,6 +386,8 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         err = init_replicas(node, &trusted, why);
         if (!err)
             err = quorum_open(&node->quorum, path, why);
+        if (!err)
+            err = controller_tls_check_log(&node->view, node->quorum.log, why);
         if (err && why->size == 0)
             buf_printf(why, "%s: %s", path, err_text(err));
         if (!err) {

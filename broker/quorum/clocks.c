@@ -5,11 +5,13 @@
 #include "broker/metadata/levels.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/wall_clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define RECORDED_KEY "agreed.ms"
+#define JUMP_KEY "jump.noticed.ms"
 #define WALL_MS_MAX (INT64_C(1) << 53) /* Sums and differences of such times do not overflow. */
 
 enum {
@@ -110,21 +112,21 @@ static void list_clocks_off(struct quorum *quorum)
 }
 
 /* 0: there is none. */
-static int64_t recorded_ms(const struct image *image)
+static int64_t recorded_ms(const struct image *image, const char *key)
 {
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), RECORDED_KEY);
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), key);
     int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
     return is_time(wall_ms) ? wall_ms : 0;
 }
 
-static void record_time(struct quorum *quorum, int64_t wall_ms)
+static void record_time(struct quorum *quorum, const char *key, int64_t wall_ms)
 {
     char text[sizeof "-9223372036854775808"];
     int64_t end;
 
     snprintf(text, sizeof text, "%lld", (long long)wall_ms);
     quorum_brief_controller(quorum);
-    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(RECORDED_KEY), str_of(text));
+    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), str_of(key), str_of(text));
     quorum_append_decided(quorum, &end);
 }
 
@@ -132,7 +134,7 @@ static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t
 {
     struct cluster_time *time = time_of(quorum);
     const struct image *image = quorum->controller->image;
-    int64_t last_ms = recorded_ms(image);
+    int64_t last_ms = recorded_ms(image, RECORDED_KEY);
     bool lost_others = quorum->clocks.had_others && !has_others;
 
     /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
@@ -145,8 +147,24 @@ static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t
 
     int64_t agreed_ms = now + time->earliest_ms;
     if (lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS)
-        record_time(quorum, agreed_ms);
+        record_time(quorum, RECORDED_KEY, agreed_ms);
     quorum->clocks.had_others = has_others;
+}
+
+/* The only node can compare its clock only with its own last run. */
+static void review_as_only_node(struct quorum *quorum, struct clock_reading own)
+{
+    const struct image *image = quorum->controller->image;
+    int64_t last_ms = recorded_ms(image, RECORDED_KEY), noticed_ms = recorded_ms(image, JUMP_KEY);
+    wall_clock_resume(quorum->replicas, last_ms, noticed_ms);
+
+    int64_t believed_ms = replicas_wall(quorum->replicas);
+    if (llabs(believed_ms - last_ms) >= RECORD_INTERVAL_MS && is_time(believed_ms))
+        record_time(quorum, RECORDED_KEY, believed_ms);
+
+    bool is_doubted = replicas_doubt_wall(quorum->replicas);
+    if (is_doubted != (noticed_ms != 0) && is_time(own.wall_ms))
+        record_time(quorum, JUMP_KEY, is_doubted ? own.wall_ms : 0);
 }
 
 static void review(struct quorum *quorum, struct clock_reading own)
@@ -160,6 +178,8 @@ static void review(struct quorum *quorum, struct clock_reading own)
     cluster_time_take(time_of(quorum), range);
     if (quorum->raft.voters.count == 1 && quorum->controller && quorum_still_leads(quorum))
         review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
+    if (time_of(quorum)->source == TIME_OWN && quorum->controller && image_checks_nodes(quorum->view->image))
+        review_as_only_node(quorum, own);
     list_clocks_off(quorum);
 }
 

@@ -1,6 +1,7 @@
 /* id_contest.c - see id_contest.h. */
 #include "broker/quorum/id_contest.h"
 
+#include "common/bugs.h"
 #include "common/check.h"
 
 /* A new challenger takes the entry that was used least recently. */
@@ -44,7 +45,7 @@ static enum contest_verdict accept(struct id_contest *contest, const struct cont
 enum contest_verdict id_contest_on_fetch(struct id_contest *contest, const struct contest_fetch *fetch)
 {
     verify(!uuid_is_zero(fetch->process));
-    if (uuid_eq(contest->holder, fetch->process))
+    if (uuid_eq(contest->holder, fetch->process) || has_bug(BUG_CLONE_ADMITTED))
         return accept(contest, fetch);
 
     struct contest_challenger *challenger = find_challenger(contest, fetch);

@@ -2,6 +2,7 @@
 #include "broker/quorum/quorum.h"
 
 #include "broker/cluster/access_rules.h"
+#include "broker/cluster/controller_tls.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
 #include "broker/controller/cluster_rules.h"
@@ -323,6 +324,7 @@ static void apply_committed(struct quorum *quorum)
         may_apply(quorum)) {
         quorum->view->acl_rules.known = true;
         access_rules_refresh(quorum->view);
+        controller_tls_check_image(quorum->view);
     }
     if (any)
         quorum->hooks.on_applied(quorum->hooks.owner);

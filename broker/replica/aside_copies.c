@@ -10,6 +10,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "broker/replica/tiered.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 
@@ -247,7 +248,7 @@ static bool allows(struct partition *partition, int64_t offset, bool is_passed)
 
 bool aside_allows_truncation(struct partition *partition, int64_t offset)
 {
-    return allows(partition, offset, false);
+    return has_bug(BUG_COMMITTED_ERASED) || allows(partition, offset, false);
 }
 
 /* The last remote segment ends in the epoch of this log's last record, and not before that record. */

@@ -1,6 +1,8 @@
 /* cluster_time.c - see cluster_time.h. */
 #include "broker/replica/cluster_time.h"
 
+#include "common/bugs.h"
+
 #include <stdlib.h>
 
 void cluster_time_init(struct cluster_time *time, int64_t now_ms)
@@ -48,7 +50,7 @@ int64_t cluster_time_for_deletion(const struct cluster_time *time, struct clock_
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
     bool own_is_earlier = own.wall_ms < agreed_ms && own.wall_ms >= agreed_ms - CLOCK_IGNORED_MS;
-    return own_is_earlier ? own.wall_ms : agreed_ms;
+    return own_is_earlier || has_bug(BUG_OWN_CLOCK) ? own.wall_ms : agreed_ms;
 }
 
 int64_t cluster_time_for_stamps(const struct cluster_time *time, struct clock_reading own)

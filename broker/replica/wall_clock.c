@@ -4,9 +4,10 @@
  * It is the agreed one of cluster_time.h. A node that has no other clock to compare with (TIME_OWN) can only
  * notice that its own jumps ahead, and ignores a large jump for a day.
  */
-#include "broker/replica/replicas.h"
+#include "broker/replica/wall_clock.h"
 
 #include "broker/metadata/levels.h"
+#include "broker/replica/replicas.h"
 
 enum {
     HOUR_MS = 60 * 60 * 1000,
@@ -74,6 +75,23 @@ void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
               "the system clock is more than a day ahead of the controller's; time-based retention ignores "
               "the difference for 24 hours. Check the clock",
               "hours=%lld", (long long)ahead_ms / HOUR_MS);
+}
+
+void wall_clock_resume(struct replicas *replicas, int64_t believed_ms, int64_t noticed_ms)
+{
+    struct clock_reading own = read_clocks(replicas);
+    int64_t lasted_ms = noticed_ms && noticed_ms < own.wall_ms ? own.wall_ms - noticed_ms : 0;
+    if (replicas->wall_known || !believed_ms || own.wall_ms - believed_ms <= DAY_MS || lasted_ms >= DAY_MS)
+        return;
+
+    replicas->wall_ahead_ms = believed_ms - own.now_ms;
+    replicas->wall_known = true;
+    replicas->leapt_ms = (own.now_ms - lasted_ms) | 1;
+    log_event(
+        replicas->logger, LOG_WARN, "replica",
+        "the system clock is more than a day ahead of this node's last run; time-based retention ignores "
+        "the difference for 24 hours. Check the clock, unless the node was down that long",
+        "hours=%lld", (long long)(own.wall_ms - believed_ms) / HOUR_MS);
 }
 
 /* ---- for those who delete and write ---- */

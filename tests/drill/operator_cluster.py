@@ -1,4 +1,5 @@
 """The operator drill's clusters: combined nodes on loopback, with TLS on every listener, SCRAM and an authorizer."""
+import os
 import shutil
 import signal
 import ssl
@@ -86,10 +87,11 @@ class Site:
 
 
 class Node:
-    def __init__(self, cluster, node_id, binary, loops):
+    def __init__(self, cluster, node_id, binary, loops, name=None):
         self.cluster, self.site, self.id, self.binary, self.loops = cluster, cluster.site, node_id, binary, loops
         self.host = self.site.hosts.pop()
-        self.directory = cluster.directory / str(node_id)
+        self.directory = cluster.directory / (name or str(node_id))
+        self.environment = {}
         self.data, self.config = self.directory / "data", self.directory / "server.properties"
         self.data.mkdir(parents=True)
         self.voter = "%d@%s:%d" % (node_id, self.host, CONTROLLER_PORT)
@@ -110,7 +112,8 @@ class Node:
 
     def start(self):
         with open(self.directory / "log", "a") as log:
-            self.process = subprocess.Popen([self.binary, "server", self.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen([self.binary, "server", self.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env={**os.environ, **self.environment})
 
     def wait_stopped(self):
         """After SIGTERM. A process that has only just started has no handler for it yet."""

@@ -11,6 +11,7 @@ from operator_client import EARLIEST, EARLIEST_LOCAL, LATEST, LATEST_TIERED, off
 from operator_cluster import CLIENT_PORT, expect, write_properties
 from operator_history import ARCHIVE, PARTITIONS, TOPICS, require
 from operator_load import now_ms
+from operator_mistakes import MISTAKES
 from operator_run import says
 
 TIERED = [partition for partition in PARTITIONS if partition[0] == ARCHIVE]
@@ -391,4 +392,4 @@ def fail_over(run):
 
 
 PROCEDURES = {one.__name__: one for one in (roll, maintain, add, remove, lose, replicate, replace, password, backup, restore,
-                                            tier_on, tier_off, promote, fail_over)}
+                                            tier_on, tier_off, promote, fail_over, *MISTAKES)}

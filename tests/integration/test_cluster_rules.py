@@ -181,6 +181,25 @@ def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_pat
     wait_for_finding(cluster, "listener SSL requires a client certificate on node 2, and not on node 1")
 
 
+def test_a_controller_that_loses_ssl_client_auth_does_not_start(clusters, tmp_path):
+    cluster = clusters(start=False, listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SSL", **PATIENT)
+    certificates = Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.keystore.location": certificates["server.pem"],
+                             "ssl.truststore.location": certificates["ca.crt"]})
+    for node in cluster.nodes.values():
+        node.start(ssl_client_auth="required")
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    assert node.start().process.wait(GUARD_S) != 0
+    assert "the controller listener CONTROLLER has no ssl.client.auth" in node.log()
+
+    node.start(ssl_client_auth="required")
+    cluster.wait_ready()
+
+
 def write_old_record(cluster, topic):
     producer = Producer({"bootstrap.servers": cluster.bootstrap})
     producer.produce(topic, b"old", b"key", timestamp=int(time.time() * 1000) - MONTH_MS)

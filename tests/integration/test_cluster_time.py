@@ -123,3 +123,23 @@ def test_the_only_voter_goes_on_from_the_recorded_time_while_the_others_are_down
     wait_for(voter.answers, "the voter")
     wait_for_retention(cluster, voter)
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
+
+
+@pytest.mark.parametrize("cluster_class", [SkewedCluster])
+def test_the_only_node_waits_a_day_before_it_believes_a_clock_that_is_ahead_at_its_start(clusters):
+    cluster = clusters(1, log_retention_check_interval_ms=50)
+    node, day_s = cluster.nodes[1], 86400
+    cluster.create("kept")
+    cluster.cairn("produce", "kept", text="one\n")
+
+    def kept_after_boot(days):
+        """A topic that expires by size shows that retention has run."""
+        assert node.stop() == 0
+        cluster.boot(node, days * day_s)
+        cluster.wait_ready()
+        name = f"short-{node.process.pid}"
+        cluster.create(name, retention_bytes=0, segment_ms=1)
+        wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
+        return cluster.cairn("consume", "kept", "--until-end")
+
+    assert [kept_after_boot(days) for days in (30, 30, 0, 30, 32)] == ["one\n"] * 4 + [""]

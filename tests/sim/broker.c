@@ -39,7 +39,7 @@ static bool is_broker(const struct plan *plan, int number)
     return number > plan->nodes - plan->brokers;
 }
 
-static void put_settings(const struct machine *machine, struct buf *out)
+void broker_settings(const struct machine *machine, struct buf *out)
 {
     const struct plan *plan = &machine->world->plan;
     bool controller = is_controller(plan, machine->number), broker = is_broker(plan, machine->number);
@@ -333,7 +333,7 @@ void broker_start(struct machine *machine)
     deletions_watch_disk(machine);
     balancer_disks_attach(machine);
     process_start(&broker->process, machine, &ops);
-    put_settings(machine, &settings);
+    broker_settings(machine, &settings);
     enum err err =
         config_parse(&broker->config, (struct str){(char *)settings.data, (int32_t)settings.size}, &why);
     if (!err)

@@ -9,6 +9,7 @@
 
 enum { BROKER_PORT = 9092, CONTROLLER_PORT = 9093 };
 
+void broker_settings(const struct machine *machine, struct buf *out); /* Its file. */
 void broker_start(struct machine *machine);
 struct node *broker_node(const struct machine *machine); /* NULL: no node lives there. */
 void broker_stop(struct machine *machine);               /* SIGTERM. */

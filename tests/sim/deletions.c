@@ -6,6 +6,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/cleaned.h"
 #include "tests/sim/keys.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/source.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
@@ -175,7 +176,7 @@ static int64_t find_retained(const struct machine *machine, const struct plog *l
 {
     const struct plan *plan = &machine->world->plan;
     struct log_walk walk = {.disk = &machine->disk, .log = log};
-    int64_t wall_ms = env_wall(&machine->process->env), size = size_on_disk(&walk);
+    int64_t wall_ms = mistakes_wall_ms(machine), size = size_on_disk(&walk);
 
     while (log_walk_next(&walk)) {
         size -= walk.batch.size;

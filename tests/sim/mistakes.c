@@ -2,41 +2,99 @@
 #include "tests/sim/mistakes.h"
 
 #include "broker/http/node_health.h"
+#include "broker/replica/aside.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/faults.h"
 #include "tests/sim/ghost.h"
-#include "tests/sim/tier.h"
 
-enum { STEP_US = 100000, TIMEOUT_US = 120000000 };
+enum { STEP_US = 100000, TIMEOUT_US = 120000000, SETTLED_US = 1000000 };
+
+#define MONTH_MS (INT64_C(30) * 24 * 60 * 60 * 1000)
+
+/* ---- a wrong clock ---- */
+
+/* Nobody can outvote the clock of the only node. */
+static void on_wrong_clock(struct timer *timer)
+{
+    struct world *world = container_of(timer, struct truth, wrong_clock)->world;
+    if (world->plan.nodes == 1)
+        return;
+
+    struct machine *machine = &world->machines[1 + world_draw(world, (uint64_t)world->plan.nodes)];
+    bool boots = world_draw(world, 2) && faults_may_kill(world);
+    world_say(world, "--- %s %s a month ahead", machine->host, boots ? "boots with its clock" : "jumps");
+    if (boots)
+        process_kill(machine);
+    machine->wrong_clock_ms = MONTH_MS;
+    world_exercise(world, WITH_WRONG_CLOCK);
+}
+
+static void correct_clocks(struct world *world)
+{
+    timer_cancel(&world->events, &world->truth->wrong_clock);
+    for (int i = 1; i <= world->plan.nodes; i++)
+        world->machines[i].wrong_clock_ms = 0;
+}
+
+int64_t mistakes_wall_ms(const struct machine *machine)
+{
+    const struct world *world = machine->world;
+    int64_t skew_ms = machine->skew_ms;
+
+    for (int i = 1; machine->wrong_clock_ms && i <= world->plan.nodes; i++)
+        if (world->machines[i].skew_ms > skew_ms)
+            skew_ms = world->machines[i].skew_ms;
+    return world_wall_ms(world) + skew_ms;
+}
+
+/* ---- all of them ---- */
 
 void mistakes_begin(struct world *world)
 {
     if (plan_has(&world->plan, WITH_WRONG_VOLUMES))
         volumes_begin(world);
+    if (plan_has(&world->plan, WITH_DIFFERING_FILE))
+        files_begin(world);
+
+    world->truth->wrong_clock.fire = on_wrong_clock;
+    if (plan_has(&world->plan, WITH_WRONG_CLOCK))
+        timer_set(&world->events, &world->truth->wrong_clock,
+                  world_between(world, SETTLED_US, (int64_t)world->plan.chaos_ms * 1000));
 }
 
 void mistakes_end(struct world *world)
 {
     if (world->truth->volumes)
         volumes_end(world);
+    if (world->truth->files)
+        files_end(world);
+    correct_clocks(world);
 }
 
 void mistakes_ending(struct world *world, get_well_function *get_well)
 {
     if (world->truth->volumes)
         volumes_ending(world, get_well);
+    if (world->truth->files)
+        files_ending(world, get_well);
+    if (plan_has(&world->plan, WITH_CLONED_NODE))
+        clone_ending(world, get_well);
 }
 
 void mistakes_free(struct world *world)
 {
-    volumes_free(world);
+    mem_free(world->truth->volumes);
+    mem_free(world->truth->files);
 }
 
-/* The metadata has a volume of its own, so that the mistakes can strike every broker at once. */
 void mistakes_settings(const struct machine *machine, struct buf *out)
 {
+    /* The metadata has a volume of its own, so that a mistake can strike every broker at once. */
     if (plan_has(&machine->world->plan, WITH_WRONG_VOLUMES))
         buf_printf(out, "metadata.log.dir=/meta\n");
+    if (machine->world->truth->files)
+        files_settings(machine, out);
 }
 
 bool mistakes_explain_exit(const struct machine *machine)
@@ -138,6 +196,27 @@ void mistakes_watch(const struct machine *machine, const struct partition *parti
         world_fail(world, "X1", "%s: after a mistake %s leads with %lld of %lld acknowledged records",
                    history->name, machine->host, (long long)partition->log->end_offset,
                    (long long)history->end);
+}
+
+/* Records that are fetched again are compared later, and `cairn doctor` fails for all others. */
+void mistakes_check_set_aside(const struct machine *machine, const struct partition *partition,
+                              int64_t watermark)
+{
+    const struct asides *asides = &partition->replicas->asides;
+    if (partition->log->end_offset >= watermark || watermark <= partition->log->start_offset)
+        return;
+
+    for (size_t i = 0; i < asides->list.count; i++) {
+        const struct aside *aside = asides->list.items[i];
+        const struct aside_manifest *kept = &aside->manifest;
+        bool has_last = uuid_eq(kept->topic_id, partition->topic_id) && kept->first_offset < watermark &&
+                        kept->end_offset >= watermark;
+        if (has_last && kept->state != ASIDE_UNCOMMITTED && sim_disk_find(&machine->disk, aside->path))
+            return;
+    }
+    world_fail(machine->world, "X1", "%s-%d: %s erases the committed records from %lld to %lld",
+               partition->topic, partition->index, machine->host, (long long)partition->log->end_offset,
+               (long long)watermark);
 }
 
 static bool waits_for_directory(const struct meta_partition *state)

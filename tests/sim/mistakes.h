@@ -25,9 +25,14 @@ void mistakes_free(struct world *world);
 void mistakes_settings(const struct machine *machine, struct buf *out);
 /* Whether the node is right to refuse to run. */
 bool mistakes_explain_exit(const struct machine *machine);
+/* The latest time by which the node may delete: its own, unless its clock is wrong. */
+int64_t mistakes_wall_ms(const struct machine *machine);
 /* After each turn of a node, for each of its replicas. */
 void mistakes_watch(const struct machine *machine, const struct partition *partition,
                     const struct history *history);
+/* The same for a replica of unclean.h, which had this high watermark after the last turn. */
+void mistakes_check_set_aside(const struct machine *machine, const struct partition *partition,
+                              int64_t watermark);
 /* After all nodes were killed: asks for an unclean election until the partition has a new leader. */
 void mistakes_accept_loss(struct world *world, struct place place);
 
@@ -44,8 +49,14 @@ void mistakes_check_offline(struct world *world);
 void volumes_begin(struct world *world);
 void volumes_end(struct world *world);
 void volumes_ending(struct world *world, get_well_function *get_well);
-void volumes_free(struct world *world);
 bool volumes_are_wrong(const struct world *world);
 bool volumes_are_foreign(const struct machine *machine); /* It has another broker's volume. */
+
+void files_begin(struct world *world);
+void files_end(struct world *world);
+void files_ending(struct world *world, get_well_function *get_well);
+void files_settings(const struct machine *machine, struct buf *out);
+
+void clone_ending(struct world *world, get_well_function *get_well);
 
 #endif

@@ -40,7 +40,7 @@ static int64_t now_ns(struct env *env)
 
 static int64_t machine_wall_ms(const struct machine *machine)
 {
-    return world_wall_ms(machine->world) + machine->skew_ms;
+    return world_wall_ms(machine->world) + machine->skew_ms + machine->wrong_clock_ms;
 }
 
 static int64_t wall_ms(struct env *env)

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/mistakes.h"
 
 #include <stdlib.h>
 
@@ -250,7 +251,7 @@ void tier_expiry_watch(struct tier_expiry *expiry, const struct machine *machine
     seen->start = log->start_offset;
     seen->end = log->end_offset;
     seen->cuts = log->cuts;
-    seen->wall_ahead_ms = env_wall(&machine->process->env) - expiry->world->now_us / 1000;
+    seen->wall_ahead_ms = mistakes_wall_ms(machine) - expiry->world->now_us / 1000;
     raise_limits(expiry, machine);
 
     seen->leads = leads;

@@ -47,6 +47,7 @@ static void init_history(struct history *history)
 void truth_init(struct world *world)
 {
     world->truth = mem_zalloc(sizeof *world->truth);
+    world->truth->world = world;
     init_history(&world->truth->metadata);
     facts_init(world);
     quorum_truth_init(world);

@@ -126,6 +126,9 @@ struct truth {
     struct schemas *schemas;         /* See schemas.h. */
     struct balancer_truth *balancer; /* See balancer.h; NULL: the seed lacks the feature. */
     struct volumes *volumes;         /* See mistakes.h; NULL: the seed lacks the feature. */
+    struct files *files;             /* Likewise. */
+    struct timer wrong_clock;
+    struct world *world;
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -40,6 +40,7 @@ struct unclean_replica { /* As of its node's last iteration. */
     int32_t epoch;
     int64_t end;
     const struct branch *tip;
+    int64_t watermark;
 };
 
 struct unclean {

@@ -7,6 +7,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/commits.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/mistakes.h"
 #include "tests/sim/unclean.h"
 
 void unclean_begin(struct world *world)
@@ -401,7 +402,10 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
 
     uint32_t changes = log->cuts + log->swaps;
     bool has_only_grown = was->log == log && was->number == partition->number && was->changes == changes;
+    if (was->log == log && was->number == partition->number)
+        mistakes_check_set_aside(machine, partition, was->watermark);
     was->epoch = partition->state.leader_epoch;
+    was->watermark = partition->isr.high_watermark;
     if (has_only_grown && was->end == log->end_offset)
         return;
 
@@ -409,8 +413,8 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
         check_log(machine, log, was->end, was->tip);
     else
         check_log(machine, log, log->start_offset, NULL);
-    *was = (struct unclean_replica){log,        partition->number, changes,
-                                    was->epoch, log->end_offset,   tip_of(machine, log)};
+    *was = (struct unclean_replica){
+        log, partition->number, changes, was->epoch, log->end_offset, tip_of(machine, log), was->watermark};
     world_say(world, "%s has u0-0 from %lld to %lld of epoch %d", machine->host, (long long)log->start_offset,
               (long long)was->end, was->tip ? was->tip->batch.epoch : -1);
 }

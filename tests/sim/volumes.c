@@ -222,6 +222,13 @@ static struct machine *find_struck(struct world *world)
     return NULL;
 }
 
+/* The volume that stood in for its own takes along what it has got. */
+static bool may_undo(const struct machine *machine)
+{
+    return victim_of(machine)->is_harmless ? faults_may_kill(machine->world)
+                                           : faults_may_lose_records(machine->world);
+}
+
 static void on_timer(struct timer *timer)
 {
     struct world *world = container_of(timer, struct volumes, timer)->world;
@@ -229,8 +236,7 @@ static void on_timer(struct timer *timer)
     timer_set(&world->events, timer,
               world->now_us + world_between(world, 1, world_draw(world, 2) ? PAUSE_US : STEP_US));
 
-    if (machine && victim_of(machine)->is_harmless ? faults_may_kill(world)
-                                                   : machine && faults_may_lose_records(world)) {
+    if (machine && may_undo(machine)) {
         process_kill(machine);
         undo(machine);
     } else if (!machine && world_draw(world, 3) == 0) {
@@ -263,12 +269,6 @@ void volumes_end(struct world *world)
     } else if (machine) {
         forget(machine);
     }
-}
-
-void volumes_free(struct world *world)
-{
-    mem_free(world->truth->volumes);
-    world->truth->volumes = NULL;
 }
 
 /* ---- on the calm cluster ---- */

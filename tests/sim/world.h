@@ -106,6 +106,7 @@ struct machine {
     int told;                                /* How often its log speaks of that. */
     int64_t born_us;                         /* Its monotonic clock began then. */
     int64_t skew_ms;                         /* Of its wall clock. */
+    int64_t wrong_clock_ms;                  /* Added to that by a mistake, which excuses no deletion. */
     int64_t paused_until_us;
     int64_t late_us; /* When somebody last read what it had sent on a connection that is gone. */
     int64_t slow_us; /* Added to each job: a busy disk. */

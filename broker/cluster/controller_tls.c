@@ -1,0 +1,84 @@
+/* controller_tls.c - see controller_tls.h. */
+#include "broker/cluster/controller_tls.h"
+
+#include "broker/cluster/config_reports.h"
+#include "broker/cluster/replay.h"
+#include "broker/metadata/client_auth.h"
+
+enum { READ_BYTES = 1024 * 1024 };
+
+static bool find_gap(const struct cluster_view *view, const struct image *image, struct buf *why)
+{
+    struct arena arena = {0};
+    const struct rule_nodes nodes = rule_nodes_of(image, &arena);
+    const char *report = config_reports_client_auth(view, true, &arena);
+    struct client_auth_gap gap = client_auth_find_gap(image, &nodes, view->runtime->id, report, true);
+
+    if (gap.requiring_id >= 0)
+        buf_printf(why,
+                   "the controller listener %.*s has no " CLIENT_AUTH_CONFIG ", and node %d was started with "
+                   "`required`, so it would let anybody in. Set " CLIENT_AUTH_CONFIG
+                   " to required, or to none",
+                   STR_ARG(gap.listener), gap.requiring_id);
+    arena_free(&arena);
+    return gap.requiring_id >= 0;
+}
+
+static bool has_unset_listener(const struct cluster_view *view)
+{
+    struct arena arena = {0};
+    const char *report = config_reports_client_auth(view, true, &arena);
+    bool has_one = report && (strstr(report, "=,") || text_ends_with(report, "="));
+
+    arena_free(&arena);
+    return has_one;
+}
+
+static void apply(void *image, const struct meta_record *record)
+{
+    image_apply(image, record);
+}
+
+/* An error only ends the reading: the replay of the log reports it. */
+static void replay_log(struct image *image, struct plog *log)
+{
+    struct buf bytes = {0};
+    enum err err = OK;
+
+    for (int64_t before = -1; !err && image->next_offset > before && image->next_offset < log->end_offset;) {
+        struct plog_want want = {image->next_offset, log->end_offset, READ_BYTES, .whole_batch = true};
+        struct record_batch batch;
+        before = image->next_offset;
+        bytes.size = 0;
+        err = plog_read_into(log, &want, &bytes);
+
+        for (size_t at = 0; !err && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
+             at += (size_t)batch.size)
+            err = batch_crc_ok(&batch) ? quorum_replay(image, &batch, apply, image) : ERR_CORRUPT;
+    }
+    buf_free(&bytes);
+}
+
+enum err controller_tls_check_log(const struct cluster_view *view, struct plog *log, struct buf *why)
+{
+    if (!has_unset_listener(view))
+        return OK;
+
+    struct image *image = image_clone(view->image);
+    replay_log(image, log);
+    bool has_gap = find_gap(view, image, why);
+    image_free(image);
+    return has_gap ? ERR_INVALID : OK;
+}
+
+void controller_tls_check_image(const struct cluster_view *view)
+{
+    struct buf why = {0};
+    if (!has_unset_listener(view) || !find_gap(view, view->image, &why))
+        return;
+
+    log_event(&view->runtime->logger, LOG_ERROR, "broker", "shutting down because of this node's config",
+              "reason=\"%.*s\"", (int)why.size, (char *)why.data);
+    view->runtime->failed = true;
+    buf_free(&why);
+}

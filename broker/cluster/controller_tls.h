@@ -1,0 +1,20 @@
+/*
+ * controller_tls.h - a controller whose listener has lost its ssl.client.auth does not run.
+ *
+ * A broker with that mistake is not admitted, and opens no listener (metadata/client_auth.h). A controller
+ * has to listen before any quorum can judge it, so it judges itself: at startup by its own metadata log, and
+ * again when it has the current metadata.
+ */
+#ifndef BROKER_CLUSTER_CONTROLLER_TLS_H
+#define BROKER_CLUSTER_CONTROLLER_TLS_H
+
+#include "broker/cluster/view.h"
+#include "storage/plog.h"
+
+/* When the image has the snapshot and `log` has what follows it. ERR_INVALID: `why` says what to change. */
+NODISCARD enum err controller_tls_check_log(const struct cluster_view *view, struct plog *log,
+                                            struct buf *why);
+/* Makes the node fail. */
+void controller_tls_check_image(const struct cluster_view *view);
+
+#endif
