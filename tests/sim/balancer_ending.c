@@ -67,6 +67,15 @@ static void end_holds(struct balancer_truth *truth)
             balancer_admin_ask(truth, request_for(BALANCER_END_MAINTENANCE, id));
 }
 
+/* A removed broker that starts again stays empty until its removal is cancelled. */
+static void await_registrations(struct world *world)
+{
+    int64_t until_us = world->now_us + BALANCER_PATIENCE_US;
+    for (int id = world->plan.nodes - world->plan.brokers + 1; id <= world->plan.nodes; id++)
+        while (!image_broker_alive(brokers_image(world), id) && world->now_us < until_us)
+            run_for(world, BALANCER_STEP_US);
+}
+
 static void restore(const struct task *task)
 {
     struct balancer_truth *truth = task->truth;
@@ -75,6 +84,7 @@ static void restore(const struct task *task)
 
     balancer_disks_enlarge(truth);
     balancer_faults_mend(truth);
+    await_registrations(world);
     for (int id = 1; id <= world->plan.nodes; id++)
         if (image_broker(image, id) && image_broker(image, id)->removing)
             balancer_admin_ask(truth, request_for(BALANCER_CANCEL_REMOVAL, id));

@@ -203,7 +203,7 @@ void mistakes_check_set_aside(const struct machine *machine, const struct partit
                               int64_t watermark)
 {
     const struct asides *asides = &partition->replicas->asides;
-    if (partition->log->end_offset >= watermark || watermark <= partition->log->start_offset)
+    if (partition->log->end_offset >= watermark)
         return;
 
     for (size_t i = 0; i < asides->list.count; i++) {

@@ -402,7 +402,9 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
 
     uint32_t changes = log->cuts + log->swaps;
     bool has_only_grown = was->log == log && was->number == partition->number && was->changes == changes;
-    if (was->log == log && was->number == partition->number)
+    if (log->start_offset > unclean->highest_start)
+        unclean->highest_start = log->start_offset;
+    if (was->log == log && was->number == partition->number && was->watermark > unclean->highest_start)
         mistakes_check_set_aside(machine, partition, was->watermark);
     was->epoch = partition->state.leader_epoch;
     was->watermark = partition->isr.high_watermark;
