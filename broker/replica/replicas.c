@@ -138,6 +138,8 @@ static void take_state(struct partition *partition, const struct meta_partition 
     const struct meta_partition before = partition->state;
     bool moved_in = partition->moves_in;
     partition->state = *state;
+    if (!known)
+        partition->retry_ms = 0; /* An ISR change may have been refused for lack of this state. */
     bool renewed = assignment_take_state(partition);
     moving_take_state(partition);
     mirrored_take_phase(partition);
