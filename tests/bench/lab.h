@@ -49,6 +49,7 @@ static inline struct disk *lab_disk(int node)
 int64_t lab_most_reads(int node);
 /* Timers fire before sockets are looked at: one that is set then has to wait until the turn is over. */
 extern bool lab_punctual;
+extern bool lab_is_in_job;           /* The code that is running would run on a worker thread. */
 void lab_hang(int node, bool hangs); /* It does nothing, and hears later what was said to it. */
 
 /* ---- for those who do not behave: tests/fuzz/node.c ---- */

@@ -51,13 +51,17 @@ int lab_current_loop(struct env *env)
     return loop_of(env)->place->current_loop;
 }
 
+bool lab_is_in_job;
+
 bool lab_run_jobs(struct lab_loop *loop)
 {
     struct job *jobs = loop->jobs, *messages = loop->messages, *next;
     loop->jobs = loop->messages = NULL;
     for (struct job *job = jobs; job; job = next) {
         next = job->next;
+        lab_is_in_job = true;
         job->work(job);
+        lab_is_in_job = false;
         job->done(job);
     }
     for (struct job *job = messages; job; job = next) {

@@ -347,7 +347,7 @@ static int syncs;
 
 static enum err count_sync(struct disk *disk, const char *path)
 {
-    syncs++;
+    syncs += !lab_is_in_job;
     return sync_dir(disk, path);
 }
 
@@ -416,6 +416,9 @@ Test(replica, a_clock_that_is_far_ahead_from_the_start_deletes_nothing)
     lab_wait_ms(5000);
     cr_expect_eq(offset_of(3, -2), 0, "by that clock they are a year old");
     lab_turn_clock(3, 13 * hour_ms);
+    lab_wait_ms(5000);
+    cr_expect_eq(offset_of(3, -2), 0, "one clock of three is no proof");
+    lab_turn_clock(1, 13 * hour_ms);
     lab_wait_ms(5000);
     cr_expect_eq(offset_of(3, -2), 3, "time does pass");
     lab_end();

@@ -33,6 +33,7 @@ static void begin(void)
     group_world.on_reply = take_answer;
     node = mem_zalloc(sizeof *node);
     node->runtime.env = &group_world.env;
+    node->coordinators.replicas = group_world.shard.coordinators->replicas;
     node->server.owner = &common;
     common = (struct api_common){.runtime = &node->runtime,
                                  .view = &node->view,
