@@ -149,16 +149,19 @@ static bool was_replaced(const struct claimant *claimant)
     for (int32_t i = 0; i < claimant->broker->directory_count; i++)
         if (uuid_eq(claimant->broker->directories[i], claimant->caller->log_dir_id))
             return false;
-    return true;
+    return claimant->broker->directory_count > 0;
 }
 
-/* The id's owner may be restarting, or may not have found a new leader yet. */
+/*
+ * The id's owner may be restarting, or may not have found a new leader yet. A voter never waits as long as a
+ * leader lasts without a majority, or each new leader would let it wait again.
+ */
 static int64_t delay_ms_of(const struct quorum *quorum, const struct claimant *claimant, int64_t now_ms)
 {
     int64_t search_ms = quorum->raft.config.fetch_ms / 2;
     if (claimant->is_registered || !claimant->has_moved)
         return 0;
-    if (was_replaced(claimant))
+    if (was_replaced(claimant) && !claimant->is_voter)
         return session_ms(quorum);
 
     return !claimant->broker->fenced && now_ms - quorum->holders->epoch_ms < search_ms ? search_ms : 0;
