@@ -357,7 +357,7 @@ static bool is_log_long(const struct quorum *quorum)
     int64_t size = plog_size(quorum->log);
     return size >= quorum->snapshot_bytes ||
            (size >= TIERED_BYTES_MIN && size >= SNAPSHOTS_IN_LOG * quorum->made_bytes &&
-            image_feature(quorum->view->image, CAIRN_FEATURE) >= CAIRN_TIERS &&
+            image_tier_generations(quorum->view->image).count &&
             !config_given(quorum->runtime->config, "metadata.log.max.record.bytes.between.snapshots"));
 }
 
