@@ -88,8 +88,22 @@ static void note_rules(struct node *node, const struct meta_record *record, bool
         node->settings_due = true;
 }
 
+/* It replaces a value that only the control loop reads, and comes regularly under load. */
+static bool is_next_stamp(const struct image *image, const struct meta_record *record)
+{
+    if (record->type != META_CONFIG || record->config.type != RESOURCE_DIRECTORIES)
+        return false;
+    return record->config.value.size >= 0 &&
+           image_config_set(image, RESOURCE_DIRECTORIES, record->config.name);
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
+    if (is_next_stamp(node->view.image, record)) {
+        image_apply(node->view.image, record);
+        return;
+    }
+
     loops_pause_all(&node->loops);
     bool concerns_rules = record->type == META_FEATURE ||
                           (record->type == META_CONFIG && (record->config.type == RESOURCE_NODE_CONFIGS ||
@@ -117,6 +131,8 @@ void node_apply(struct node *node, const struct meta_record *record)
         (record->type == META_BROKER && record->broker.id == node->runtime.id) ||
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(&node->registration);
+    if (record->type == META_FEATURE)
+        node->quorum.clocks.review_ms = 0;
     note_keys(node, record);
     if (concerns_rules)
         note_rules(node, record, had_report);

@@ -178,7 +178,8 @@ static void review(struct quorum *quorum, struct clock_reading own)
     cluster_time_take(time_of(quorum), range);
     if (quorum->raft.voters.count == 1 && quorum->controller && quorum_still_leads(quorum))
         review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
-    if (time_of(quorum)->source == TIME_OWN && quorum->controller && image_checks_nodes(quorum->view->image))
+    if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
+        image_checks_nodes(quorum->controller->image))
         review_as_only_node(quorum, own);
     list_clocks_off(quorum);
 }
@@ -263,20 +264,17 @@ bool clocks_own_may_be_ahead(const struct quorum *quorum)
 void clocks_settle(struct quorum *quorum)
 {
     enum time_source source = find_source(quorum);
-    if (source != time_of(quorum)->source) {
-        time_of(quorum)->source = source;
-        quorum->clocks.review_ms = 0;
-        if (quorum->runtime->published)
-            replicas_review_wall(quorum->replicas);
-    }
-
-    if (env_now(quorum->runtime->env) < quorum->clocks.review_ms)
+    bool has_changed = source != time_of(quorum)->source;
+    time_of(quorum)->source = source;
+    if (!has_changed && env_now(quorum->runtime->env) < quorum->clocks.review_ms)
         return;
 
     struct clock_reading own = read_clocks(quorum);
     quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
     if (quorum->raft.role == RAFT_LEADER)
         review(quorum, own);
+    if (has_changed && quorum->runtime->published)
+        replicas_review_wall(quorum->replicas);
     log_own_clock(quorum, own);
 }
 

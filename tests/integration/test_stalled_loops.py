@@ -89,6 +89,7 @@ def test_routine_work_pauses_no_loop(begin):
     cluster.create("t", partitions=LOOPS)
     cluster.create("brief", segment_bytes=2000, retention_bytes=1)
     cluster.create("table", cleanup_policy="compact")
+    wait_for(lambda: metric(node, "kafka_server_assignmentsmanager_queuedreplicatodirassignments") == 0, "the directories to be recorded")
     pauses, seconds = by_loop(node, "cairn_loop_pauses_total"), by_loop(node, "cairn_loop_pause_seconds_total")
     assert pauses["1"] > 0 and seconds["1"] > 0, "creating a topic takes a pause"
 

@@ -182,8 +182,10 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     const struct replicas *replicas = admin->replicas;
     int64_t leads = 0, under = 0, under_min = 0, at_min = 0, offline = 0, dirs = 0, full = 0;
     int64_t rotten = (int64_t)admin->quorum->scrubber.damaged;
+    int64_t unreported = 0;
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         offline += !partition->log;
+        unreported += assignment_report_of(partition) != ASSIGN_NOTHING;
         rotten += partition->log ? partition_figures(partition).corrupt_ranges : 0;
         if (partition->role != PARTITION_LEADER)
             continue;
@@ -206,6 +208,8 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
          "Partitions that this broker leads whose ISR size equals min.insync.replicas", at_min);
     TELL("offlinereplicacount", "Offline replicas on this broker", offline);
 #undef TELL
+    metric_gauge(out, "kafka_server_assignmentsmanager_queuedreplicatodirassignments",
+                 "Replicas on this broker whose log directory the metadata has yet to record", unreported);
     metric_counter(out, "kafka_server_replicamanager_isrshrinks_total",
                    "ISR shrinks of partitions that this broker leads", admin->events.isr_shrinks);
     metric_counter(out, "kafka_server_replicamanager_isrexpands_total",
