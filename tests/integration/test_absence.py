@@ -74,9 +74,10 @@ def test_a_producer_that_was_forgotten_goes_on_with_a_new_replica(clusters):
     for key in "kept", "replaced":
         sleeper.write("old", key=key, timestamp=1700000000000)
         sleeper.finish()
-    cluster.cairn("config", "set", "producer.id.expiration.ms=1", "--broker", 1)
+    cluster.cairn("config", "set", "producer.id.expiration.ms=1", "--all-brokers")
     producers = "kafka-transactions", "describe-producers", "--topic", "t", "--partition", 0
     wait_for(lambda: len(cluster.cairn(*producers).splitlines()) == 1, "it to be forgotten")
+    cluster.cairn("config", "unset", "producer.id.expiration.ms", "--all-brokers")
     write(cluster, "replaced", "new")
     compact(cluster, 1)
     cluster.move("t", 2)
