@@ -8,7 +8,8 @@ static const struct cause {
     bool is_temporary;
 } causes[STALL_CAUSES] = {
     [STALL_NO_SPARE_BROKER] =
-        {"no_spare_broker", "every other broker has a replica already, is cordoned or is down",
+        {"no_spare_broker",
+         "every other broker has a replica already, is cordoned or is down, or its config differs",
          "Add or start a broker, or lower the replication factor with `cairn topic set-replication`.", false},
     [STALL_NO_DISK_SPACE] = {"no_disk_space", "no other broker has room below balancer.disk.max.load",
                              "Add a broker or disk space, or shorten retention.", false},

@@ -131,7 +131,7 @@ int cli_quorum_add(const struct args *args)
     if (uuid_is_zero(request->voter_directory_id)) {
         fprintf(stderr,
                 "cairn: cannot add %s: controller %d is not an observer of the metadata quorum. Start it "
-                "first, and check with `cairn quorum describe`\n",
+                "first, unless it is a voter already; check with `cairn quorum describe`\n",
                 who, place.id);
         exit(1);
     }

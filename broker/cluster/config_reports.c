@@ -1,6 +1,7 @@
 /* config_reports.c - see config_reports.h. */
 #include "broker/cluster/config_reports.h"
 
+#include "broker/cluster/login_report.h"
 #include "broker/metadata/client_auth.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/levels.h"
@@ -19,31 +20,6 @@ static const char *own_roles(const struct cluster_view *view)
     return rules_roles_text(view->runtime->roles.broker, view->runtime->roles.controller);
 }
 
-/* A SASL_SSL listener does not inherit the general config (KIP-684). */
-const char *config_reports_client_auth(const struct cluster_view *view, bool only_controller,
-                                       struct arena *arena)
-{
-    const struct config *config = view->runtime->config;
-    const char *list = NULL;
-    for (int i = 0; i < view->listeners.count; i++) {
-        const struct listener *listener = &view->listeners.list[i];
-        bool has_tls = listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL;
-        if (!has_tls || listener->removed || (only_controller && !listener->controller) ||
-            !listener_is_listed(config_text(config, "listeners"), listener->name))
-            continue;
-
-        char own[OPTION_NAME_MAX];
-        listener_option_name(listener->name, CLIENT_AUTH_CONFIG, own);
-        const char *value = config_given(config, own);
-        if (!value && listener->security == SECURITY_SSL)
-            value = config_given(config, CLIENT_AUTH_CONFIG);
-        list = arena_printf(arena, "%s%s%s=%s", list ? list : "", list ? "," : "", listener->name,
-                            value ? value : "")
-                   .data;
-    }
-    return list;
-}
-
 bool config_reports_is_due(const struct cluster_view *view)
 {
     const struct runtime *runtime = view->runtime;
@@ -51,9 +27,9 @@ bool config_reports_is_due(const struct cluster_view *view)
         return false;
 
     struct arena arena = {0};
-    bool is_current = node_report_is_current(view->image, runtime->id, own_roles(view), runtime->config) &&
-                      str_is(str_of(client_auth_reported(view->image, runtime->id)),
-                             config_reports_client_auth(view, false, &arena));
+    bool is_current =
+        node_report_is_current(view->image, runtime->id, own_roles(view), runtime->config) &&
+        str_is(str_of(client_auth_reported(view->image, runtime->id)), login_report(view, false, &arena));
     arena_free(&arena);
     return !is_current;
 }
@@ -70,7 +46,7 @@ static struct entries list_entries(const struct cluster_view *view, struct arena
         entries.items[entries.count++].value = str_of(value);
     }
 
-    const char *client_auth = config_reports_client_auth(view, false, arena);
+    const char *client_auth = login_report(view, false, arena);
     if (client_auth) {
         entries.items[entries.count].name = STR(CLIENT_AUTH_CONFIG);
         entries.items[entries.count++].value = str_of(client_auth);

@@ -8,10 +8,6 @@
 /* Whether the metadata should have this node's configs, and has none or others. */
 bool config_reports_is_due(const struct cluster_view *view);
 
-/* Of the listeners in the file, as metadata/client_auth.h describes it. NULL: none has TLS. */
-const char *config_reports_client_auth(const struct cluster_view *view, bool only_controller,
-                                       struct arena *arena);
-
 void config_reports_put_broker(const struct cluster_view *view, struct arena *arena,
                                struct broker_registration_request *request);
 void config_reports_put_controller(const struct cluster_view *view, struct arena *arena,

@@ -1,7 +1,7 @@
 /* controller_tls.c - see controller_tls.h. */
 #include "broker/cluster/controller_tls.h"
 
-#include "broker/cluster/config_reports.h"
+#include "broker/cluster/login_report.h"
 #include "broker/cluster/replay.h"
 #include "broker/metadata/client_auth.h"
 
@@ -11,15 +11,14 @@ static bool find_gap(const struct cluster_view *view, const struct image *image,
 {
     struct arena arena = {0};
     const struct rule_nodes nodes = rule_nodes_of(image, &arena);
-    const char *report = config_reports_client_auth(view, true, &arena);
+    const char *report = login_report(view, true, &arena);
     struct client_auth_gap gap = client_auth_find_gap(image, &nodes, view->runtime->id, report, true);
 
     if (gap.requiring_id >= 0)
         buf_printf(why,
-                   "the controller listener %.*s has no " CLIENT_AUTH_CONFIG ", and node %d was started with "
-                   "`required`, so it would let anybody in. Set " CLIENT_AUTH_CONFIG
-                   " to required, or to none",
-                   STR_ARG(gap.listener), gap.requiring_id);
+                   "the listener %.*s has no %.*s, and node %d was started with it, so it would let more "
+                   "clients in. Add the line, or state its default if that is intended",
+                   STR_ARG(gap.listener), STR_ARG(gap.config), gap.requiring_id);
     arena_free(&arena);
     return gap.requiring_id >= 0;
 }
@@ -27,7 +26,7 @@ static bool find_gap(const struct cluster_view *view, const struct image *image,
 static bool has_unset_listener(const struct cluster_view *view)
 {
     struct arena arena = {0};
-    const char *report = config_reports_client_auth(view, true, &arena);
+    const char *report = login_report(view, true, &arena);
     bool has_one = report && (strstr(report, "=,") || text_ends_with(report, "="));
 
     arena_free(&arena);

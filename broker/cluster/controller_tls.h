@@ -1,9 +1,9 @@
 /*
- * controller_tls.h - a controller whose listener has lost its ssl.client.auth does not run.
+ * controller_tls.h - a node whose controller or HTTP listener has lost a login config does not run.
  *
- * A broker with that mistake is not admitted, and opens no listener (metadata/client_auth.h). A controller
- * has to listen before any quorum can judge it, so it judges itself: at startup by its own metadata log, and
- * again when it has the current metadata.
+ * A broker with that mistake is not admitted, and opens no Kafka listener (metadata/client_auth.h). These
+ * listeners open before any quorum can check the node, so it checks itself: at startup by its own metadata
+ * log, and again when it has the current metadata.
  */
 #ifndef BROKER_CLUSTER_CONTROLLER_TLS_H
 #define BROKER_CLUSTER_CONTROLLER_TLS_H

@@ -8,7 +8,7 @@
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
 
-enum { REVIEW_MS = 1000, CLIENT_AUTH_MAX = 4096 };
+enum { REVIEW_MS = 1000 };
 
 /* One pass over the rules. */
 struct review {
@@ -87,7 +87,7 @@ static bool has_other_broker(const struct review *review, int32_t id)
 
 /*
  * A line that leaves the last of several brokers has left them all, which is a rolling change. If other
- * brokers still have the line, derive_kept() stores it again.
+ * brokers still have the line, derive_kept() stores it again. A broker that leaves changes no file.
  */
 static void store_report(struct review *review, const struct report *report)
 {
@@ -96,7 +96,8 @@ static void store_report(struct review *review, const struct report *report)
         bool has_changed =
             store(review, RESOURCE_NODE_CONFIGS, id_as_text(report->id).text, rule->name, report->values[i]);
 
-        if (has_changed && !report->values[i] && report->is_broker && has_other_broker(review, report->id))
+        bool has_lost_line = has_changed && !report->values[i] && report->roles;
+        if (has_lost_line && report->is_broker && has_other_broker(review, report->id))
             store_rule(review, RULES_KEPT, rule, NULL);
     }
     store(review, RESOURCE_NODE_CONFIGS, id_as_text(report->id).text, CLIENT_AUTH_CONFIG,
@@ -332,9 +333,10 @@ static void derive_differences(struct review *review, const char *const *before)
     for (size_t i = 0; i < review->nodes.count; i++) {
         int32_t id = review->nodes.items[i].id;
         const char *client_auth = client_auth_reported(review->image, id);
-        if (review->nodes.items[i].is_broker &&
-            client_auth_find_gap(review->image, &review->nodes, id, client_auth, false).requiring_id >= 0)
-            marks[i] = CLIENT_AUTH_CONFIG;
+        struct client_auth_gap gap =
+            client_auth_find_gap(review->image, &review->nodes, id, client_auth, false);
+        if (review->nodes.items[i].is_broker && gap.requiring_id >= 0)
+            marks[i] = arena_str(&review->arena, gap.config).data;
 
         if (marks[i] && !broker_differs_in(review->image, id))
             log_event(review->controller->logger, LOG_INFO, "controller",
@@ -406,7 +408,7 @@ static void take_report(struct controller *controller, const struct report *repo
 
 static void take_value(struct report *report, struct str name, struct str value, struct arena *arena)
 {
-    if (str_is(name, CLIENT_AUTH_CONFIG) && value.size > 0 && value.size <= CLIENT_AUTH_MAX &&
+    if (str_is(name, CLIENT_AUTH_CONFIG) && value.size > 0 && value.size <= RULE_VALUE_MAX &&
         !str_has_nul(value))
         report->client_auth = arena_str(arena, value).data;
 

@@ -95,6 +95,24 @@ static uint16_t recognize(struct controller *controller, const struct broker_reg
     return give_number(controller, broker_id, id);
 }
 
+/* After months a stamp can count into the next epoch, which no later registration has. */
+bool directories_are_newer(const struct controller *controller,
+                           const struct broker_registration_request *request)
+{
+    const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
+    for (int32_t i = 0; broker && i < request->directory_stamps.count; i++) {
+        const struct broker_registration_request_directory_stamp *shown = &request->directory_stamps.items[i];
+        struct known_directory known =
+            image_directory(controller->image, broker->id, (uint16_t)shown->number);
+        int64_t epoch = shown->stamp >> STAMP_EPOCH_SHIFT;
+
+        if (known.stamp && uuid_eq(known.id, shown->id) && epoch > broker->epoch &&
+            epoch - 1 > known.stamp >> STAMP_EPOCH_SHIFT)
+            return true;
+    }
+    return false;
+}
+
 struct directory_change directories_number(struct controller *controller,
                                            const struct broker_registration_request *request)
 {

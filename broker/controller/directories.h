@@ -20,6 +20,9 @@ struct directory_change {                     /* What a registration changes. */
 
 /* The level has been raised: numbers the directories of the registered brokers. */
 void directories_begin(struct controller *controller);
+/* Whether one was stamped under a registration that the metadata lacks. Then the metadata has gone back. */
+bool directories_are_newer(const struct controller *controller,
+                           const struct broker_registration_request *request);
 /* Before the registration's record, and after the former process is fenced. */
 struct directory_change directories_number(struct controller *controller,
                                            const struct broker_registration_request *request);

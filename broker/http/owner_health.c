@@ -3,6 +3,7 @@
 
 #include "broker/controller/owners.h"
 #include "broker/http/node_health.h"
+#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/formation_marker.h"
 #include "common/printable.h"
 
@@ -26,9 +27,11 @@ static void describe_refused(const struct admin *admin, struct arena *arena,
             STR("It may be a replaced machine, a clone, or a node with a copied config. It stays refused, "
                 "also "
                 "while the node that has the id is down."),
-            arena_printf(arena,
-                         "disable its service or give it its own node.id; then: cairn broker release %d",
-                         process.node_id));
+            arena_printf(
+                arena,
+                "keep the machine that has the newer records. Disable the other one, or give it its own "
+                "node.id; then: cairn broker release %d",
+                process.node_id));
         buf_free(&address);
     }
 }
@@ -52,9 +55,26 @@ static void describe_replaced(const struct admin *admin, struct arena *arena,
                     id));
 }
 
+static void describe_rollback(const struct admin *admin, struct arena *arena,
+                              struct describe_node_response *response)
+{
+    int32_t id = committed_batch_refused_id(admin->quorum);
+    if (id >= 0)
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "node %d has committed metadata that the quorum lacks, and has shut down",
+                         id),
+            STR("A controller's volume was rolled back. Newer topics, configs and ACLs are not in force."),
+            arena_printf(arena,
+                         "keep the directories of node %d, and see \"A controller was rolled back\" in "
+                         "docs/operations.md",
+                         id));
+}
+
 void owner_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
+    describe_rollback(admin, arena, response);
     describe_refused(admin, arena, response);
     describe_replaced(admin, arena, response);
 

@@ -136,7 +136,19 @@ static void report_client_auth(const struct rule_survey *survey, int32_t id)
 {
     struct client_auth_gap gap = client_auth_find_gap(survey->image, &survey->nodes, id,
                                                       client_auth_reported(survey->image, id), false);
-    if (gap.requiring_id >= 0)
+    if (gap.requiring_id < 0)
+        return;
+
+    if (!str_is(gap.config, CLIENT_AUTH_CONFIG))
+        add(survey,
+            TEXT("%.*s differs between nodes: listener %.*s has one value on node %d, and another on node %d",
+                 STR_ARG(gap.config), STR_ARG(gap.listener), gap.requiring_id, id),
+            STR("A client's login or principal depends on the node. The balancer gives nothing to such a "
+                "broker."),
+            TEXT("give %.*s the same value on all nodes and restart the changed ones, or finish the rolling "
+                 "change",
+                 STR_ARG(gap.config)));
+    else
         add(survey,
             TEXT(CLIENT_AUTH_CONFIG " differs between nodes: listener %.*s requires a client certificate on "
                                     "node %d, and not on node %d",

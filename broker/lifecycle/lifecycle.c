@@ -74,10 +74,13 @@ static const char *describe_rejection(int16_t error)
         return "the controller rejected the broker registration: its directories were not restored, and lack "
                "a partition's last replica or have logs from before the restore. Stop it, move their "
                "content away, and run `cairn restore`";
+    if (error == KE_OFFSET_OUT_OF_RANGE)
+        return "the controller rejected the broker registration: a log directory is newer than the metadata. "
+               "See \"A controller was rolled back\" in docs/operations.md";
     if (error == KE_INVALID_CONFIG)
         return "the controller rejected the broker registration: a TLS listener has no ssl.client.auth, "
-               "though it requires client certificates elsewhere in the cluster, or did so here. Set it to "
-               "required, or to none if that is intended, and restart";
+               "or a listener lacks another login config that it has elsewhere in the cluster, or had here. "
+               "Add the line, or state its default if that is intended, and restart (docs/cluster-rules.md)";
     return "the controller rejected the broker registration";
 }
 

@@ -23,13 +23,41 @@ static bool next_listener(const char **at, struct str *listener, struct str *val
     return false;
 }
 
-static bool requires_certificate(const char *report, struct str wanted)
+/* The value of this item if it restricts logins, and else an empty one. */
+static struct str strict_value(const char *report, struct str wanted)
 {
-    struct str listener, value;
-    while (next_listener(&report, &listener, &value))
-        if (str_eq(listener, wanted) && str_is_any_case(value, "required"))
-            return true;
-    return false;
+    struct str item, value;
+    while (next_listener(&report, &item, &value)) {
+        bool is_strict = str_is_any_case(value, "required") || (value.size > 0 && value.data[0] == '#');
+        if (is_strict && str_eq(item, wanted))
+            return value;
+    }
+    return STR("");
+}
+
+static bool is_http(struct str item)
+{
+    return item.size > 0 && item.data[0] == HTTP_LISTENER_MARK[0];
+}
+
+static struct client_auth_gap describe_gap(struct str item, int32_t requiring_id)
+{
+    if (is_http(item))
+        item = (struct str){item.data + 1, item.size - 1};
+
+    const char *slash = memchr(item.data, '/', (size_t)item.size);
+    if (!slash)
+        return (struct client_auth_gap){item, STR(CLIENT_AUTH_CONFIG), requiring_id};
+
+    int32_t size = (int32_t)(slash - item.data);
+    return (struct client_auth_gap){{item.data, size}, {slash + 1, item.size - size - 1}, requiring_id};
+}
+
+static bool falls_short(struct str value, struct str strict)
+{
+    if (str_empty(strict) || str_eq(value, strict))
+        return false;
+    return !str_is_any_case(value, "required");
 }
 
 struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
@@ -39,16 +67,19 @@ struct client_auth_gap client_auth_find_gap(const struct image *image, const str
     const struct config_set *own = image_config_set(image, RESOURCE_BROKER, str_of(id_as_text(id).text));
     const char *dynamic = own ? listener_marked_value(&own->values, CLIENT_AUTH_CONFIG) : NULL;
 
-    struct str listener, value;
-    while (next_listener(&report, &listener, &value)) {
-        if (str_empty(value) && dynamic)
+    struct str item, value;
+    while (next_listener(&report, &item, &value)) {
+        if (str_empty(value) && dynamic && str_is(describe_gap(item, id).config, CLIENT_AUTH_CONFIG))
             value = str_of(dynamic);
-        if (only_unset ? !str_empty(value) : str_is_any_case(value, "required"))
+        if (only_unset && !str_empty(value))
             continue;
 
-        for (size_t i = 0; i < nodes->count; i++)
-            if (requires_certificate(client_auth_reported(image, nodes->items[i].id), listener))
-                return (struct client_auth_gap){listener, nodes->items[i].id};
+        for (size_t i = 0; i < nodes->count; i++) {
+            int32_t other = nodes->items[i].id;
+            if ((other == id || !is_http(item)) &&
+                falls_short(value, strict_value(client_auth_reported(image, other), item)))
+                return describe_gap(item, other);
+        }
     }
     return (struct client_auth_gap){.requiring_id = -1};
 }

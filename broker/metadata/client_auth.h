@@ -1,12 +1,16 @@
 /*
- * client_auth.h - which listeners of which nodes require client certificates.
+ * client_auth.h - the configs that decide who logs in on each listener of each node, and as whom.
  *
  * A node reports ssl.client.auth beside the configs of rules.h, as "LISTENER=VALUE,..." for its TLS
- * listeners. The value is empty where its file has none. Listeners are compared by name.
+ * listeners. The value is empty where its file has none. Another config is an item "LISTENER/CONFIG=VALUE",
+ * whose value is also empty without a line, "default" if the line states that, and else "#" and a checksum.
  *
- * A node has set up TLS before it has the metadata, so it cannot take this config from the cluster. Instead,
- * the controller rejects a broker that lacks the line. One that states another value is admitted, so that a
- * rolling change works.
+ * Kafka listeners are compared by name. Nodes may well differ in their HTTP listeners, whose names begin with
+ * HTTP_LISTENER_MARK, so those are compared only with the same node's last report.
+ *
+ * A node has set up TLS before it has the metadata, so it cannot take these configs from the cluster.
+ * Instead, the controller rejects a broker that lacks the line. One that states another value is admitted, so
+ * that a rolling change works.
  *
  * PURE.
  */
@@ -16,12 +20,14 @@
 #include "broker/metadata/rules.h"
 
 #define CLIENT_AUTH_CONFIG "ssl.client.auth"
+#define HTTP_LISTENER_MARK "~"
 
-const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no TLS listener. */
+const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no such configs. */
 
 struct client_auth_gap {
-    struct str listener;  /* It points into the report. */
-    int32_t requiring_id; /* A node on which that listener requires a certificate; -1: there is no gap. */
+    struct str listener, config; /* They may point into the report. */
+    int32_t
+        requiring_id; /* A node on which that listener has a stricter or other value; -1: there is no gap. */
 };
 
 /*

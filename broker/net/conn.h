@@ -150,8 +150,9 @@ struct conn {
     int32_t usual_visits;   /* ...and how many of them can be set against one that costs more. */
     uint64_t producer_id;   /* The last one that it brought and a partition did not know, plus one. */
     int64_t used_ms;
-    uint64_t seen_moved; /* Of the stream, when the budget last looked. */
-    int32_t broker_id;   /* Of a broker that registered or reported over it; -1: none. */
+    uint64_t seen_moved;    /* Of the stream, when the budget last looked. */
+    int32_t compared_epoch; /* In which its peer's committed metadata was found in the leader's log. */
+    int32_t broker_id;      /* Of a broker that registered or reported over it; -1: none. */
     enum conn_standing standing;
     int64_t accepted_ms; /* Of a pending one. */
     bool astray;         /* The control loop may have to change its Metadata: see api/data/astray.h. */

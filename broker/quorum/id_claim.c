@@ -3,6 +3,7 @@
 
 #include "broker/cluster/identity.h"
 #include "broker/cluster/peers.h"
+#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/second_cluster.h"
 #include "protocol/kafka_error.h"
@@ -73,6 +74,7 @@ void id_claim_sign(const struct quorum *quorum, const struct quorum_peer *to, st
 {
     wire_array(arena, &request->callers, fetch_request_caller, 1);
     request->callers.items[0] = id_claim_describe(quorum, arena);
+    committed_batch_describe(quorum, &request->callers.items[0]);
     second_cluster_describe(quorum, to, &request->callers.items[0], arena);
 }
 
@@ -201,6 +203,8 @@ void id_claim_on_response(struct quorum *quorum, const struct fetch_response *re
         give_up(quorum);
     else if (response->error_code == SECOND_CLUSTER_ERROR)
         second_cluster_on_told(quorum);
+    else if (response->error_code == COMMITTED_BATCH_ERROR)
+        committed_batch_on_told(quorum);
     else if (response->error_code == KE_REQUEST_TIMED_OUT)
         on_told_to_wait(quorum);
     else if (!response->error_code && !quorum->claim->is_accepted)

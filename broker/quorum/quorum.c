@@ -9,6 +9,7 @@
 #include "broker/controller/node_checks.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
+#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/watchman.h"
@@ -308,6 +309,8 @@ static void apply_committed(struct quorum *quorum)
                 quorum->view->decided_ms = batch.max_timestamp;
                 err = quorum_replay(quorum->view->image, &batch, quorum->hooks.apply, quorum->hooks.owner);
             }
+            if (!err)
+                committed_batch_on_applied(quorum, &batch);
         }
         if (err_may_pass(err))
             break; /* Turns come often enough. */
@@ -318,6 +321,8 @@ static void apply_committed(struct quorum *quorum)
         any = true;
     }
     buf_free(&bytes);
+    if (any)
+        committed_batch_save(quorum);
     quorum->hooks.take_settings(quorum->hooks.owner);
     if (!quorum->view->acl_rules.known && quorum->raft.high_watermark >= 0 &&
         (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&

@@ -7,6 +7,7 @@
  *   quorum_open.c   the beginning, also with damaged metadata, and the end
  *   founding.c      an empty controller forms no second cluster
  *   second_cluster.c  one that has formed all the same stops
+ *   committed_batch.c  no node follows a leader that lacks committed metadata
  *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
@@ -159,6 +160,7 @@ struct quorum {
     struct leader_probe leader_probe;
     struct founding founding;
     struct second_cluster *second_cluster;
+    struct committed_batch *committed_batch;
     struct id_claim *claim;
     struct id_holders *holders;
     struct voter_removal *removal;

@@ -9,6 +9,7 @@
  */
 #include "broker/cluster/identity.h"
 #include "broker/controller/controller.h"
+#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
@@ -194,7 +195,9 @@ static int16_t check_sender(struct quorum *quorum, struct request *request)
     bool is_same_log = founding_on_fetch(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log)
         return KE_INCONSISTENT_CLUSTER_ID;
-    return id_holders_on_fetch(quorum, request);
+
+    error = committed_batch_on_fetch(quorum, request);
+    return error ? error : id_holders_on_fetch(quorum, request);
 }
 
 void quorum_on_fetch(struct quorum *quorum, struct request *request)

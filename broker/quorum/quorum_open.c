@@ -3,6 +3,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
+#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
@@ -497,6 +498,7 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
     if (err)
         return explain(quorum, why, err);
+    committed_batch_open(quorum);
     err = id_claim_open(quorum, why);
     return err ? err : founding_open(quorum, why);
 }
@@ -525,6 +527,7 @@ void quorum_close(struct quorum *quorum)
     vec_free(&quorum->peers);
     peer_free(&quorum->guide);
     peer_free(&quorum->probe);
+    committed_batch_free(quorum);
     id_claim_free(quorum);
     id_holders_free(quorum);
     second_cluster_free(quorum);

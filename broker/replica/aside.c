@@ -232,6 +232,46 @@ enum err aside_replace_log(struct partition *partition, bool is_duplicate)
     return OK;
 }
 
+bool aside_is_current(const struct replicas *replicas, const struct meta_partition *state)
+{
+    return ids_has(&state->isr, replicas->node_id) || ids_has(&state->adding, replicas->node_id);
+}
+
+void aside_remove_replica(struct partition *partition, bool was_current, bool keeps)
+{
+    const struct topic *topic = image_topic_by_id(partition->replicas->settings->image, partition->topic_id);
+    const struct meta_partition *state = topic_partition(topic, partition->index);
+    if (state && partition->log && !was_current) {
+        struct aside_manifest manifest = aside_describe(partition, partition->log->start_offset);
+        if (aside_is_missed(&manifest, NULL, state->unclean_epoch))
+            keeps = aside_replace_log(partition, false) != OK;
+    }
+
+    if (keeps)
+        partition_disown(partition);
+    else
+        partition_remove(partition);
+}
+
+/* The same batch at the same offset proves that two logs agree up to there, also if they are compacted. */
+static bool has_last_batch(const struct partition *partition, const struct aside_manifest *former)
+{
+    struct plog *log = partition->log;
+    int64_t last = former->end_offset - 1;
+    if (partition->mirror.phase != PHASE_LOCAL || last < log->start_offset || last >= log->end_offset)
+        return false;
+
+    struct plog_want want = {last, log->end_offset, 1, .whole_batch = true};
+    struct buf bytes = {0};
+    struct record_batch batch;
+    bool has_it = plog_read_into(log, &want, &bytes) == OK &&
+                  batch_view(bytes.data, bytes.size, &batch) == OK && batch.base_offset <= last &&
+                  batch.leader_epoch == former->last_epoch;
+
+    buf_free(&bytes);
+    return has_it;
+}
+
 /* false: it cannot be told yet whether the partition has the records of this replaced log. */
 static bool compare_replaced(const struct replicas *replicas, const struct aside *aside, bool *is_missed)
 {
@@ -245,7 +285,8 @@ static bool compare_replaced(const struct replicas *replicas, const struct aside
     if (ids_has(&state->isr, replicas->node_id)) {
         if (!partition || !partition->log || !partition_try_pause(partition))
             return false;
-        *is_missed = aside_is_missed(former, partition->log, state->unclean_epoch);
+        *is_missed = aside_is_missed(former, partition->log, state->unclean_epoch) &&
+                     !has_last_batch(partition, former);
         return true;
     }
 

@@ -63,6 +63,13 @@ void aside_note_truncation(struct partition *partition);
  * another log of the same replica is used instead. On an error the directory stays where it is.
  */
 enum err aside_replace_log(struct partition *partition, bool is_duplicate);
+/* By this state, has the replica's log been compared with a leader since the last unclean election? */
+bool aside_is_current(const struct replicas *replicas, const struct meta_partition *state);
+/*
+ * Removes a replica that was reassigned. Unless it `was_current`, its log is set aside if it may have records
+ * that an unclean election has lost. `keeps`: otherwise it becomes a stray, instead of being deleted.
+ */
+void aside_remove_replica(struct partition *partition, bool was_current, bool keeps);
 void aside_found(struct replicas *replicas, struct log_dir *dir, const char *name); /* A stray, at a start. */
 void aside_topic_deleted(struct replicas *replicas, struct uuid topic_id);
 void aside_review(struct replicas *replicas); /* Once a second. */

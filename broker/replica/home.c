@@ -272,7 +272,7 @@ enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, c
     snprintf(from, sizeof from, "%s/%s", dir->path, name);
     strays_path(replicas, dir, name, ending, to);
     enum err err = dir->disk->ops->rename(dir->disk, from, to);
-    if (err)
+    if (err && err != ERR_MISSING)
         log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a replica directory to set it aside",
                   "dir=%s error=\"%s\"", from, err_text(err));
     return err;

@@ -135,6 +135,7 @@ struct partition {
     bool damaged;     /* Offline since its records are rotten; it may start over as a follower. */
     bool waiting;     /* Offline since there was no room, or no descriptor: opened when there is. */
     bool replaced;    /* It was offline, and no disk of this process had it. */
+    bool was_current; /* Until it was dropped: see aside_is_current(). */
     bool dropped;     /* Deleted or reassigned while this broker was down: see strays.h. */
     bool is_new;      /* Then it is to be begun, and not opened. */
     bool created;     /* This process has created its directory, and it replaces no other log. */

@@ -214,7 +214,7 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     if (!ids_has(&state->replicas, replicas->node_id) ||
         (has_bug(BUG_REMOVED_EARLY) && ids_has(&state->removing, replicas->node_id))) {
         if (partition)
-            partition_remove(partition);
+            aside_remove_replica(partition, aside_is_current(replicas, &partition->state), false);
         return;
     }
     bool is_absent = directory_is_recorded(replica_directory_of(state, replicas->node_id)) &&

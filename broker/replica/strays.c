@@ -115,8 +115,14 @@ bool strays_future_is_orphan(const struct replicas *replicas, const struct log_d
 static void note_dropped(struct replicas *replicas, struct uuid topic_id, int32_t index)
 {
     struct partition *partition = replicas_find(replicas, topic_id, index);
-    if (partition && replicas_assigned_topic(replicas, topic_id, index))
-        partition->dropped = true;
+    const struct topic *topic = replicas_assigned_topic(replicas, topic_id, index);
+    if (!partition || !topic)
+        return;
+
+    /* This broker was down, so it has received nothing in a reassignment that was added meanwhile. */
+    const struct meta_partition *state = &topic->partitions[index];
+    partition->was_current = !partition->dropped && aside_is_current(replicas, state);
+    partition->dropped = true;
 }
 
 /* An earlier process has acted on older records. A directory that is here all the same was put back. */
@@ -173,13 +179,13 @@ void strays_sort_out(struct replicas *replicas)
         if (has_bug(BUG_NAME_INHERITS) && has_successor(partition))
             continue;
         if (!partition->dropped) {
-            partition_disown(partition);
+            aside_remove_replica(partition, false, true);
             continue;
         }
         log_event(replicas->logger, LOG_INFO, "replica",
                   "removed a replica that was deleted or reassigned while this broker was down",
                   "topic=%s partition=%d", partition->topic, partition->index);
-        partition_remove(partition);
+        aside_remove_replica(partition, partition->was_current, false);
     }
 }
 

@@ -194,10 +194,55 @@ def test_a_controller_that_loses_ssl_client_auth_does_not_start(clusters, tmp_pa
     node = cluster.nodes[1]
     assert node.stop() == 0
     assert node.start().process.wait(GUARD_S) != 0
-    assert "the controller listener CONTROLLER has no ssl.client.auth" in node.log()
+    assert "the listener CONTROLLER has no ssl.client.auth" in node.log()
 
     node.start(ssl_client_auth="required")
     cluster.wait_ready()
+
+
+@pytest.mark.parametrize("config, value, default", [
+    ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$/$1/", "DEFAULT"),
+    ("sasl.kerberos.principal.to.local.rules", "RULE:[1:$1]", "DEFAULT"),
+    ("sasl.oauthbearer.sub.claim.name", "email", "sub")])
+def test_a_broker_that_loses_a_principal_rule_opens_no_listener(clusters, tmp_path, config, value, default):
+    cluster = clusters(start=False, **LOGINS, **PATIENT)
+    certificates = Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.keystore.location": certificates["server.pem"]})
+
+    def start(node, **settings):
+        node.start(listeners=f"{listeners(node)},SASL_PLAINTEXT://{node.host}:9099", **settings)
+
+    for node in cluster.nodes.values():
+        start(node, **{config: value})
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    start(node)
+    wait_for(lambda: "lacks another login config" in node.log(), "the rejection")
+    assert not node.answers()
+
+    restart(node, start, **{config: default})
+    wait_for_finding(cluster, config + " differs between nodes")
+
+
+def test_a_node_with_logins_that_loses_admin_access_does_not_start(clusters):
+    cluster = clusters(start=False, **LOGINS, **PATIENT)
+    for node in cluster.nodes.values():
+        start_with_logins(node, **({"admin_access": "full"} if node.id == 1 else {}))
+    cluster.wait_ready()
+    restart(cluster.nodes[2], start_with_logins)
+    wait_for_health(cluster)
+
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    start_with_logins(node)
+    assert node.process.wait(GUARD_S) != 0 and "the listener ADMIN has no admin.access" in node.log()
+
+    start_with_logins(node, admin_access="read-only")
+    cluster.wait_ready()
+    wait_for_health(cluster)
 
 
 def write_old_record(cluster, topic):
@@ -238,6 +283,23 @@ def test_a_lost_line_deletes_nothing_until_it_is_gone_from_all_files(clusters, l
     nodes[2].start()
     wait_for(lambda: not has_old_record(cluster, "alone"), "the complete change to take effect")
     wait_for(lambda: "differs" not in cluster.run("doctor").stdout, "the finding to end")
+
+
+@ONE_CONTROLLER
+def test_a_line_stays_in_force_when_the_last_broker_that_has_it_is_removed(clusters):
+    cluster = clusters(nodes=2, start=False, min_insync_replicas=1, **CLEANING)
+    leaving, staying = cluster.nodes.values()
+    staying.start()
+    leaving.start(log_retention_ms=-1)
+    cluster.wait_ready()
+    cluster.place("alone", "2")
+    write_old_record(cluster, "alone")
+
+    assert leaving.stop() == 0
+    cluster.cairn("kafka-cluster", "unregister", "--id", 1)
+    wait_for_finding(cluster, "log.retention.ms was -1, and no broker's file sets it any more")
+    wait_for_retention(cluster, staying, "witness")
+    assert has_old_record(cluster, "alone")
 
 
 def test_the_only_broker_keeps_its_retention_until_a_file_states_another(clusters):

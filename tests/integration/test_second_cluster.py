@@ -304,7 +304,7 @@ def test_doctor_names_a_marker_that_cannot_be_written(clusters, tmp_path):
 
 
 def test_doctor_names_the_config_until_it_is_changed(clusters):
-    cluster, first = grow(clusters)
+    cluster, first = grow(clusters, min_insync_replicas=1)
     done = cluster.run("doctor")
     assert done.returncode == 1 and done.stdout.count("names no other controller") == 1 and "controller 1 names" in done.stdout
     assert [metric(node, "cairn_quorum_config_outdated") for node in cluster.nodes.values()] == [1, 0, 0]

@@ -114,6 +114,40 @@ def test_records_that_an_unclean_election_loses_are_kept_and_reported(clusters, 
     assert count(first, "lost") == 0 and not os.path.exists(entry["path"])
 
 
+def test_a_replica_that_was_reassigned_after_an_unclean_election_keeps_its_records(clusters):
+    cluster, first, _ = begin(clusters)
+    lose_records(cluster)
+    cluster.move("t", 2, 3)
+    wait_for(lambda: cluster.partition("t")["replicas"] == [2, 3], "the reassignment")
+
+    first.start()
+    wait_reported(cluster, "broker 1 has set aside offsets 0-29 of t-0")
+
+    cluster.move("t", 3)
+    wait_for(lambda: not glob.glob(cluster.nodes[2].disks[0] + "/t-0"), "the replica in sync to be deleted")
+    assert set_aside(cluster.nodes[2]) == []
+
+
+def test_a_compacted_log_that_is_fetched_again_after_a_crash_of_all_is_not_lost(clusters):
+    cluster = clusters(4, **PATIENT)
+    cluster.place("t", "1:2:3", "cleanup.policy=compact")
+    cluster.cairn("produce", "t", "--key-separator", ":", text="key:one\n")
+    node = cluster.nodes[1]
+    for each in cluster.nodes.values():
+        each.kill()
+
+    os.rename(node.disks[0], node.directory + "/true")
+    cluster.start()
+    cluster.wait_in_sync("t")
+    assert node.stop() == 0
+    shutil.rmtree(node.disks[0])
+    os.rename(node.directory + "/true", node.disks[0])
+
+    rejoin(cluster, node)
+    wait_for(lambda: "deleted the former log of a replica" in node.log(), "the comparison")
+    assert set_aside(node) == []
+
+
 def test_complete_segments_are_linked_and_not_copied(clusters):
     cluster, first, _ = begin(clusters, "segment.bytes=1048576")
     lose_records(cluster, lost=50, size=100000)

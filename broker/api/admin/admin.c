@@ -12,6 +12,7 @@
 #include "broker/controller/cluster_rules.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/decommission.h"
+#include "broker/controller/directories.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/node_checks.h"
 #include "broker/controller/owners.h"
@@ -210,6 +211,8 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (cluster_rules_rejects(controller, asked)) {
         response->error_code = KE_INVALID_CONFIG;
+    } else if (directories_are_newer(controller, asked)) {
+        response->error_code = KE_OFFSET_OUT_OF_RANGE;
     } else {
         response->error_code =
             controller_register(controller, asked, env_now(api->runtime->env), &response->broker_epoch);

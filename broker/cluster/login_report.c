@@ -1,0 +1,135 @@
+/* login_report.c - see login_report.h. */
+#include "broker/cluster/login_report.h"
+
+#include "broker/metadata/client_auth.h"
+#include "broker/metadata/dynamic_configs.h"
+#include "common/crc32c.h"
+
+#include <stdio.h>
+
+#define MAPPING_CONFIG "ssl.principal.mapping.rules"
+
+struct login_config {
+    const char *name, *fallback;
+    const char *mechanism; /* It may stand in front of the name. */
+    const char *waiver;    /* Of one without a default: the config that says that it is not wanted. */
+};
+
+static const struct login_config sasl_configs[] = {
+    {"sasl.kerberos.principal.to.local.rules", "DEFAULT", "gssapi", NULL},
+    {"sasl.oauthbearer.sub.claim.name", "sub", "oauthbearer", NULL},
+    {"sasl.oauthbearer.expected.issuer", "", "oauthbearer", "sasl.oauthbearer.allow.unverified.issuer"},
+    {"sasl.oauthbearer.expected.audience", "", "oauthbearer", "sasl.oauthbearer.allow.unverified.audience"},
+};
+static const struct login_config mapping_config = {MAPPING_CONFIG, "DEFAULT", NULL, NULL};
+static const struct login_config access_config = {"admin.access", "read-only", NULL, NULL};
+
+struct login_items {
+    const struct config *config;
+    struct buf text;
+    const char *listener, *mark; /* Of the next items. */
+};
+
+/* NULL: the file has no line for it under this listener's prefix. */
+static const char *given_for_listener(const struct login_items *items, const char *name)
+{
+    char own[OPTION_NAME_MAX];
+    listener_option_name(items->listener, name, own);
+    return config_given(items->config, own);
+}
+
+static const char *given_anywhere(const struct login_items *items, const struct login_config *config)
+{
+    const char *value = NULL;
+    if (config->mechanism) {
+        char name[OPTION_NAME_MAX];
+        snprintf(name, sizeof name, "%s.%s", config->mechanism, config->name);
+        value = given_for_listener(items, name);
+    }
+
+    if (!value)
+        value = given_for_listener(items, config->name);
+    return value ? value : config_given(items->config, config->name);
+}
+
+static void begin_item(struct login_items *items)
+{
+    buf_printf(&items->text, "%s%s%s", items->text.size ? "," : "", items->mark, items->listener);
+}
+
+static void put_config(struct login_items *items, const struct login_config *config)
+{
+    const char *value = given_anywhere(items, config);
+    begin_item(items);
+    buf_printf(&items->text, "/%s=", config->name);
+
+    const struct login_config waiver = {.name = config->waiver, .mechanism = config->mechanism};
+    if (value ? str_is_any_case(str_of(value), config->fallback)
+              : waiver.name && given_anywhere(items, &waiver))
+        buf_printf(&items->text, "default");
+    else if (value)
+        buf_printf(&items->text, "#%08x", crc32c(0, value, strlen(value)));
+}
+
+static void put_client_auth(struct login_items *items, bool inherits)
+{
+    const char *value = given_for_listener(items, CLIENT_AUTH_CONFIG);
+    if (!value && inherits)
+        value = config_given(items->config, CLIENT_AUTH_CONFIG);
+
+    begin_item(items);
+    buf_printf(&items->text, "=%s", value ? value : "");
+}
+
+/* A SASL_SSL listener does not inherit the general ssl.client.auth (KIP-684). */
+static void put_listener(struct login_items *items, const struct listener *listener)
+{
+    bool has_sasl = listener->security == SECURITY_SASL_SSL || listener->security == SECURITY_SASL_PLAINTEXT;
+    items->listener = listener->name;
+    items->mark = "";
+
+    if (listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL)
+        put_client_auth(items, !has_sasl);
+    if (listener->security == SECURITY_SSL)
+        put_config(items, &mapping_config);
+    for (size_t i = 0; has_sasl && i < countof(sasl_configs); i++)
+        put_config(items, &sasl_configs[i]);
+}
+
+static void put_http_listener(struct login_items *items, const char *name, const char *addresses_config)
+{
+    items->listener = name;
+    items->mark = HTTP_LISTENER_MARK;
+    if (!strstr(config_text(items->config, addresses_config), "https:"))
+        return;
+
+    put_client_auth(items, true);
+    put_config(items, &mapping_config);
+}
+
+const char *login_report(const struct cluster_view *view, bool only_early, struct arena *arena)
+{
+    struct login_items items = {.config = view->runtime->config};
+    bool has_logins = false;
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *listener = &view->listeners.list[i];
+        if (listener->removed || !listener_is_listed(config_text(items.config, "listeners"), listener->name))
+            continue;
+
+        has_logins |= listener->security != SECURITY_PLAINTEXT;
+        if (!only_early || listener->controller)
+            put_listener(&items, listener);
+    }
+
+    /* With read-only access the admin listener shows the names of topics and groups without a login. */
+    put_http_listener(&items, "REGISTRY", "schema.registry.listeners");
+    put_http_listener(&items, "ADMIN", "admin.listeners");
+    if (has_logins && *config_text(items.config, "admin.listeners"))
+        put_config(&items, &access_config);
+
+    const char *report = NULL;
+    if (items.text.size)
+        report = arena_printf(arena, "%.*s", (int)items.text.size, (char *)items.text.data).data;
+    buf_free(&items.text);
+    return report;
+}

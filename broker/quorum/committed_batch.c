@@ -1,0 +1,207 @@
+/* committed_batch.c - see committed_batch.h. */
+#include "broker/quorum/committed_batch.h"
+
+#include "broker/quorum/quorum.h"
+#include "common/crc32c.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { SYNC_DELAY_MS = 200, DECIMAL = 10, LINE_SIZE = sizeof "00000000000000000000 0000000000 0000000000\n" };
+
+struct committed_batch {
+    struct quorum *quorum;
+    int64_t offset; /* -1: there is none. */
+    uint32_t crc;
+    bool is_unsaved;
+    struct file *file;
+    struct timer timer; /* For the next sync. */
+    int32_t refused_id; /* As the leader; -1: none. */
+};
+
+struct sync_job {
+    struct job job;
+    struct file *file;
+};
+
+/* ---- the file ---- */
+
+static void locate(const struct quorum *quorum, char path[SEGMENT_PATH_MAX])
+{
+    snprintf(path, SEGMENT_PATH_MAX, "%s/committed-batch", quorum->dir);
+}
+
+/* Every line has the same length, so that it replaces the last one in place. It ends with its own CRC. */
+static void format_line(int64_t offset, uint32_t crc, char line[static LINE_SIZE])
+{
+    size_t size = (size_t)snprintf(line, LINE_SIZE, "%020llu %010u ", (unsigned long long)offset, crc);
+    snprintf(line + size, LINE_SIZE - size, "%010u\n", crc32c(0, line, size));
+}
+
+static void take_line(struct committed_batch *mark, const char *text)
+{
+    char expected[LINE_SIZE], *end;
+    int64_t offset = strtoll(text, &end, DECIMAL);
+    uint32_t crc = (uint32_t)strtoul(end, NULL, DECIMAL);
+
+    format_line(offset, crc, expected);
+    if (offset >= 0 && strcmp(text, expected) == 0) {
+        mark->offset = offset;
+        mark->crc = crc;
+    }
+}
+
+/* A failure of this disk shows at the next flush of the metadata log. */
+static void sync_work(struct job *base)
+{
+    struct file *file = container_of(base, struct sync_job, job)->file;
+    file->ops->sync(file);
+}
+
+static void sync_done(struct job *base)
+{
+    struct sync_job *job = container_of(base, struct sync_job, job);
+    file_unref(job->file);
+    mem_free(job);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct committed_batch *mark = container_of(timer, struct committed_batch, timer);
+    struct runtime *runtime = mark->quorum->runtime;
+    if (mark->file->refs > 1) { /* The last job is still running. */
+        timer_set(&runtime->timers, timer, env_now(runtime->env) + SYNC_DELAY_MS);
+        return;
+    }
+
+    struct sync_job *job = mem_alloc(sizeof *job);
+    *job = (struct sync_job){{.work = sync_work, .done = sync_done, .lane = mark}, file_ref(mark->file)};
+    runtime->env->ops->submit(runtime->env, &job->job);
+}
+
+void committed_batch_open(struct quorum *quorum)
+{
+    struct committed_batch *mark = mem_alloc(sizeof *mark);
+    *mark =
+        (struct committed_batch){.quorum = quorum, .offset = -1, .refused_id = -1, .timer.fire = on_timer};
+    quorum->committed_batch = mark;
+
+    char path[SEGMENT_PATH_MAX];
+    struct buf text = {0};
+    locate(quorum, path);
+    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK) {
+        buf_put_u8(&text, 0);
+        take_line(mark, (const char *)text.data);
+    }
+    buf_free(&text);
+}
+
+void committed_batch_free(struct quorum *quorum)
+{
+    struct committed_batch *mark = quorum->committed_batch;
+    if (!mark)
+        return;
+
+    timer_cancel(&quorum->runtime->timers, &mark->timer);
+    file_unref(mark->file);
+    mem_free(mark);
+    quorum->committed_batch = NULL;
+}
+
+/* ---- every node ---- */
+
+void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch)
+{
+    struct committed_batch *mark = quorum->committed_batch;
+    if (batch->base_offset <= mark->offset)
+        return;
+
+    mark->offset = batch->base_offset;
+    mark->crc = batch->crc;
+    mark->is_unsaved = true;
+}
+
+/* After an error it is tried again with the next batch. */
+void committed_batch_save(struct quorum *quorum)
+{
+    struct committed_batch *mark = quorum->committed_batch;
+    struct runtime *runtime = quorum->runtime;
+    struct disk *disk = runtime->env->disk;
+    char path[SEGMENT_PATH_MAX], line[LINE_SIZE];
+    if (!mark->is_unsaved)
+        return;
+
+    mark->is_unsaved = false;
+    locate(quorum, path);
+    if (!mark->file && disk->ops->open(disk, path, FILE_CREATE, &mark->file))
+        return;
+
+    format_line(mark->offset, mark->crc, line);
+    if (mark->file->ops->write(mark->file, 0, line, LINE_SIZE - 1) == OK && !timer_is_set(&mark->timer))
+        timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);
+}
+
+void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller)
+{
+    caller->committed_offset = quorum->committed_batch->offset;
+    caller->committed_crc = (int32_t)quorum->committed_batch->crc;
+}
+
+void committed_batch_on_told(struct quorum *quorum)
+{
+    log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+              "shutting down: the quorum leader's log diverges from metadata that this node has already "
+              "committed. A controller's volume was rolled back. Keep this node's directories, and see "
+              "docs/operations.md, \"A controller was rolled back\"",
+              "offset=%lld", (long long)quorum->committed_batch->offset);
+    quorum->runtime->failed = true;
+}
+
+/* ---- the leader ---- */
+
+/* A batch that is in a snapshot, or cannot be read, is not compared. The log's epochs still are. */
+static bool lacks_batch(struct plog *log, int64_t offset, uint32_t crc)
+{
+    if (offset < log->start_offset || offset >= log->end_offset)
+        return offset >= log->end_offset;
+
+    struct plog_want want = {offset, log->end_offset, 1, .whole_batch = true};
+    struct buf bytes = {0};
+    struct record_batch batch;
+    bool is_read = plog_read_into(log, &want, &bytes) == OK &&
+                   batch_view(bytes.data, bytes.size, &batch) == OK && batch_crc_ok(&batch);
+    bool differs = is_read && batch.crc != crc;
+
+    buf_free(&bytes);
+    return differs;
+}
+
+/* A leader that has been deposed may lack committed records, so only one of the caller's epoch is asked. */
+int16_t committed_batch_on_fetch(struct quorum *quorum, const struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    int32_t epoch = asked->topics.items[0].partitions.items[0].current_leader_epoch;
+    if (quorum->raft.role != RAFT_LEADER || asked->callers.count < 1 || epoch != quorum->raft.durable.epoch ||
+        request->conn->compared_epoch == epoch)
+        return KE_NONE;
+
+    const struct fetch_request_caller *caller = &asked->callers.items[0];
+    if (!lacks_batch(quorum->log, caller->committed_offset, (uint32_t)caller->committed_crc)) {
+        request->conn->compared_epoch = epoch;
+        if (quorum->committed_batch->refused_id == caller->node_id)
+            quorum->committed_batch->refused_id = -1;
+        return KE_NONE;
+    }
+
+    quorum->committed_batch->refused_id = caller->node_id;
+    log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+              "a node has committed metadata that this quorum leader lacks, and shuts down. Check whether a "
+              "controller's volume was rolled back",
+              "node_id=%d offset=%lld", caller->node_id, (long long)caller->committed_offset);
+    return COMMITTED_BATCH_ERROR;
+}
+
+int32_t committed_batch_refused_id(const struct quorum *quorum)
+{
+    return quorum->raft.role == RAFT_LEADER ? quorum->committed_batch->refused_id : -1;
+}
