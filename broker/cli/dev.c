@@ -72,7 +72,7 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
             dev_registry_choose_port(dev->host, dev->port + id - 1));
     fprintf(file, "log.dirs=%s\n", data);
     struct buf replication = {0};
-    dev_replication_lines(dev->nodes, &replication);
+    dev_replication_lines(dev_replication_nodes(&voters), &replication);
     fprintf(file, "%sgroup.initial.rebalance.delay.ms=0\n", (char *)replication.data);
     buf_free(&replication);
     if (dev->tiered) {

@@ -24,23 +24,36 @@ void dev_replication_lines(int nodes, struct buf *out)
     buf_printf(out, "transaction.state.log.min.isr=%d\n", min_isr);
 }
 
-/* Appends `text`, and replaces the replication configs of fewer nodes unless the user has changed them. */
+/* Appends `text`, and replaces the replication configs of a single node unless the user has changed them. */
 static void put_with_replication(const char *text, int nodes, struct buf *out)
 {
-    const char *found = NULL;
-    for (int fewer = 1; !found && fewer < nodes; fewer++) {
-        struct buf lines = {0};
-        dev_replication_lines(fewer, &lines);
-        found = strstr(text, (char *)lines.data);
-        if (found) {
-            buf_printf(out, "%.*s", (int)(found - text), text);
-            dev_replication_lines(nodes, out);
-            text = found + lines.size;
-        }
-        buf_free(&lines);
+    struct buf single = {0};
+    dev_replication_lines(1, &single);
+    const char *found = strstr(text, (char *)single.data);
+    if (found) {
+        buf_printf(out, "%.*s", (int)(found - text), text);
+        dev_replication_lines(nodes, out);
+        text = found + single.size;
     }
 
     buf_printf(out, "%s", text);
+    buf_free(&single);
+}
+
+int dev_replication_nodes(const struct dev_voters *voters)
+{
+    char path[LOCAL_PATH];
+    struct buf text = {0}, lines = {0};
+    local_path(voters->dir, 1, "server.properties", path);
+    dev_replication_lines(2, &lines);
+
+    bool has_them = plog_read_file(&shell_disk, path, &text) == OK;
+    buf_put_u8(&text, 0);
+    has_them = has_them && strstr((char *)text.data, (char *)lines.data);
+
+    buf_free(&text);
+    buf_free(&lines);
+    return has_them ? 2 : voters->nodes;
 }
 
 /* Reads the file into `text`, and returns what dev_voters_listed() does. `found` is the line in `text`. */

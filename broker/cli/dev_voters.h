@@ -14,6 +14,9 @@ struct dev_voters {
 void dev_voters_line(const struct dev_voters *voters, int count, struct buf *out);
 /* Appends the replication factors and minimum ISR sizes for a cluster of that many nodes. */
 void dev_replication_lines(int nodes, struct buf *out);
+/* For how many nodes a new one gets those lines. A cluster that began with two keeps theirs: all must agree.
+ */
+int dev_replication_nodes(const struct dev_voters *voters);
 /* How many voters the node's file lists. 0: it has no file, or the user has changed that line. */
 int dev_voters_listed(const struct dev_voters *voters, int id);
 

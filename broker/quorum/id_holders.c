@@ -250,13 +250,15 @@ int16_t id_holders_on_fetch(struct quorum *quorum, const struct request *request
     if (caller->node_id == quorum->runtime->id)
         hold_own_id(quorum, held, now_ms);
 
-    /* A machine that has lost power closes no connection, and may be back soon. */
-    bool is_same_address = str_is(caller->address, held->address);
+    /* A machine that has lost power closes no connection. A short session can end between two fetches. */
+    int64_t silence_ms = quorum->raft.config.fetch_ms;
+    if (!str_is(caller->address, held->address) && session_ms(quorum) > silence_ms)
+        silence_ms = session_ms(quorum);
+
     struct contest_fetch fetch = {.process = caller->process_id,
                                   .rank = rank_of(quorum, &claimant),
                                   .now_ms = now_ms,
-                                  .silence_ms =
-                                      is_same_address ? quorum->raft.config.fetch_ms : session_ms(quorum),
+                                  .silence_ms = silence_ms,
                                   .delay_ms = delay_ms_of(quorum, &claimant, now_ms)};
     enum contest_verdict verdict = id_contest_on_fetch(&held->contest, &fetch);
     if (verdict != CONTEST_ACCEPT)

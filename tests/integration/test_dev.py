@@ -156,8 +156,9 @@ def test_added_nodes_become_voters(tmp_path, host, before, stopped):
     nodes = json.loads(succeed(*dev, "--detach", "--nodes", 3, "-o", "json"))
     assert all("3@%s:9194\n" % host in path.read_text() for path in tmp_path.glob("*/server.properties"))
     wait_for(lambda: run("doctor", *second).returncode == 0, "a healthy cluster")
-    for name, value in ("default.replication.factor", "3"), ("min.insync.replicas", "2"):
-        assert succeed("config", "get", name, "--broker", 1, *second).split()[3:5] == [name, value]
+    if before == 1:
+        for name, value in ("default.replication.factor", "3"), ("min.insync.replicas", "2"):
+            assert succeed("config", "get", name, "--broker", 1, *second).split()[3:5] == [name, value]
 
     os.kill(nodes[0]["pid"], 9)
     wait_for(lambda: run("config", "set", "retention.ms=5000", "--topic", "old", *second).returncode == 0, "a controller without node 1")

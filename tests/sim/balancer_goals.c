@@ -56,7 +56,7 @@ static bool has_spare(const struct balancer_truth *truth, const struct meta_part
 static bool awaits_repair(const struct balancer_truth *truth, const struct meta_partition *state)
 {
     const struct plan *plan = &truth->world->plan;
-    int32_t min_isr = plan->min_isr + plan->uneven; /* The highest in any controller's file. */
+    int32_t min_isr = plan->min_isr;
     int32_t staying = state->isr.count;
     for (int32_t i = 0; i < state->removing.count; i++)
         staying -= ids_has(&state->isr, state->removing.ids[i]);

@@ -122,7 +122,9 @@ static void restart_original(struct machine *machine, struct machine *original)
 void clone_ending(struct world *world, get_well_function *get_well)
 {
     struct machine *original = mistakes_any_broker(world);
-    if (world->machine_count == MACHINES_MAX || world->plan.nodes == 1)
+
+    /* A clone of the only voter is a quorum by itself, which no node of the cluster ever contacts. */
+    if (world->machine_count == MACHINES_MAX || (world->plan.controllers == 1 && original->number == 1))
         return;
 
     get_well(world);

@@ -174,7 +174,7 @@ static void draw_files(struct plan *plan, struct prng of)
     of.state ^= 0x66696c65;
     if (plan->min_isr != 2 || prng_below(&of, 8))
         return;
-    plan->uneven = true;
+    plan->uneven = !plan_has(plan, WITH_BALANCER); /* That gives nothing to a broker whose file differs. */
     plan->min_isr = 1;
 }
 
