@@ -66,7 +66,10 @@ def maintain(run):
     with balancer.configured(run, balancer.HURRIED):
         run.cairn("broker maintenance %d --for 10m" % node.id)
         run.wait(balancer.check_leads_nothing, cluster, node)
-        run.wait(balancer.check_refused, cluster, "broker maintenance %d" % min(sharing), "min.insync.replicas")
+        voters, second = {one.id for one in cluster.voters}, min(sharing)
+        keeps_quorum = 2 * len(voters - {node.id, second}) > len(voters)
+        reason = "min.insync.replicas" if keeps_quorum else "would cost the metadata quorum"
+        run.wait(balancer.check_refused, cluster, "broker maintenance %d" % second, reason)
 
         run.random.choice((run.stop, run.kill))(node)
         run.wait(balancer.check_stalled, cluster, before, "maintenance")
