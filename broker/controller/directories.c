@@ -49,7 +49,8 @@ static void forget_unused(struct controller *controller, int32_t broker_id)
             memset(is_used + range.first, true, (size_t)(range.last - range.first) + 1);
         }
 
-    for (uint16_t number = 1; number <= DIRECTORY_NUMBER_MAX; number++) {
+    for (int i = 1; i <= DIRECTORY_NUMBER_MAX; i++) {
+        uint16_t number = (uint16_t)i;
         struct known_directory directory = image_directory(controller->image, broker_id, number);
         if (directory.number && !is_used[number] &&
             !(broker && has_number(broker->directory_numbers, number)))

@@ -3,7 +3,7 @@
 
 #include "common/vec.h"
 
-#include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 
 #define LONG_MAX_TEXT "9223372036854775807"
@@ -127,9 +127,9 @@ static bool is_valid(const struct cluster_rule *rule, const char *text)
 static const char *normalize_number(const struct cluster_rule *rule, const char *text, struct arena *arena)
 {
     char *end;
-    errno = 0;
     long long number = strtoll(text, &end, 10);
-    if (errno || end == text || *end)
+    bool overflows = number == LLONG_MIN || (number == LLONG_MAX && strcmp(text, LONG_MAX_TEXT) != 0);
+    if (overflows || end == text || *end)
         return NULL;
 
     if (rule->kind == RULE_LIMIT && number < UNLIMITED)

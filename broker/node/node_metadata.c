@@ -97,13 +97,8 @@ static bool is_next_stamp(const struct image *image, const struct meta_record *r
            image_config_set(image, RESOURCE_DIRECTORIES, record->config.name);
 }
 
-void node_apply(struct node *node, const struct meta_record *record)
+static void apply_paused(struct node *node, const struct meta_record *record)
 {
-    if (is_next_stamp(node->view.image, record)) {
-        image_apply(node->view.image, record);
-        return;
-    }
-
     loops_pause_all(&node->loops);
     bool concerns_rules = record->type == META_FEATURE ||
                           (record->type == META_CONFIG && (record->config.type == RESOURCE_NODE_CONFIGS ||
@@ -172,6 +167,14 @@ void node_apply(struct node *node, const struct meta_record *record)
         tiers_on_record(&node->tiers, record);
     }
     topic_unref(gone);
+}
+
+void node_apply(struct node *node, const struct meta_record *record)
+{
+    if (is_next_stamp(node->view.image, record))
+        image_apply(node->view.image, record);
+    else
+        apply_paused(node, record);
 }
 
 void node_adopt(struct node *node, struct image *image)

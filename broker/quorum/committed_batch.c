@@ -38,17 +38,18 @@ static void format_line(int64_t offset, uint32_t crc, char line[static LINE_SIZE
     snprintf(line + size, LINE_SIZE - size, "%010u\n", crc32c(0, line, size));
 }
 
-static void take_line(struct committed_batch *mark, const char *text)
+int64_t committed_batch_parse(struct str text, uint32_t *crc)
 {
-    char expected[LINE_SIZE], *end;
-    int64_t offset = strtoll(text, &end, DECIMAL);
-    uint32_t crc = (uint32_t)strtoul(end, NULL, DECIMAL);
+    char line[LINE_SIZE] = "", expected[LINE_SIZE], *end;
+    if (text.size != LINE_SIZE - 1)
+        return -1;
 
-    format_line(offset, crc, expected);
-    if (offset >= 0 && strcmp(text, expected) == 0) {
-        mark->offset = offset;
-        mark->crc = crc;
-    }
+    memcpy(line, text.data, LINE_SIZE - 1);
+    int64_t offset = strtoll(line, &end, DECIMAL);
+    *crc = (uint32_t)strtoul(end, NULL, DECIMAL);
+
+    format_line(offset, *crc, expected);
+    return offset >= 0 && strcmp(line, expected) == 0 ? offset : -1;
 }
 
 /* A failure of this disk shows at the next flush of the metadata log. */
@@ -89,10 +90,8 @@ void committed_batch_open(struct quorum *quorum)
     char path[SEGMENT_PATH_MAX];
     struct buf text = {0};
     locate(quorum, path);
-    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK) {
-        buf_put_u8(&text, 0);
-        take_line(mark, (const char *)text.data);
-    }
+    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK && text.size < LINE_SIZE)
+        mark->offset = committed_batch_parse((struct str){(char *)text.data, (int32_t)text.size}, &mark->crc);
     buf_free(&text);
 }
 

@@ -26,6 +26,8 @@ struct request;
 
 enum { COMMITTED_BATCH_ERROR = KE_OFFSET_OUT_OF_RANGE };
 
+int64_t committed_batch_parse(struct str text, uint32_t *crc); /* Returns the offset; -1: it is not valid. */
+
 void committed_batch_open(struct quorum *quorum); /* After the log is open. */
 void committed_batch_free(struct quorum *quorum);
 

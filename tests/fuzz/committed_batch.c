@@ -1,0 +1,10 @@
+/* committed_batch.c - the file that names a node's last committed metadata batch. */
+#include "broker/quorum/committed_batch.h"
+#include "tests/fuzz/fuzz.h"
+
+void fuzz_committed_batch(const uint8_t *data, size_t size)
+{
+    uint32_t crc;
+    int64_t offset = committed_batch_parse((struct str){(const char *)data, (int32_t)size}, &crc);
+    verify(offset == -1 || (offset >= 0 && data[size - 1] == '\n'));
+}
