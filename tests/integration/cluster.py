@@ -224,6 +224,11 @@ class Cluster:
     def leader(self, topic, number=0):
         return self.nodes[wait_for(lambda: max(0, self.partition(topic, number)["leader"]), "a leader")]
 
+    def allow_rollback(self):
+        """The manual's step before a return to an older release, for a cluster that uses no newer feature."""
+        wait_for(lambda: re.search(r"cairn.version.*FinalizedVersionLevel: 8", self.cairn("kafka-features", "describe")), "the level")
+        self.cairn("kafka-features", "disable", "--feature", "cairn.version")
+
     def accept_loss(self, *topics):
         """Lets blank replicas lead, once their brokers have reported their logs. No topics: all."""
         wait_for(lambda: self.run("topic", "elect-leaders", "--unclean", *(topics or ["--all"])).returncode == 0,

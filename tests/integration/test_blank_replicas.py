@@ -81,7 +81,7 @@ def test_volumes_that_miss_a_start_and_return_in_turn_keep_their_records(cluster
     start(*nodes)
     assert_offline(cluster, "the log directory .* is missing")
 
-    for node, volume in zip(nodes, volumes):
+    for node, volume in zip(nodes, volumes, strict=True):
         assert node.stop() == 0
         put_back(volume)
         start(node)

@@ -182,6 +182,8 @@ def test_the_http_api_works_through_a_rolling_upgrade_and_a_rollback(clusters: A
     cluster = start(clusters, 3, OTHER)
 
     for number, binary in (1, CAIRN), (2, CAIRN), (3, CAIRN), (1, CAIRN), (2, OTHER), (2, CAIRN):
+        if binary == OTHER:
+            cluster.allow_rollback()
         assert cluster.nodes[number].stop() == 0
         start_node(cluster.nodes[number], binary)
         cluster.wait_ready()

@@ -103,6 +103,7 @@ def test_nodes_with_only_a_jaas_line_survive_a_rolling_upgrade(clusters, before)
     for user in "brokers", "controller", "clients":
         store(first, user, "line")
     delete(first, "clients")
+    cluster.allow_rollback()
     roll(cluster, before)
     assert cluster.cairn("consume", "t", "--until-end") == "1\n2\n3\n" * 2
     assert sorted(row["user"] for row in cluster.ask("user", "list")) == ["brokers", "controller"]

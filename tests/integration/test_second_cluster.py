@@ -270,7 +270,7 @@ def test_the_marker_keeps_empty_volumes_from_forming_a_cluster(clusters, nodes):
 
     start_all()
     for node in cluster.nodes.values():
-        wait_for(lambda: "forms no new cluster because one has been formed" in node.log(), "it to wait for seconds")
+        wait_for(lambda node=node: "forms no new cluster because one has been formed" in node.log(), "it to wait for seconds")
         assert "data volume is mounted" in node.get("/readyz", 503) and not node.answers()
     for node in cluster.nodes.values():
         node.kill()
