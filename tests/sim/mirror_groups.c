@@ -198,6 +198,13 @@ static void ask_for_topic(struct mover *mover)
          &(struct metadata_request){.topics = {&topic, 1}, .allow_auto_topic_creation = reserved});
 }
 
+/* A former coordinator could tell an old offset, also for a while after the faults have ended. */
+static bool has_current_metadata(const struct world *world, int32_t id)
+{
+    const struct node *node = broker_node(&world->machines[id]);
+    return node && node->view.image->next_offset >= brokers_image(world)->next_offset;
+}
+
 static void on_next(struct timer *timer)
 {
     struct mover *mover = container_of(timer, struct mover, next);
@@ -221,8 +228,7 @@ static void on_next(struct timer *timer)
         send(mover, API_FIND_COORDINATOR, 0, &(struct find_coordinator_request){.key = str_of(ids[0])});
     else if (resets)
         reset(mover, topic_of(world));
-    else if (world->quiet &&
-             !mover->checked[mover->group]) /* A former coordinator could tell an old offset. */
+    else if (world->quiet && !mover->checked[mover->group] && has_current_metadata(world, mover->node))
         read_offset(mover);
     else
         wait_for_next(mover);
