@@ -263,10 +263,15 @@ bool clocks_own_may_be_ahead(const struct quorum *quorum)
 
 void clocks_settle(struct quorum *quorum)
 {
+    /* Metadata that can change the source makes a review due. */
+    bool is_due = env_now(quorum->runtime->env) >= quorum->clocks.review_ms;
+    if (!is_due && time_of(quorum)->source != TIME_PENDING)
+        return;
+
     enum time_source source = find_source(quorum);
     bool has_changed = source != time_of(quorum)->source;
     time_of(quorum)->source = source;
-    if (!has_changed && env_now(quorum->runtime->env) < quorum->clocks.review_ms)
+    if (!has_changed && !is_due)
         return;
 
     struct clock_reading own = read_clocks(quorum);

@@ -247,6 +247,7 @@ int main(int argc, char **argv)
 {
     kind = argc > 1 ? argv[1] : "";
     lab_begin(NODES);
+    lab_wait_ms(1); /* The brokers' first directory stamps are still being recorded. */
     struct api_versions_request *versions = wire_new(&arena, api_versions_request);
     versions->client_software_name = versions->client_software_version = str_of("lab");
     lab_ask(1, API_API_VERSIONS, 3, versions, take_versions);
