@@ -4,6 +4,7 @@
 #include "broker/balancer/balancer.h"
 #include "broker/balancer/plan.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 
 struct plan_job {
     struct job job; /* First. */
@@ -31,7 +32,7 @@ static struct voter_health prepare(struct quorum *quorum)
     }
 
     quorum->controller->voters = voters.all;
-    quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+    quorum->controller->wall_ms = replicas_stamp(quorum->replicas);
     return voters;
 }
 

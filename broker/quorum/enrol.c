@@ -11,6 +11,7 @@
 #include "broker/controller/roster.h"
 #include "broker/metadata/signers.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 
 enum { LOOK_MS = 100, AGAIN_MS = 1000, REFUSED_AGAIN_MS = 10000, CALL_TIMEOUT_MS = 4000 };
 enum { VAIN_TRIES = 5, VAIN_AGAIN_MS = 30000 };
@@ -123,7 +124,7 @@ static void strike_one(struct quorum *quorum, int64_t now)
     }
     for (size_t at = 0; roster_next(quorum->controller->image, &at, &id);)
         if (is_gone(quorum, id, now)) {
-            quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+            quorum->controller->wall_ms = replicas_stamp(quorum->replicas);
             log_event(&quorum->runtime->logger, LOG_INFO, "controller",
                       "unregistered a controller that is not a voter and is no longer reachable",
                       "controller=%d", id);

@@ -20,6 +20,7 @@
 #include "broker/net/header.h"
 #include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 
 #include <stdio.h>
 
@@ -77,7 +78,7 @@ static void on_answer(struct socket *socket, int events)
         free_knock(knock);
         if (!broker || !(events & SOCKET_REFUSED)) /* It may be the way there, or its name. */
             return;
-        quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+        quorum->controller->wall_ms = replicas_stamp(quorum->replicas);
         controller_fence(quorum->controller, broker->id, "its process has exited");
         quorum_append_decided(quorum, &end);
     } else if (events & SOCKET_READ) {

@@ -128,8 +128,10 @@ void fuzz_coordinator(const uint8_t *data, size_t size)
     struct logger logger = {0};
     struct image *image = image_new();
     struct settings settings = {&config, image, 1};
+    static struct replicas replicas; /* For its clock. */
+    replicas.env = &env;
     struct coordinators coordinators = {
-        .env = &env, .timers = &timers, .logger = &logger, .settings = &settings};
+        .env = &env, .replicas = &replicas, .timers = &timers, .logger = &logger, .settings = &settings};
     struct partition partition = {.isr.high_watermark = which >> 2};
     struct shard shard = {
         .coordinators = &coordinators, .partition = &partition, .kind = kind, .loading = true};
