@@ -123,7 +123,9 @@ static void swap(struct machine *machine)
     struct victim *victim = victim_of(machine);
     const struct machine *other = mistakes_any_broker(world);
 
-    if (other != machine && sim_disk_find(&other->disk, "/data/meta.properties")) {
+    /* The volume that another broker has by mistake may be a copy of this one's own. */
+    if (other != machine && !victim_of(other)->is_foreign &&
+        sim_disk_find(&other->disk, "/data/meta.properties")) {
         victim->is_foreign = victim->is_harmless = true;
         shelve(machine, paths[0], sim_disk_copy(&machine->disk, sim_disk_find(&other->disk, paths[0])),
                SWAPPED);
