@@ -2,10 +2,8 @@
 #include "broker/cluster/controller_tls.h"
 
 #include "broker/cluster/login_report.h"
-#include "broker/cluster/replay.h"
+#include "broker/cluster/replay_log.h"
 #include "broker/metadata/client_auth.h"
-
-enum { READ_BYTES = 1024 * 1024 };
 
 static bool find_gap(const struct cluster_view *view, const struct image *image, struct buf *why)
 {
@@ -33,38 +31,13 @@ static bool has_unset_listener(const struct cluster_view *view)
     return has_one;
 }
 
-static void apply(void *image, const struct meta_record *record)
-{
-    image_apply(image, record);
-}
-
-/* An error only ends the reading: the replay of the log reports it. */
-static void replay_log(struct image *image, struct plog *log)
-{
-    struct buf bytes = {0};
-    enum err err = OK;
-
-    for (int64_t before = -1; !err && image->next_offset > before && image->next_offset < log->end_offset;) {
-        struct plog_want want = {image->next_offset, log->end_offset, READ_BYTES, .whole_batch = true};
-        struct record_batch batch;
-        before = image->next_offset;
-        bytes.size = 0;
-        err = plog_read_into(log, &want, &bytes);
-
-        for (size_t at = 0; !err && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
-             at += (size_t)batch.size)
-            err = batch_crc_ok(&batch) ? quorum_replay(image, &batch, apply, image) : ERR_CORRUPT;
-    }
-    buf_free(&bytes);
-}
-
 enum err controller_tls_check_log(const struct cluster_view *view, struct plog *log, struct buf *why)
 {
     if (!has_unset_listener(view))
         return OK;
 
     struct image *image = image_clone(view->image);
-    replay_log(image, log);
+    replay_whole_log(image, log);
     bool has_gap = find_gap(view, image, why);
     image_free(image);
     return has_gap ? ERR_INVALID : OK;

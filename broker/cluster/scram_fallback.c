@@ -2,11 +2,9 @@
 #include "broker/cluster/scram_fallback.h"
 
 #include "broker/cluster/peers.h"
-#include "broker/cluster/replay.h"
+#include "broker/cluster/replay_log.h"
 #include "broker/net/login.h"
 #include "storage/plog.h"
-
-enum { READ_BYTES = 1024 * 1024 };
 
 const struct image *scram_fallback_image(const struct listener_auth *auth)
 {
@@ -64,11 +62,6 @@ bool scram_fallback_admits(const struct sasl_door *door, enum sasl_mechanism mec
     return false;
 }
 
-static void apply(void *image, const struct meta_record *record)
-{
-    image_apply(image, record);
-}
-
 static bool controller_uses_scram(const struct listener_auth *auth)
 {
     for (int i = 0; i < auth->view->listeners.count; i++)
@@ -81,23 +74,12 @@ static bool controller_uses_scram(const struct listener_auth *auth)
 /* An error only ends the reading: the replay of the log reports it. */
 void scram_fallback_read_log(struct listener_auth *auth, struct plog *log)
 {
-    struct buf bytes = {0};
-    enum err err = OK;
     verify(auth->login_image == NULL);
     if (!controller_uses_scram(auth))
         return;
-    struct image *image = auth->login_image = image_clone(auth->view->image);
-    for (int64_t before = -1; !err && image->next_offset > before && image->next_offset < log->end_offset;) {
-        struct plog_want want = {image->next_offset, log->end_offset, READ_BYTES, .whole_batch = true};
-        struct record_batch batch;
-        before = image->next_offset;
-        bytes.size = 0;
-        err = plog_read_into(log, &want, &bytes);
-        for (size_t at = 0; !err && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
-             at += (size_t)batch.size)
-            err = batch_crc_ok(&batch) ? quorum_replay(image, &batch, apply, image) : ERR_CORRUPT;
-    }
-    buf_free(&bytes);
+
+    auth->login_image = image_clone(auth->view->image);
+    replay_whole_log(auth->login_image, log);
 }
 
 void scram_fallback_on_metadata(struct listener_auth *auth)
