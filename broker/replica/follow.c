@@ -56,6 +56,13 @@ static enum err begin_with_batch(struct partition *partition, const uint8_t *dat
     return err;
 }
 
+static enum err return_to_end(struct partition *partition, int64_t end, enum err cause)
+{
+    enum err err = plog_restart(partition->log, end);
+    partition->flushed_end = partition->log->recovery_point;
+    return err && cause != ERR_IO ? err : cause;
+}
+
 enum err partition_begin_at(struct partition *partition, int64_t offset)
 {
     enum err err = plog_restart(partition->log, offset);
@@ -89,6 +96,8 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
         err = begin_with_batch(partition, data, whole);
     if (!err && whole)
         err = plog_append(log, data, whole, now_ms);
+    if (log->end_offset < end) /* The batch was not written, and an in-sync replica must not end earlier. */
+        err = return_to_end(partition, end, err);
     if (writes)
         log_dir_end_write(partition->dir, whole);
     intake->taken_size = whole;
