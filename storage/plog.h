@@ -112,6 +112,7 @@ struct plog_how {
     const struct plog_config *config;
     int64_t recovery_point; /* From the checkpoint; 0: trust nothing. */
     int64_t start_offset;   /* From the checkpoint; 0: the first segment's. */
+    int64_t committed_end;  /* From the checkpoint; 0: it is not known. */
     bool clean;             /* The node ended in order: nothing needs to be checked. */
 };
 

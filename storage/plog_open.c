@@ -100,6 +100,18 @@ static enum err add_missing(struct plog *log, const struct plog_how *how, int64_
     return err;
 }
 
+/* A crash can cut a log short, and one that it interrupts while deleting leaves the renamed files. */
+static bool has_lost_all_segments(const struct plog *log, const struct plog_how *how)
+{
+    if (log->segments.count > 0 || log->garbage.count > 0 || how->committed_end <= how->start_offset)
+        return false;
+
+    log_event(log->logger, LOG_ERROR, "storage",
+              "all segment files of a log with committed records are missing, so it is treated as corrupt",
+              "dir=%s committed_end=%lld", log->dir, (long long)how->committed_end);
+    return true;
+}
+
 /* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
 static enum err add_segments(struct plog *log, const struct plog_how *how, int64_t *bare)
 {
@@ -134,6 +146,8 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
     }
     vec_free(&listing.bases);
     vec_free(&listing.indexed);
+    if (!err && has_lost_all_segments(log, how))
+        err = ERR_CORRUPT;
     if (!err && log->segments.count == 0) {
         struct segment *segment = segment_new(log->disk, log->dir, how->start_offset);
         vec_push(&log->segments, segment);

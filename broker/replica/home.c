@@ -84,6 +84,7 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
                            .config = &initial_config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
+                           .committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0),
                            .clean = clean};
     if (has_bug(BUG_DAMAGE_CUT))
         how.recovery_point = 0;

@@ -113,6 +113,7 @@ void partition_salvage(struct partition *partition)
     char name[PARTITION_NAME];
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
     map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
+    map_remove_str(&partition->dir->offsets[CHECKPOINT_WATERMARK], str_of(name));
     replicas_checkpoint(partition->replicas, true);
     if (partition->dir->points_unsaved || partition->dir->failed || partition_open_log(partition))
         return;

@@ -107,6 +107,27 @@ def test_a_removed_partition_directory_can_be_put_back(clusters):
     assert read(cluster) == EARLY
 
 
+def test_a_log_whose_segment_files_are_removed_after_a_crash_stays_offline(clusters):
+    cluster = clusters(2, replica_high_watermark_checkpoint_interval_ms=100)
+    node = cluster.nodes[1]
+    cluster.place("t", "1")
+    write(cluster, EARLY)
+    checkpoint = pathlib.Path(node.disks[0], "replication-offset-checkpoint")
+    wait_for(lambda: checkpoint.exists() and "t 0 2" in checkpoint.read_text(), "the high watermark's checkpoint")
+    node.kill()
+
+    segment, = replica_dir(node).glob("*.log")
+    segment.unlink()
+    for _ in range(2):
+        node.kill()
+        start(node)
+        assert_offline(cluster, "corrupt")
+
+    cluster.cairn("topic", "elect-leaders", "--unclean", "t")
+    write(cluster, LATE)
+    assert read(cluster) == LATE
+
+
 def snapshot(node, is_running):
     if is_running:
         node.signal(signal.SIGSTOP)
