@@ -132,6 +132,18 @@ static void adopt(struct cluster_view *view, const struct image *image)
                   "node=%d", view->runtime->id);
 }
 
+/* One file alone does not open what all had closed, also not before the controller has compared it. */
+static bool may_open(const struct cluster_view *view)
+{
+    const struct image *image = view->image;
+    const char *reported = rule_reported(image, rule_named(STR(ALLOW_EVERYONE_CONFIG)), view->runtime->id);
+    if (is_false(rules_value(image, RULES_AGREED, ALLOW_EVERYONE_CONFIG)))
+        return false;
+
+    return !is_false(rules_value(image, RULES_ACCESS, ALLOW_EVERYONE_CONFIG)) ||
+           str_is(str_of(reported), "true");
+}
+
 void access_rules_refresh(struct cluster_view *view)
 {
     if (view->acl_rules.known && view->logged_access) {
@@ -141,10 +153,9 @@ void access_rules_refresh(struct cluster_view *view)
 
     struct acl_rules *rules = &view->acl_rules;
     bool was_on = rules->on, was_open = rules->open;
-    if (has_own_authorizer(view)) /* One file alone does not open what all had closed. */
+    if (has_own_authorizer(view))
         rules->open = config_bool(view->runtime->config, ALLOW_EVERYONE_CONFIG) &&
-                      (!is_false(rules_value(view->image, RULES_AGREED, ALLOW_EVERYONE_CONFIG)) ||
-                       has_bug(BUG_ONE_FILE_OPENS));
+                      (may_open(view) || has_bug(BUG_ONE_FILE_OPENS));
     else
         adopt(view, view->logged_access ? view->logged_access : view->image);
 

@@ -379,11 +379,17 @@ void cluster_rules_tick(struct controller *controller, int64_t now_ms)
 }
 
 /* The nodes of a new or upgraded cluster report in any order, so the first ones set no standard. */
-static bool has_standard(const struct review *review, int32_t reporter)
+static bool has_standard(const struct review *review, const struct report *report)
 {
+    int32_t reporter = report->id;
+    for (size_t i = 0; i < review->nodes.count; i++) {
+        const struct rule_node *node = &review->nodes.items[i];
+        if (node->id == reporter)
+            return node->is_broker || !report->is_broker || review->image->partition_count > 0;
+    }
+
     bool is_late =
-        !node_has_report(review->image, reporter) &&
-        (image_broker_alive(review->image, reporter) || ids_has(&review->controller->voters, reporter));
+        image_broker_alive(review->image, reporter) || ids_has(&review->controller->voters, reporter);
     return review->image->partition_count > 0 && !is_late;
 }
 
@@ -392,7 +398,7 @@ static void take_report(struct controller *controller, const struct report *repo
     struct review review = begin_review(controller);
     const char *before[RULE_COUNT] = {0};
     bool differs, was_due = controller->review_due;
-    for (size_t i = 0; i < RULE_COUNT && has_standard(&review, report->id); i++)
+    for (size_t i = 0; i < RULE_COUNT && has_standard(&review, report); i++)
         before[i] = common_value(&review, &cluster_rules[i], &differs);
 
     controller->review_due = false;

@@ -79,8 +79,7 @@ static void note_numbers(struct node *node, const struct meta_broker *broker)
 static void note_rules(struct node *node, const struct meta_record *record, bool had_report)
 {
     bool is_rule = record->type == META_CONFIG && record->config.type == RESOURCE_CLUSTER_RULES;
-    if (is_rule || record->type == META_FEATURE)
-        access_rules_refresh(&node->view);
+    access_rules_refresh(&node->view);
 
     bool is_in_force = is_rule && str_is(record->config.name, RULES_IN_FORCE);
     if (node->runtime.published &&

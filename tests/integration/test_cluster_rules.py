@@ -161,6 +161,16 @@ def test_one_file_does_not_allow_everyone(clusters):
     wait_for(lambda: all(eve_sees_topic(node) for node in nodes), "the complete change to take effect")
 
 
+def test_one_file_does_not_allow_everyone_while_there_are_no_topics(clusters):
+    cluster = guarded_cluster(clusters, 3)
+    wait_for_health(cluster)
+    cluster.cairn("topic", "delete", "private")
+    restart(cluster.nodes[1], start_with_logins, **AUTHORIZER, allow_everyone_if_no_acl_found="true")
+
+    cluster.create("private")
+    assert not eve_sees_topic(cluster.nodes[1])
+
+
 def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_path):
     cluster = clusters(start=False, num_io_threads=3, **PATIENT)
     certificates = Certificates(tmp_path, cluster)
