@@ -62,6 +62,17 @@ int64_t cluster_time_for_stamps(const struct cluster_time *time, struct clock_re
     return is_usable ? own.wall_ms : own.now_ms + least_ms;
 }
 
+int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_reading own, int64_t reached_ms)
+{
+    int64_t stamp_ms = cluster_time_for_stamps(time, own), earliest_ms = time->earliest_ms;
+    if (earliest_ms == EARLIEST_UNKNOWN)
+        return stamp_ms;
+
+    int64_t agreed_ms = own.now_ms + earliest_ms;
+    bool is_disputed = stamp_ms - CLOCK_TOLERANCE_MS > agreed_ms;
+    return is_disputed && agreed_ms + CLOCK_TOLERANCE_MS >= reached_ms ? agreed_ms : stamp_ms;
+}
+
 int64_t cluster_time_error_ms(const struct cluster_time *time, struct clock_reading own)
 {
     int64_t own_ms = own.wall_ms - own.now_ms;

@@ -66,6 +66,11 @@ static inline bool cluster_time_is_known(const struct cluster_time *time)
 int64_t cluster_time_for_deletion(const struct cluster_time *time, struct clock_reading own);
 /* The time for the timestamps that this node writes. */
 int64_t cluster_time_for_stamps(const struct cluster_time *time, struct clock_reading own);
+/*
+ * The time for what a restore compares, which must be neither early nor late. Where clocks disagree it is the
+ * earlier one, unless that is before `reached_ms`, a time that the cluster has had already.
+ */
+int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_reading own, int64_t reached_ms);
 /* How far the node's own clock is ahead of the range, or behind it if negative. 0: within the tolerance. */
 int64_t cluster_time_error_ms(const struct cluster_time *time, struct clock_reading own);
 

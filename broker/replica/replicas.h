@@ -184,6 +184,8 @@ int64_t replicas_wall_if_full(const struct replicas *replicas);
 /* The time for a timestamp by which something is deleted later, on any node. */
 int64_t replicas_stamp(const struct replicas *replicas);
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms); /* Saves reading env_now(). */
+/* The time for the backup's checkpoints and bases, and for the decisions of transactions. */
+int64_t replicas_cut_time(const struct replicas *replicas);
 bool replicas_doubt_wall(const struct replicas *replicas); /* Is this node's clock known to be off? */
 void replicas_review_wall(struct replicas *replicas);      /* Before each check of retention. */
 /*

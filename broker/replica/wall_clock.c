@@ -6,6 +6,7 @@
  */
 #include "broker/replica/wall_clock.h"
 
+#include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
 #include "broker/replica/replicas.h"
 
@@ -120,6 +121,20 @@ int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms)
 int64_t replicas_stamp(const struct replicas *replicas)
 {
     return replicas_stamp_at(replicas, env_now(replicas->env));
+}
+
+int64_t replicas_cut_time(const struct replicas *replicas)
+{
+    struct clock_reading own = read_clocks(replicas);
+    if (replicas->time.source == TIME_OWN)
+        return own.wall_ms;
+
+    /* The restore point is parsed only where it can make a difference. */
+    int64_t stamp_ms = cluster_time_for_stamps(&replicas->time, own);
+    if (cluster_time_for_cut(&replicas->time, own, 0) == stamp_ms)
+        return stamp_ms;
+    return cluster_time_for_cut(&replicas->time, own,
+                                image_restore_point(replicas->settings->image).examined_ms);
 }
 
 bool replicas_doubt_wall(const struct replicas *replicas)

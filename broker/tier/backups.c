@@ -24,7 +24,7 @@ int64_t backup_now(const struct backup_work *work)
 
 int64_t backup_wall(const struct backup_work *work)
 {
-    int64_t ms = span_of(replicas_stamp(work->tiers->replicas));
+    int64_t ms = span_of(replicas_cut_time(work->tiers->replicas));
     return ms > 0 ? ms : 1;
 }
 

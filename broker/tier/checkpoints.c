@@ -22,7 +22,7 @@ static int64_t interval_ms(const struct tiers *tiers)
 
 static int64_t wall_ms(const struct tiers *tiers)
 {
-    int64_t ms = replicas_stamp(tiers->replicas);
+    int64_t ms = replicas_cut_time(tiers->replicas);
     return ms > 0 ? ms : 0;
 }
 

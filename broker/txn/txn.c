@@ -167,7 +167,7 @@ int16_t txn_check_producer(const struct txn *txn, const struct txn_producer *pro
 void txn_begin_end(struct txn *txn, bool commit)
 {
     txn->state = commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
-    txn->update_ms = wall_ms(txn);
+    txn->update_ms = replicas_cut_time(coordinators_of(txn)->replicas);
     timer_cancel(coordinators_of(txn)->timers, &txn->timer); /* From now on it is for the markers. */
     txn_record(txn);
     txn_mark(txn);

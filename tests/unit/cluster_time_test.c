@@ -4,6 +4,7 @@
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 #define TRUE_MS INT64_C(1800000000000)
 #define YEAR_MS INT64_C(31536000000)
@@ -44,6 +45,9 @@ Test(cluster_time, one_wrong_clock_neither_deletes_early_nor_stamps_early)
             cr_assert_leq(deletion_ms, TRUE_MS + SKEW_MS, "seed %d", (int)seed);
             if (cluster_time_is_known(&time))
                 cr_assert_geq(stamp_ms, TRUE_MS - SKEW_MS - CLOCK_TOLERANCE_MS, "seed %d", (int)seed);
+            int64_t cut_ms = cluster_time_for_cut(&time, own, now + TRUE_MS) - now;
+            if (cluster_time_is_known(&time))
+                cr_assert_leq(llabs(cut_ms - TRUE_MS), SKEW_MS + CLOCK_TOLERANCE_MS, "seed %d", (int)seed);
             if (self != 0)
                 cr_assert_eq(cluster_time_error_ms(&time, own), 0, "seed %d", (int)seed);
             if (self != 0 && count == (size_t)nodes && nodes > 2)
