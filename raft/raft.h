@@ -110,6 +110,7 @@ struct raft {
     VEC(struct raft_voter) observers; /* That fetch from this leader. */
     int64_t high_watermark;           /* -1: not known yet. */
     int64_t flushed_offset;           /* This node's own log is on disk up to here. */
+    int64_t committed_end;            /* It was committed up to here, if this node's own log has gone back. */
     int64_t epoch_start;              /* Of a leader: the offset of its first record. */
     int64_t deadline_ms;              /* When raft_tick() has something to do. */
     int64_t heard_ms; /* When the leader itself was last heard; INT64_MIN: never, or it is lost. */

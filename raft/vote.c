@@ -10,6 +10,8 @@ static bool has_enough(const struct raft *raft, const struct raft_vote *vote)
     int32_t last_epoch = raft_last_epoch(raft);
     if (has_bug(BUG_SHORT_LOG_WINS))
         return true;
+    if (vote->last_offset < raft->committed_end)
+        return false;
     return vote->last_epoch != last_epoch ? vote->last_epoch > last_epoch
                                           : vote->last_offset >= raft_last_offset(raft);
 }

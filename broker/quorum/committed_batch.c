@@ -1,18 +1,20 @@
 /* committed_batch.c - see committed_batch.h. */
 #include "broker/quorum/committed_batch.h"
 
+#include "broker/cluster/dirs.h"
+#include "broker/quorum/committed_copies.h"
 #include "broker/quorum/quorum.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SYNC_DELAY_MS = 200, DECIMAL = 10, LINE_SIZE = sizeof "00000000000000000000 0000000000 0000000000\n" };
+enum { SYNC_DELAY_MS = 200, DECIMAL = 10 };
 
 struct committed_batch {
     struct quorum *quorum;
-    int64_t offset; /* -1: there is none. */
-    uint32_t crc;
+    struct batch_mark last;
+    struct committed_copies *copies;
     bool is_unsaved;
     struct file *file;
     struct timer timer; /* For the next sync. */
@@ -28,28 +30,43 @@ struct sync_job {
 
 static void locate(const struct quorum *quorum, char path[SEGMENT_PATH_MAX])
 {
-    snprintf(path, SEGMENT_PATH_MAX, "%s/committed-batch", quorum->dir);
+    snprintf(path, SEGMENT_PATH_MAX, "%s/" COMMITTED_BATCH_FILE, quorum->dir);
 }
 
 /* Every line has the same length, so that it replaces the last one in place. It ends with its own CRC. */
-static void format_line(int64_t offset, uint32_t crc, char line[static LINE_SIZE])
+void batch_mark_format(struct batch_mark mark, struct uuid directory, char line[static BATCH_MARK_LINE_SIZE])
 {
-    size_t size = (size_t)snprintf(line, LINE_SIZE, "%020llu %010u ", (unsigned long long)offset, crc);
-    snprintf(line + size, LINE_SIZE - size, "%010u\n", crc32c(0, line, size));
+    size_t size = (size_t)snprintf(line, BATCH_MARK_LINE_SIZE, "%020llu %010u ",
+                                   (unsigned long long)mark.offset, mark.crc);
+    uint32_t seed = crc32c(0, &directory, sizeof directory);
+    snprintf(line + size, BATCH_MARK_LINE_SIZE - size, "%010u\n", crc32c(seed, line, size));
 }
 
-int64_t committed_batch_parse(struct str text, uint32_t *crc)
+struct batch_mark batch_mark_parse(struct str text, struct uuid directory)
 {
-    char line[LINE_SIZE] = "", expected[LINE_SIZE], *end;
-    if (text.size != LINE_SIZE - 1)
-        return -1;
+    char line[BATCH_MARK_LINE_SIZE] = "", expected[BATCH_MARK_LINE_SIZE], *end;
+    struct batch_mark mark, none = {.offset = -1};
+    if (text.size != BATCH_MARK_LINE_SIZE - 1)
+        return none;
 
-    memcpy(line, text.data, LINE_SIZE - 1);
-    int64_t offset = strtoll(line, &end, DECIMAL);
-    *crc = (uint32_t)strtoul(end, NULL, DECIMAL);
+    memcpy(line, text.data, BATCH_MARK_LINE_SIZE - 1);
+    mark.offset = strtoll(line, &end, DECIMAL);
+    mark.crc = (uint32_t)strtoul(end, NULL, DECIMAL);
 
-    format_line(offset, *crc, expected);
-    return offset >= 0 && strcmp(line, expected) == 0 ? offset : -1;
+    batch_mark_format(mark, directory, expected);
+    return mark.offset >= 0 && mark.offset < INT64_MAX && strcmp(line, expected) == 0 ? mark : none;
+}
+
+struct batch_mark batch_mark_read(const struct quorum *quorum, const char *path)
+{
+    struct batch_mark mark = {.offset = -1};
+    struct buf text = {0};
+
+    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK && text.size < BATCH_MARK_LINE_SIZE)
+        mark = batch_mark_parse((struct str){(char *)text.data, (int32_t)text.size},
+                                quorum->log_dirs->metadata_dir->id);
+    buf_free(&text);
+    return mark;
 }
 
 /* A failure of this disk shows at the next flush of the metadata log. */
@@ -80,19 +97,47 @@ static void on_timer(struct timer *timer)
     runtime->env->ops->submit(runtime->env, &job->job);
 }
 
-void committed_batch_open(struct quorum *quorum)
+/* A follower can also be behind its copy after a power failure. An only voter commits what it has flushed. */
+static enum err take_copy(struct quorum *quorum, struct buf *why)
 {
-    struct committed_batch *mark = mem_alloc(sizeof *mark);
-    *mark =
-        (struct committed_batch){.quorum = quorum, .offset = -1, .refused_id = -1, .timer.fire = on_timer};
-    quorum->committed_batch = mark;
+    struct committed_batch *mark = quorum->committed_batch;
+    const char *path;
+    struct batch_mark copy = committed_copies_latest(mark->copies, &path);
+    if (copy.offset < quorum->log->end_offset)
+        return OK;
 
+    if (quorum->raft.voters.count == 1 && raft_is_voter(&quorum->raft)) {
+        buf_printf(
+            why,
+            "%s: the metadata log is an older copy. It ends at offset %lld, and %s shows that offset %lld "
+            "was committed. Put the newer volume back. To go on without the later topics, configs and "
+            "ACLs, delete that file.",
+            quorum->dir, (long long)quorum->log->end_offset, path, (long long)copy.offset);
+        return ERR_CORRUPT;
+    }
+
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+              "the metadata log lacks committed records. This controller votes only for one that has them",
+              "end_offset=%lld committed_offset=%lld known_from=%s", (long long)quorum->log->end_offset,
+              (long long)copy.offset, path);
+    quorum->raft.committed_end = copy.offset + 1;
+    if (copy.offset > mark->last.offset)
+        mark->last = copy;
+    return OK;
+}
+
+enum err committed_batch_open(struct quorum *quorum, struct buf *why)
+{
     char path[SEGMENT_PATH_MAX];
-    struct buf text = {0};
     locate(quorum, path);
-    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK && text.size < LINE_SIZE)
-        mark->offset = committed_batch_parse((struct str){(char *)text.data, (int32_t)text.size}, &mark->crc);
-    buf_free(&text);
+
+    quorum->committed_batch = mem_alloc(sizeof *quorum->committed_batch);
+    *quorum->committed_batch = (struct committed_batch){.quorum = quorum,
+                                                        .last = batch_mark_read(quorum, path),
+                                                        .copies = committed_copies_open(quorum),
+                                                        .refused_id = -1,
+                                                        .timer.fire = on_timer};
+    return take_copy(quorum, why);
 }
 
 void committed_batch_free(struct quorum *quorum)
@@ -102,6 +147,7 @@ void committed_batch_free(struct quorum *quorum)
         return;
 
     timer_cancel(&quorum->runtime->timers, &mark->timer);
+    committed_copies_free(mark->copies);
     file_unref(mark->file);
     mem_free(mark);
     quorum->committed_batch = NULL;
@@ -112,11 +158,10 @@ void committed_batch_free(struct quorum *quorum)
 void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch)
 {
     struct committed_batch *mark = quorum->committed_batch;
-    if (batch->base_offset <= mark->offset)
+    if (batch->base_offset <= mark->last.offset)
         return;
 
-    mark->offset = batch->base_offset;
-    mark->crc = batch->crc;
+    mark->last = (struct batch_mark){batch->base_offset, batch->crc};
     mark->is_unsaved = true;
 }
 
@@ -126,24 +171,27 @@ void committed_batch_save(struct quorum *quorum)
     struct committed_batch *mark = quorum->committed_batch;
     struct runtime *runtime = quorum->runtime;
     struct disk *disk = runtime->env->disk;
-    char path[SEGMENT_PATH_MAX], line[LINE_SIZE];
+    char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
     if (!mark->is_unsaved)
         return;
 
     mark->is_unsaved = false;
+    committed_copies_save(mark->copies, mark->last);
+
     locate(quorum, path);
     if (!mark->file && disk->ops->open(disk, path, FILE_CREATE, &mark->file))
         return;
 
-    format_line(mark->offset, mark->crc, line);
-    if (mark->file->ops->write(mark->file, 0, line, LINE_SIZE - 1) == OK && !timer_is_set(&mark->timer))
+    batch_mark_format(mark->last, quorum->log_dirs->metadata_dir->id, line);
+    if (mark->file->ops->write(mark->file, 0, line, BATCH_MARK_LINE_SIZE - 1) == OK &&
+        !timer_is_set(&mark->timer))
         timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);
 }
 
 void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller)
 {
-    caller->committed_offset = quorum->committed_batch->offset;
-    caller->committed_crc = (int32_t)quorum->committed_batch->crc;
+    caller->committed_offset = quorum->committed_batch->last.offset;
+    caller->committed_crc = (int32_t)quorum->committed_batch->last.crc;
 }
 
 void committed_batch_on_told(struct quorum *quorum)
@@ -152,7 +200,7 @@ void committed_batch_on_told(struct quorum *quorum)
               "shutting down: the quorum leader's log diverges from metadata that this node has already "
               "committed. A controller's volume was rolled back. Keep this node's directories, and see "
               "docs/operations.md, \"A controller was rolled back\"",
-              "offset=%lld", (long long)quorum->committed_batch->offset);
+              "offset=%lld", (long long)quorum->committed_batch->last.offset);
     quorum->runtime->failed = true;
 }
 

@@ -10,7 +10,7 @@
  * connection. A node that it cannot confirm exits, also after a restart, and keeps its logs as they are.
  *
  * The file is written at once and synced a moment later. An older content is still true, and one that is
- * missing or corrupt claims nothing.
+ * missing, corrupt or of another directory claims nothing. committed_copies.h covers a rollback of the file.
  *
  * OWNER: struct quorum. THREAD: the control loop; a job syncs the file.
  */
@@ -24,11 +24,26 @@ struct quorum;
 struct record_batch;
 struct request;
 
-enum { COMMITTED_BATCH_ERROR = KE_OFFSET_OUT_OF_RANGE };
+#define COMMITTED_BATCH_FILE "committed-batch"
 
-int64_t committed_batch_parse(struct str text, uint32_t *crc); /* Returns the offset; -1: it is not valid. */
+enum {
+    COMMITTED_BATCH_ERROR = KE_OFFSET_OUT_OF_RANGE,
+    BATCH_MARK_LINE_SIZE = sizeof "00000000000000000000 0000000000 0000000000\n",
+};
 
-void committed_batch_open(struct quorum *quorum); /* After the log is open. */
+struct batch_mark {
+    int64_t offset; /* The batch's base offset; -1: there is none. */
+    uint32_t crc;
+};
+
+/* `directory` is the id of the metadata directory. A line is valid only with the same one. */
+void batch_mark_format(struct batch_mark mark, struct uuid directory, char line[static BATCH_MARK_LINE_SIZE]);
+struct batch_mark batch_mark_parse(struct str text, struct uuid directory);
+struct batch_mark batch_mark_read(const struct quorum *quorum, const char *path);
+
+/* After the log is open and the voters are known. An error: this is the only voter, and it was rolled back.
+ */
+NODISCARD enum err committed_batch_open(struct quorum *quorum, struct buf *why);
 void committed_batch_free(struct quorum *quorum);
 
 void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch);

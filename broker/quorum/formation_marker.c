@@ -5,8 +5,7 @@
 
 enum { WRITE_AGAIN_MS = 10000 };
 
-/* NULL: this node keeps no marker. */
-static const char *marker_path(const struct quorum *quorum)
+const char *formation_marker_path(const struct quorum *quorum)
 {
     const char *path = config_given(quorum->runtime->config, "controller.quorum.formation.marker.file");
     return quorum->runtime->roles.controller && path && *path ? path : NULL;
@@ -14,7 +13,7 @@ static const char *marker_path(const struct quorum *quorum)
 
 enum err formation_marker_open(struct quorum *quorum, struct buf *why)
 {
-    const char *path = marker_path(quorum);
+    const char *path = formation_marker_path(quorum);
     struct buf content = {0};
     enum err err = path ? plog_read_file(quorum->runtime->env->disk, path, &content) : ERR_MISSING;
     buf_free(&content);
@@ -46,8 +45,8 @@ void formation_marker_settle(struct quorum *quorum)
 
     struct buf content = {0};
     buf_printf(&content, "%s\n", cluster_id);
-    enum err err =
-        plog_write_safely(quorum->runtime->env->disk, marker_path(quorum), content.data, content.size);
+    enum err err = plog_write_safely(quorum->runtime->env->disk, formation_marker_path(quorum), content.data,
+                                     content.size);
     buf_free(&content);
 
     if (err && !founding->mark_again_ms)
@@ -55,12 +54,12 @@ void formation_marker_settle(struct quorum *quorum)
             &quorum->runtime->logger, LOG_ERROR, "raft",
             "cannot write controller.quorum.formation.marker.file, so this node could form a second cluster "
             "from an empty volume. Create the file's directory and let the node write to it",
-            "file=%s error=\"%s\"", marker_path(quorum), err_text(err));
+            "file=%s error=\"%s\"", formation_marker_path(quorum), err_text(err));
     founding->is_marked = !err;
     founding->mark_again_ms = err ? env_now(quorum->runtime->env) + WRITE_AGAIN_MS : 0;
 }
 
 const char *formation_marker_unwritten(const struct quorum *quorum)
 {
-    return quorum->founding.mark_again_ms ? marker_path(quorum) : NULL;
+    return quorum->founding.mark_again_ms ? formation_marker_path(quorum) : NULL;
 }

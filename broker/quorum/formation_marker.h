@@ -16,6 +16,7 @@
 
 struct quorum;
 
+const char *formation_marker_path(const struct quorum *quorum); /* NULL: this node keeps no marker. */
 /* Sets `founding.is_forbidden`. An error: the file may exist, and cannot be read. */
 NODISCARD enum err formation_marker_open(struct quorum *quorum, struct buf *why);
 /* Writes the file once the cluster has an id, and tries again every ten seconds if that fails. */

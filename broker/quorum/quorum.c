@@ -193,7 +193,7 @@ static void end_controller(struct quorum *quorum)
 void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
-    controller->wall_ms = replicas_stamp(quorum->replicas);
+    controller->wall_ms = replicas_cut_time(quorum->replicas);
     controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
     controller->voters.count = 0;
     for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++)
@@ -394,7 +394,7 @@ static void start_controller(struct quorum *quorum)
     quorum->controller = controller_new(quorum->view->image, quorum->runtime->config, quorum->runtime->id,
                                         &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
                                         env_now(quorum->runtime->env));
-    quorum->controller->wall_ms = replicas_stamp(quorum->replicas);
+    quorum->controller->wall_ms = replicas_cut_time(quorum->replicas);
     controller_expects(quorum->controller, quorum->raft.silent_id,
                        leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
@@ -501,6 +501,12 @@ static const char *why_lost(const struct quorum *quorum)
                "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
                "controller and the other controller with the longest metadata log, copy that "
                "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
+    if (quorum->log->end_offset < quorum->raft.committed_end)
+        return "the metadata quorum has no known leader, and this controller's metadata log is an older "
+               "copy. "
+               "Start the other controllers, or put the newer volume back. See 'A controller was rolled "
+               "back' "
+               "in the operations manual";
     if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
         return "the metadata quorum has no known leader, and this node cannot vote until it has caught up "
                "with a leader. If the other voters are not a majority: stop this controller and the "

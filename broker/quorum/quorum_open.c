@@ -498,8 +498,9 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
     if (err)
         return explain(quorum, why, err);
-    committed_batch_open(quorum);
-    err = id_claim_open(quorum, why);
+    err = committed_batch_open(quorum, why);
+    if (!err)
+        err = id_claim_open(quorum, why);
     return err ? err : founding_open(quorum, why);
 }
 

@@ -4,7 +4,6 @@
 
 void fuzz_committed_batch(const uint8_t *data, size_t size)
 {
-    uint32_t crc;
-    int64_t offset = committed_batch_parse((struct str){(const char *)data, (int32_t)size}, &crc);
+    int64_t offset = batch_mark_parse((struct str){(const char *)data, (int32_t)size}, UUID_ZERO).offset;
     verify(offset == -1 || (offset >= 0 && data[size - 1] == '\n'));
 }

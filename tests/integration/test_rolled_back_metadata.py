@@ -1,6 +1,7 @@
 """A controller's volume is rolled back, and the quorum has lost committed metadata."""
 import pathlib
 import shutil
+import signal
 
 import pytest
 
@@ -16,15 +17,21 @@ def copy_stopped(node, path):
     shutil.copytree(path, f"{path}.copy")
 
 
+def copy_running(node, path):
+    node.signal(signal.SIGSTOP)
+    shutil.copytree(path, f"{path}.copy")
+    node.signal(signal.SIGCONT)
+
+
 def roll_back(path):
     hide(path)
     pathlib.Path(f"{path}.copy").rename(path)
 
 
-def assert_exits(node):
-    said = node.log().count(DIVERGES)
+def assert_exits(node, reason=DIVERGES):
+    said = node.log().count(reason)
     assert node.start().process.wait(GUARD_S) != 0
-    assert node.log().count(DIVERGES) == said + 1
+    assert node.log().count(reason) == said + 1
 
 
 @pytest.mark.parametrize("cluster_class", [OneController])
@@ -84,6 +91,34 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
 
 
+def wait_for_copy(metadata, path):
+    original = pathlib.Path(metadata, "__cluster_metadata-0/committed-batch")
+    wait_for(lambda: path.exists() and path.read_text() == original.read_text(), "the copy of committed-batch")
+
+
+@pytest.mark.parametrize("is_running", [False, True], ids=["of_stopped", "of_running"])
+def test_an_only_voter_does_not_start_with_metadata_that_is_older_than_its_log_directory(clusters, tmp_path, is_running):
+    metadata = tmp_path / "metadata"
+    cluster = clusters(1, metadata_log_dir=metadata, **SETTINGS)
+    node = cluster.nodes[1]
+    if is_running:
+        copy_running(node, metadata)
+    else:
+        copy_stopped(node, metadata)
+        cluster.start()
+    cluster.create("t")
+    cluster.cairn("produce", "t", text="one\n")
+    wait_for_copy(metadata, pathlib.Path(node.disks[0], "committed-batch"))
+
+    node.kill()
+    roll_back(metadata)
+    assert_exits(node, "the metadata log is an older copy")
+
+    put_back(metadata)
+    cluster.start()
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
 def test_a_log_directory_that_is_newer_than_the_metadata_is_left_alone(clusters, tmp_path):
     metadata = tmp_path / "metadata"
     cluster = clusters(1, metadata_log_dir=metadata, **SETTINGS)
@@ -95,6 +130,7 @@ def test_a_log_directory_that_is_newer_than_the_metadata_is_left_alone(clusters,
 
     assert node.stop() == 0
     roll_back(metadata)
+    pathlib.Path(node.disks[0], "committed-batch").unlink()
     node.start()
     wait_for(lambda: "a log directory is newer than the metadata" in node.log(), "the rejection")
     assert not node.answers()
@@ -103,3 +139,56 @@ def test_a_log_directory_that_is_newer_than_the_metadata_is_left_alone(clusters,
     put_back(metadata)
     cluster.start()
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
+def start_marked(*nodes):
+    for node in nodes:
+        node.start(controller_quorum_formation_marker_file=f"{node.directory}/marker")
+
+
+def copy_beside_marker(node):
+    return pathlib.Path(node.directory, "marker.committed-batch")
+
+
+def test_a_rolled_back_voter_with_a_marker_forms_no_quorum_with_a_lagging_one(clusters):
+    cluster = clusters(start=False, **SETTINGS)
+    rolled, current, behind = cluster.nodes.values()
+    start_marked(rolled, current, behind)
+    cluster.wait_ready()
+    copy_running(rolled, rolled.disks[0])
+    assert behind.stop() == 0
+    cluster.place("t", "2:1")
+    cluster.cairn("produce", "t", text="one\n")
+    wait_for_copy(rolled.disks[0], copy_beside_marker(rolled))
+    current.kill()
+    rolled.kill()
+
+    roll_back(rolled.disks[0])
+    start_marked(rolled, behind)
+    wait_for(lambda: "this controller's metadata log is an older copy" in rolled.log(), "the reason for the wait")
+    assert not rolled.answers() and not behind.answers()
+
+    start_marked(current)
+    cluster.wait_ready()
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
+def test_a_whole_volume_is_restored_only_after_the_file_beside_the_marker_is_deleted(clusters):
+    cluster = clusters(1, start=False, **SETTINGS)
+    node = cluster.nodes[1]
+    start_marked(node)
+    cluster.wait_ready()
+    copy_stopped(node, node.disks[0])
+    start_marked(node)
+    cluster.wait_ready()
+    cluster.create("later")
+    assert node.stop() == 0
+
+    roll_back(node.disks[0])
+    start_marked(node)
+    assert node.process.wait(GUARD_S) != 0 and f"{copy_beside_marker(node)} shows that" in node.log()
+
+    copy_beside_marker(node).unlink()
+    start_marked(node)
+    cluster.wait_ready()
+    assert "later" not in cluster.cairn("topic", "list")

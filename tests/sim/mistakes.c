@@ -76,6 +76,8 @@ void mistakes_ending(struct world *world, get_well_function *get_well)
 {
     if (world->truth->volumes)
         volumes_ending(world, get_well);
+    if (world->truth->volumes)
+        old_metadata_ending(world, get_well);
     if (world->truth->files)
         files_ending(world, get_well);
     if (plan_has(&world->plan, WITH_CLONED_NODE))
@@ -93,6 +95,10 @@ void mistakes_settings(const struct machine *machine, struct buf *out)
     /* The metadata has a volume of its own, so that a mistake can strike every broker at once. */
     if (plan_has(&machine->world->plan, WITH_WRONG_VOLUMES))
         buf_printf(out, "metadata.log.dir=/meta\n");
+
+    /* A later timestamp would roll the internal topics' segments, and the cleaner would run in any plan. */
+    if (plan_has(&machine->world->plan, WITH_WRONG_CLOCK) && !machine->world->plan.compact)
+        buf_printf(out, "log.roll.ms=%lld\n", (long long)(2 * MONTH_MS));
     if (machine->world->truth->files)
         files_settings(machine, out);
 }

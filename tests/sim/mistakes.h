@@ -1,13 +1,16 @@
 /*
  * mistakes.h - what an operator gets wrong, one mistake at a time, and what has to hold then.
  *
- *   wrong-volumes   volumes.c   a volume is missing, swapped, rolled back or back late; a partition's
- * directory is removed cloned-node     clone.c     a second process has a broker's id, with a copy of its
- * disk or an empty one differing-file  files.c     one node's file lacks a line, or has another value in one
- *   wrong-clock     mistakes.c  one machine's clock is a month ahead
+ *   wrong-volumes   volumes.c        a volume is missing, swapped, rolled back or back late
+ *                   volumes.c        a partition's directory is removed
+ *                   old_metadata.c   a voter's metadata volume is rolled back while another voter lags
+ *   cloned-node     clone.c          a second process has a broker's id, with a copied or an empty disk
+ *   differing-file  files.c          one node's file lacks a line, or has another value in one
+ *   wrong-clock     mistakes.c       one machine's clock is a month ahead
  *
- *   X1  after one mistake and any crashes, every acknowledged record is readable, or is on a disk while
- * `cairn doctor` fails X2  a line that is missing from one file lets nobody in
+ *   X1  after one mistake and any crashes, every acknowledged record is readable,
+ *       or is on a disk while `cairn doctor` fails
+ *   X2  a line that is missing from one file lets nobody in
  */
 #ifndef TESTS_SIM_MISTAKES_H
 #define TESTS_SIM_MISTAKES_H
@@ -51,6 +54,8 @@ void volumes_end(struct world *world);
 void volumes_ending(struct world *world, get_well_function *get_well);
 bool volumes_are_wrong(const struct world *world);
 bool volumes_are_foreign(const struct machine *machine); /* It has another broker's volume. */
+
+void old_metadata_ending(struct world *world, get_well_function *get_well);
 
 void files_begin(struct world *world);
 void files_end(struct world *world);

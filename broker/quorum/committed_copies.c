@@ -1,0 +1,138 @@
+/* committed_copies.c - see committed_copies.h. */
+#include "broker/quorum/committed_copies.h"
+
+#include "broker/cluster/dirs.h"
+#include "broker/quorum/formation_marker.h"
+#include "broker/quorum/quorum.h"
+#include "common/bugs.h"
+
+#include <stdio.h>
+
+enum { WRITE_PAUSE_MS = 200 };
+
+struct copy {
+    struct job job;
+    struct timer timer;              /* It is set during the pause after a write. */
+    struct committed_copies *copies; /* NULL: the node has closed, and the running job frees this copy. */
+    struct disk *disk;
+    char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
+    int64_t offset; /* Of the batch that it named at the start, or that the last job was to write. */
+    bool is_writing, has_durable_name;
+};
+
+struct committed_copies {
+    struct quorum *quorum;
+    VEC(struct copy *) list;
+    struct batch_mark wanted, found;
+    const char *found_path;
+};
+
+static void write_work(struct job *job)
+{
+    struct copy *copy = container_of(job, struct copy, job);
+    struct file *file = NULL;
+    if (copy->disk->ops->open(copy->disk, copy->path, FILE_CREATE, &file))
+        return;
+
+    enum err err = file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
+    if (!err)
+        err = file->ops->sync(file);
+    file_unref(file);
+
+    if (!err && !copy->has_durable_name)
+        copy->has_durable_name = plog_sync_parent(copy->disk, copy->path) == OK;
+}
+
+static void write_done(struct job *job)
+{
+    struct copy *copy = container_of(job, struct copy, job);
+    copy->is_writing = false;
+    if (!copy->copies) {
+        mem_free(copy);
+        return;
+    }
+
+    struct runtime *runtime = copy->copies->quorum->runtime;
+    timer_set(&runtime->timers, &copy->timer, env_now(runtime->env) + WRITE_PAUSE_MS);
+}
+
+static void write_if_due(struct copy *copy)
+{
+    const struct committed_copies *copies = copy->copies;
+    struct env *env = copies->quorum->runtime->env;
+    if (copy->is_writing || timer_is_set(&copy->timer) || copy->offset >= copies->wanted.offset)
+        return;
+
+    batch_mark_format(copies->wanted, copies->quorum->log_dirs->metadata_dir->id, copy->line);
+    copy->offset = copies->wanted.offset;
+    copy->is_writing = true;
+    copy->job = (struct job){.work = write_work, .done = write_done, .lane = copy};
+    env->ops->submit(env, &copy->job);
+}
+
+static void on_timer(struct timer *timer)
+{
+    write_if_due(container_of(timer, struct copy, timer));
+}
+
+static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
+{
+    struct copy *copy = mem_alloc(sizeof *copy);
+    *copy =
+        (struct copy){.timer.fire = on_timer, .copies = copies, .disk = copies->quorum->runtime->env->disk};
+    snprintf(copy->path, sizeof copy->path, "%s%s", prefix, ending);
+    vec_push(&copies->list, copy);
+
+    struct batch_mark mark = batch_mark_read(copies->quorum, copy->path);
+    copy->offset = mark.offset;
+    if (mark.offset > copies->found.offset && !has_bug(BUG_OLD_METADATA_VOTES)) {
+        copies->found = mark;
+        copies->found_path = copy->path;
+    }
+}
+
+struct committed_copies *committed_copies_open(struct quorum *quorum)
+{
+    struct committed_copies *copies = mem_alloc(sizeof *copies);
+    *copies = (struct committed_copies){.quorum = quorum, .wanted.offset = -1, .found.offset = -1};
+    if (!quorum->runtime->roles.controller)
+        return copies;
+
+    const struct log_dirs *log_dirs = quorum->log_dirs;
+    for (size_t i = 0; i < log_dirs->dirs.count; i++)
+        if (log_dirs->dirs.items[i] != log_dirs->metadata_dir && !log_dirs->dirs.items[i]->failed)
+            add_copy(copies, log_dirs->dirs.items[i]->path, "/" COMMITTED_BATCH_FILE);
+
+    if (formation_marker_path(quorum))
+        add_copy(copies, formation_marker_path(quorum), "." COMMITTED_BATCH_FILE);
+    return copies;
+}
+
+void committed_copies_free(struct committed_copies *copies)
+{
+    for (size_t i = 0; i < copies->list.count; i++) {
+        struct copy *copy = copies->list.items[i];
+        timer_cancel(&copies->quorum->runtime->timers, &copy->timer);
+        copy->copies = NULL;
+        if (!copy->is_writing)
+            mem_free(copy);
+    }
+
+    vec_free(&copies->list);
+    mem_free(copies);
+}
+
+struct batch_mark committed_copies_latest(const struct committed_copies *copies, const char **path)
+{
+    *path = copies->found_path;
+    return copies->found;
+}
+
+void committed_copies_save(struct committed_copies *copies, struct batch_mark mark)
+{
+    verify(mark.offset >= copies->wanted.offset);
+    copies->wanted = mark;
+
+    for (size_t i = 0; i < copies->list.count; i++)
+        write_if_due(copies->list.items[i]);
+}
