@@ -132,16 +132,36 @@ static void adopt(struct cluster_view *view, const struct image *image)
                   "node=%d", view->runtime->id);
 }
 
-/* One file alone does not open what all had closed, also not before the controller has compared it. */
+static bool reports_open(const struct image *image, int32_t id)
+{
+    return str_is(str_of(rule_reported(image, rule_named(STR(ALLOW_EVERYONE_CONFIG)), id)), "true");
+}
+
+static bool are_most_brokers_open(const struct image *image)
+{
+    struct arena arena = {0};
+    const struct rule_nodes nodes = rule_nodes_of(image, &arena);
+    size_t all = 0, open = 0;
+
+    for (size_t i = 0; i < nodes.count; i++)
+        if (nodes.items[i].is_broker && nodes.items[i].has_authorizer) {
+            all++;
+            open += reports_open(image, nodes.items[i].id);
+        }
+    arena_free(&arena);
+    return all == 0 || 2 * open > all;
+}
+
+/* One file alone opens nothing, also not before the controller has compared it with the others. */
 static bool may_open(const struct cluster_view *view)
 {
     const struct image *image = view->image;
-    const char *reported = rule_reported(image, rule_named(STR(ALLOW_EVERYONE_CONFIG)), view->runtime->id);
-    if (is_false(rules_value(image, RULES_AGREED, ALLOW_EVERYONE_CONFIG)))
-        return false;
+    const char *former = rules_value(image, RULES_AGREED, ALLOW_EVERYONE_CONFIG);
+    if (former)
+        return !is_false(former);
 
-    return !is_false(rules_value(image, RULES_ACCESS, ALLOW_EVERYONE_CONFIG)) ||
-           str_is(str_of(reported), "true");
+    bool is_closed_somewhere = is_false(rules_value(image, RULES_ACCESS, ALLOW_EVERYONE_CONFIG));
+    return !is_closed_somewhere || (reports_open(image, view->runtime->id) && are_most_brokers_open(image));
 }
 
 void access_rules_refresh(struct cluster_view *view)

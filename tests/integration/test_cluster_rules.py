@@ -171,6 +171,15 @@ def test_one_file_does_not_allow_everyone_while_there_are_no_topics(clusters):
     assert not eve_sees_topic(cluster.nodes[1])
 
 
+def test_one_file_does_not_allow_everyone_in_a_new_cluster(clusters):
+    cluster = clusters(start=False, **LOGINS, **PATIENT)
+    for node in cluster.nodes.values():
+        start_with_logins(node, **AUTHORIZER, allow_everyone_if_no_acl_found=str(node.id == 1).lower())
+    cluster.wait_ready()
+    cluster.create("private")
+    assert not eve_sees_topic(cluster.nodes[1])
+
+
 def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_path):
     cluster = clusters(start=False, num_io_threads=3, **PATIENT)
     certificates = Certificates(tmp_path, cluster)
