@@ -8,16 +8,18 @@
 
 #include <stdio.h>
 
-enum { WRITE_PAUSE_MS = 200 };
+enum { SYNC_DELAY_MS = 200 };
 
+/* A write never waits for a sync, so after a crash of the process a copy is late by one job at most. */
 struct copy {
-    struct job job;
-    struct timer timer;              /* It is set during the pause after a write. */
-    struct committed_copies *copies; /* NULL: the node has closed, and the running job frees this copy. */
+    struct job write_job, sync_job;
+    struct timer timer;              /* For the next sync. */
+    struct committed_copies *copies; /* NULL: the node has closed, and the last job frees this copy. */
     struct disk *disk;
     char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
     int64_t offset; /* Of the batch that it named at the start, or that the last job was to write. */
-    bool is_writing, has_durable_name;
+    bool is_writing, is_syncing;
+    bool has_durable_name; /* Only the jobs that sync use it. */
 };
 
 struct committed_copies {
@@ -27,52 +29,92 @@ struct committed_copies {
     const char *found_path;
 };
 
-static void write_work(struct job *job)
+/* Returns whether the node has closed. */
+static bool free_if_closed(struct copy *copy)
 {
-    struct copy *copy = container_of(job, struct copy, job);
+    bool is_closed = !copy->copies;
+    if (is_closed && !copy->is_writing && !copy->is_syncing)
+        mem_free(copy);
+    return is_closed;
+}
+
+static void sync_later(struct copy *copy)
+{
+    struct runtime *runtime = copy->copies->quorum->runtime;
+    if (!timer_is_set(&copy->timer))
+        timer_set(&runtime->timers, &copy->timer, env_now(runtime->env) + SYNC_DELAY_MS);
+}
+
+static void sync_work(struct job *job)
+{
+    struct copy *copy = container_of(job, struct copy, sync_job);
     struct file *file = NULL;
-    if (copy->disk->ops->open(copy->disk, copy->path, FILE_CREATE, &file))
+    if (copy->disk->ops->open(copy->disk, copy->path, 0, &file))
         return;
 
-    enum err err = file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
-    if (!err)
-        err = file->ops->sync(file);
+    enum err err = file->ops->sync(file);
     file_unref(file);
-
     if (!err && !copy->has_durable_name)
         copy->has_durable_name = plog_sync_parent(copy->disk, copy->path) == OK;
 }
 
-static void write_done(struct job *job)
+static void sync_done(struct job *job)
 {
-    struct copy *copy = container_of(job, struct copy, job);
-    copy->is_writing = false;
-    if (!copy->copies) {
-        mem_free(copy);
+    struct copy *copy = container_of(job, struct copy, sync_job);
+    copy->is_syncing = false;
+    free_if_closed(copy);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct copy *copy = container_of(timer, struct copy, timer);
+    struct env *env = copy->copies->quorum->runtime->env;
+    if (copy->is_syncing) {
+        sync_later(copy);
         return;
     }
 
-    struct runtime *runtime = copy->copies->quorum->runtime;
-    timer_set(&runtime->timers, &copy->timer, env_now(runtime->env) + WRITE_PAUSE_MS);
+    copy->is_syncing = true;
+    copy->sync_job = (struct job){.work = sync_work, .done = sync_done, .lane = &copy->sync_job};
+    env->ops->submit(env, &copy->sync_job);
+}
+
+static void write_work(struct job *job)
+{
+    struct copy *copy = container_of(job, struct copy, write_job);
+    struct file *file = NULL;
+    if (copy->disk->ops->open(copy->disk, copy->path, FILE_CREATE, &file))
+        return;
+
+    file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
+    file_unref(file);
+}
+
+static void write_if_due(struct copy *copy);
+
+static void write_done(struct job *job)
+{
+    struct copy *copy = container_of(job, struct copy, write_job);
+    copy->is_writing = false;
+    if (free_if_closed(copy))
+        return;
+
+    sync_later(copy);
+    write_if_due(copy);
 }
 
 static void write_if_due(struct copy *copy)
 {
     const struct committed_copies *copies = copy->copies;
     struct env *env = copies->quorum->runtime->env;
-    if (copy->is_writing || timer_is_set(&copy->timer) || copy->offset >= copies->wanted.offset)
+    if (copy->is_writing || copy->offset >= copies->wanted.offset)
         return;
 
     batch_mark_format(copies->wanted, copies->quorum->log_dirs->metadata_dir->id, copy->line);
     copy->offset = copies->wanted.offset;
     copy->is_writing = true;
-    copy->job = (struct job){.work = write_work, .done = write_done, .lane = copy};
-    env->ops->submit(env, &copy->job);
-}
-
-static void on_timer(struct timer *timer)
-{
-    write_if_due(container_of(timer, struct copy, timer));
+    copy->write_job = (struct job){.work = write_work, .done = write_done, .lane = &copy->write_job};
+    env->ops->submit(env, &copy->write_job);
 }
 
 static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
@@ -114,8 +156,7 @@ void committed_copies_free(struct committed_copies *copies)
         struct copy *copy = copies->list.items[i];
         timer_cancel(&copies->quorum->runtime->timers, &copy->timer);
         copy->copies = NULL;
-        if (!copy->is_writing)
-            mem_free(copy);
+        free_if_closed(copy);
     }
 
     vec_free(&copies->list);
