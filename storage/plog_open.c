@@ -13,6 +13,7 @@
 
 #include "common/bugs.h"
 #include "storage/epochs_text.h"
+#include "storage/plog_holes.h"
 
 #include <stdio.h>
 
@@ -440,6 +441,9 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
     if (err_may_pass(err))
         return err;
     bool have_epochs = !err;
+    err = plog_mark_holes(log, how);
+    if (err)
+        return err;
     struct epochs listed = {0};
     for (size_t i = 0; i < log->epochs.list.count; i++)
         vec_push(&listed.list, log->epochs.list.items[i]);

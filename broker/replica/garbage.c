@@ -67,7 +67,8 @@ static void on_posted(struct job *job)
 
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms)
 {
-    struct garbage garbage = {mem_copy_text(path, strlen(path)), env_now(replicas->env) + span_of(delay_ms)};
+    int64_t now = env_now(replicas->env);
+    struct garbage garbage = {mem_copy_text(path, strlen(path)), now + span_of(delay_ms), now};
     if (!loops_on_data_loop(replicas->loops)) {
         vec_push(&replicas->garbage, garbage);
         return;
@@ -90,9 +91,23 @@ static const void *removal_lane(const struct replicas *replicas, const char *pat
     return &replicas->garbage;
 }
 
+/* After a crash, only the checkpoint tells a deleted segment from one that was removed by hand. */
+static bool needs_checkpoint(const struct replicas *replicas, int64_t now)
+{
+    for (size_t i = 0; i < replicas->garbage.count; i++) {
+        const struct garbage *garbage = &replicas->garbage.items[i];
+        if (garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
+            text_ends_with(garbage->path, ".log.deleted"))
+            return true;
+    }
+    return false;
+}
+
 void replicas_remove_garbage(struct replicas *replicas, int64_t now)
 {
     size_t kept = 0;
+    if (needs_checkpoint(replicas, now)) /* If that fails, the disk may need the space all the more. */
+        replicas_checkpoint(replicas, true);
     for (size_t i = 0; i < replicas->garbage.count; i++) {
         struct garbage *garbage = &replicas->garbage.items[i];
         if (garbage->due_ms > now) {

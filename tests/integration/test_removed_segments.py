@@ -1,0 +1,82 @@
+"""Segments that an operator removes from one stopped broker pass neither for retention nor for compaction."""
+import json
+import pathlib
+
+import pytest
+
+from cluster import PATIENT, wait_for
+from test_blank_replicas import start
+
+SETTINGS = {"num_io_threads": 3, "replica_high_watermark_checkpoint_interval_ms": 100, **PATIENT}
+VALUES = [f"{number}-" + "x" * 6000 for number in range(12)]
+
+
+def fill(cluster, replicas, *configs):
+    cluster.place("t", replicas, "segment.bytes=20000", *configs)
+    for number, value in enumerate(VALUES):
+        cluster.cairn("produce", "t", "--key-separator", ":", text=f"{number}:{value}\n")
+    checkpoint = pathlib.Path(cluster.nodes[1].disks[0], "replication-offset-checkpoint")
+    wait_for(lambda: checkpoint.exists() and f"t 0 {len(VALUES)}" in checkpoint.read_text(), "the checkpoint")
+
+
+def segments(node):
+    return sorted(pathlib.Path(node.disks[0], "t-0").glob("*.log"))
+
+
+def remove_segment(node, index):
+    segment = segments(node)[index]
+    return {path: (path.read_bytes(), path.unlink())[0] for path in list(segment.parent.glob(segment.stem + ".*"))}
+
+
+def has_all(node):
+    try:
+        stored = b"".join(path.read_bytes() for path in segments(node))
+    except FileNotFoundError:
+        return False
+    return all(value.encode() in stored for value in VALUES)
+
+
+@pytest.mark.parametrize("index, policy, is_killed", [(0, "delete", False), (0, "delete", True), (0, "compact", False), (1, "compact", False)])
+def test_they_are_copied_back_from_another_replica(clusters, index, policy, is_killed):
+    cluster = clusters(**SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1:2:3", "cleanup.policy=" + policy)
+    if is_killed:
+        node.kill()
+    else:
+        assert node.stop() == 0
+
+    remove_segment(node, index)
+    start(node)
+    cluster.wait_in_sync("t")
+    cluster.run("topic", "elect-leaders")
+
+    wait_for(lambda: all(map(has_all, cluster.nodes.values())), "every replica to have every record")
+    assert cluster.cairn("consume", "t", "--until-end").split() == VALUES
+
+
+@pytest.mark.parametrize("is_put_back", [False, True])
+def test_a_sole_replica_reports_them_until_they_are_put_back_or_given_up(clusters, tmp_path, is_put_back):
+    cluster = clusters(1, **SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    assert node.stop() == 0
+    first_left = int(segments(node)[1].stem)
+    files = remove_segment(node, 0)
+
+    for _ in range(2):
+        node.kill()
+        start(node)
+        wait_for(lambda: "corrupt" in cluster.run("doctor").stdout, "doctor to report them")
+
+    if is_put_back:
+        assert node.stop() == 0
+        for path, content in files.items():
+            path.write_bytes(content)
+        start(node)
+    else:
+        plan = tmp_path / "delete.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": first_left}]}))
+        cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "a healthy cluster")
+    assert cluster.cairn("consume", "t", "--until-end").split() == VALUES[0 if is_put_back else first_left:]
