@@ -6,9 +6,9 @@
  * place of what is missing. That is corruption like any other: it is not served, and another replica repairs
  * it.
  *
- * The log began earlier if both the checkpoint and the list of epochs say so. The owner has to write the
- * checkpoint before it removes the files of a deleted segment. A hole is where a flushed segment ends before
- * the next one begins, and Kafka has not left a gap.
+ * The log began earlier if its checkpoint says so, and the list of epochs, which Kafka keeps more exactly,
+ * does not contradict that. The owner has to sync the checkpoint before it removes the files of a deleted
+ * segment. A hole is where a flushed segment ends before the next one begins, and Kafka has not left a gap.
  */
 #ifndef STORAGE_PLOG_HOLES_H
 #define STORAGE_PLOG_HOLES_H

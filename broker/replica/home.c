@@ -84,8 +84,10 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
                            .config = &initial_config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
-                           .committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0),
                            .clean = clean};
+    if (log_dir_offset(dir, CHECKPOINT_START, name, -1) >=
+        0) /* Otherwise all records may have been deleted. */
+        how.committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0);
     if (has_bug(BUG_DAMAGE_CUT))
         how.recovery_point = 0;
     enum err err = plog_open(&how, &log);

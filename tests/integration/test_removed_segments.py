@@ -55,6 +55,21 @@ def test_they_are_copied_back_from_another_replica(clusters, index, policy, is_k
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES
 
 
+def test_a_lost_checkpoint_does_not_make_deleted_segments_count_as_removed(clusters):
+    cluster = clusters(1, log_retention_check_interval_ms=100, **SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    cluster.cairn("config", "set", "file.delete.delay.ms=0", "retention.bytes=30000", "--topic", "t")
+    wait_for(lambda: not list(pathlib.Path(node.disks[0], "t-0").glob("0" * 20 + ".*")), "retention")
+
+    node.kill()
+    start(node)
+    assert node.stop() == 0
+    pathlib.Path(node.disks[0], "log-start-offset-checkpoint").unlink()
+    start(node)
+    assert "segments are missing" not in node.log()
+
+
 @pytest.mark.parametrize("is_put_back", [False, True])
 def test_a_sole_replica_reports_them_until_they_are_put_back_or_given_up(clusters, tmp_path, is_put_back):
     cluster = clusters(1, **SETTINGS)
