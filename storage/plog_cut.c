@@ -4,10 +4,32 @@
 #include "common/bugs.h"
 #include "storage/plog_tiered.h"
 
+#include <stdio.h>
+
+enum { DELETED_PATH_MAX = SEGMENT_PATH_MAX + sizeof ".2147483647.deleted" };
+
+static bool exists(struct disk *disk, const char *path)
+{
+    struct file *file = NULL;
+    enum err err = disk->ops->open(disk, path, FILE_READ_ONLY, &file);
+    if (!err)
+        file_unref(file);
+    return !err;
+}
+
+/* The pending removal of an earlier segment with this name would take this one too early (plog_holes.h). */
+static size_t name_deleted(struct plog *log, const char *path, char to[DELETED_PATH_MAX])
+{
+    size_t size = text_join(to, DELETED_PATH_MAX, str_of(path), ".deleted");
+    for (int number = 1; text_ends_with(path, ".log") && exists(log->disk, to); number++)
+        size = (size_t)snprintf(to, DELETED_PATH_MAX, "%s.%d.deleted", path, number);
+    return size;
+}
+
 enum err plog_set_aside(struct plog *log, const char *path)
 {
-    char to[SEGMENT_PATH_MAX + 16];
-    size_t size = text_join(to, sizeof to, str_of(path), ".deleted");
+    char to[DELETED_PATH_MAX];
+    size_t size = name_deleted(log, path, to);
     enum err err = log->disk->ops->rename(log->disk, path, to);
     if (!err)
         vec_push(&log->garbage, mem_copy_text(to, size));

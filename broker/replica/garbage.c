@@ -97,7 +97,7 @@ static bool needs_checkpoint(const struct replicas *replicas, int64_t now)
     for (size_t i = 0; i < replicas->garbage.count; i++) {
         const struct garbage *garbage = &replicas->garbage.items[i];
         if (garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
-            text_ends_with(garbage->path, ".log.deleted"))
+            strstr(strrchr(garbage->path, '/'), ".log."))
             return true;
     }
     return false;
