@@ -117,10 +117,21 @@ void balancer_disks_enlarge(struct balancer_truth *truth)
     memset(truth->disks, 0, sizeof truth->disks);
 }
 
+/* A directory that the operator has once asked for is taken whatever its load. A restart forgets that too. */
+static void forget_wanted_dirs(struct world *world)
+{
+    for (int id = 1; id <= world->plan.nodes; id++) {
+        struct node *node = broker_node(&world->machines[id]);
+        if (node)
+            map_free(&node->replicas.wanted_dirs);
+    }
+}
+
 void balancer_disks_tighten(struct balancer_truth *truth)
 {
     struct world *world = truth->world;
     int64_t most = 0;
+    forget_wanted_dirs(world);
     for (int id = 1; id <= world->plan.nodes; id++)
         for (int dir = 0; dir < world->plan.disks; dir++) {
             int64_t used = used_bytes(&world->machines[id], dir);
