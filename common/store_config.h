@@ -1,8 +1,8 @@
 /*
  * store_config.h - which object store a node's configs name, by Cairn's keys or by those of Aiven's plug-in.
  *
- * Where both set the same thing, Cairn's key wins. PURE. See docs/tiered-storage-s3.md and
- * docs/tiered-storage-azure.md.
+ * Where both set the same thing, Cairn's key wins. PURE. See docs/data/tiered-storage-s3.md and
+ * docs/data/tiered-storage-azure.md.
  */
 #ifndef COMMON_STORE_CONFIG_H
 #define COMMON_STORE_CONFIG_H

@@ -1,5 +1,5 @@
 # One node, in an image that holds nothing but the binary and the libraries it needs. `make image` builds it.
-# It takes the variables and mounts of Kafka's image: KAFKA_A_B=value sets a.b. See docs/containers.md.
+# It takes the variables and mounts of Kafka's image: KAFKA_A_B=value sets a.b. See docs/start/containers.md.
 # The target `testcontainers` adds a shell and the start scripts that the Kafka modules of Testcontainers call.
 ARG BASE=debian:12-slim
 FROM $BASE AS build

@@ -1,5 +1,5 @@
 # Alert rules for nodes that are scraped as job "kafka", as deploy/prometheus.yml and the Helm chart do.
-# docs/monitoring.md lists them. Test: promtool test rules tests/release/alerts_test.yml
+# docs/operate/monitoring.md lists them. Test: promtool test rules tests/release/alerts_test.yml
 groups:
   - name: cairn
     rules:

@@ -1,5 +1,5 @@
 /*
- * tier_index.h - the index object of a remote segment. docs/formats.md has the format.
+ * tier_index.h - the index object of a remote segment. docs/reference/formats.md has the format.
  *
  * Besides what a reader of that segment needs, it has a page of the partition's list of segments: the segment
  * itself and those before it, back to the last sealed page. An index that seals its page also lists all

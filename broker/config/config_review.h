@@ -5,7 +5,8 @@
  * is a guard, a key that restricts who connects or what they may do. A node never runs less protected than
  * its configs say, so a guard that it cannot honour, or that is misspelt, stops the start.
  *
- * No finding contains the value of an unknown key: it may be a secret. PURE. See docs/configuration.md.
+ * No finding contains the value of an unknown key: it may be a secret. PURE. See
+ * docs/reference/configuration.md.
  */
 #ifndef BROKER_CONFIG_CONFIG_REVIEW_H
 #define BROKER_CONFIG_CONFIG_REVIEW_H

@@ -6,7 +6,7 @@
  * into lines of a properties file and leaves the rest to the JVM; these files do the same in memory.
  *
  * PURE. Files come in through `world`, variables through `environment`. No warning or error repeats the
- * value of a password. SPEC: KIP-975, docs/containers.md.
+ * value of a password. SPEC: KIP-975, docs/start/containers.md.
  */
 #ifndef BROKER_CONFIG_CONFIG_SOURCES_H
 #define BROKER_CONFIG_CONFIG_SOURCES_H

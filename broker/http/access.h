@@ -8,7 +8,7 @@
  * The schema registry's listener (registry/listener.h) takes the same logins, whatever admin.access says. Its
  * connections also have the struct admin as their owner. Only its TLS configs are its own.
  *
- * OWNER: struct admin. SPEC: docs/security.md.
+ * OWNER: struct admin. SPEC: docs/secure/security.md.
  */
 #ifndef BROKER_HTTP_ACCESS_H
 #define BROKER_HTTP_ACCESS_H

@@ -5,7 +5,7 @@
  * counted apart. Of the first two, the last places are kept for clients that have few, and then for super
  * users. A client is a principal, or an address where there are no logins.
  *
- * SPEC: docs/http-api.md.
+ * SPEC: docs/applications/http-api.md.
  */
 #ifndef BROKER_HTTP_CALL_LIMITS_H
 #define BROKER_HTTP_CALL_LIMITS_H

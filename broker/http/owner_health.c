@@ -67,7 +67,7 @@ static void describe_rollback(const struct admin *admin, struct arena *arena,
             STR("A controller's volume was rolled back. Newer topics, configs and ACLs are not in force."),
             arena_printf(arena,
                          "keep the directories of node %d, and see \"A controller was rolled back\" in "
-                         "docs/operations.md",
+                         "docs/operate/operations.md",
                          id));
 }
 

@@ -9,7 +9,7 @@
  * rest_then(). The first response wins: later ones, rest_ask() and rest_then() then do nothing, so a step can
  * read all of its input before it looks at `ended`. No step runs after the client has gone.
  *
- * OWNER: struct admin. THREAD: the control loop. SPEC: openapi/, docs/http-api.md.
+ * OWNER: struct admin. THREAD: the control loop. SPEC: openapi/, docs/applications/http-api.md.
  */
 #ifndef BROKER_HTTP_REST_H
 #define BROKER_HTTP_REST_H

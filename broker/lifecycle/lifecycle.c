@@ -76,11 +76,12 @@ static const char *describe_rejection(int16_t error)
                "content away, and run `cairn restore`";
     if (error == KE_OFFSET_OUT_OF_RANGE)
         return "the controller rejected the broker registration: a log directory is newer than the metadata. "
-               "See \"A controller was rolled back\" in docs/operations.md";
+               "See \"A controller was rolled back\" in docs/operate/operations.md";
     if (error == KE_INVALID_CONFIG)
         return "the controller rejected the broker registration: a TLS listener has no ssl.client.auth, "
                "or a listener lacks another login config that it has elsewhere in the cluster, or had here. "
-               "Add the line, or state its default if that is intended, and restart (docs/cluster-rules.md)";
+               "Add the line, or state its default if that is intended, and restart "
+               "(docs/operate/cluster-rules.md)";
     return "the controller rejected the broker registration";
 }
 

@@ -4,7 +4,7 @@
  * An event is one JSON line in the node's log, whatever log.format and log.level say. This applies the rate
  * limits and formats the line. The output (common/audit_output.h) buffers it, and reports what is dropped.
  *
- * OWNER: struct server, one for each event loop. SPEC: docs/audit.md.
+ * OWNER: struct server, one for each event loop. SPEC: docs/secure/audit.md.
  */
 #ifndef BROKER_NET_AUDIT_H
 #define BROKER_NET_AUDIT_H

@@ -199,7 +199,7 @@ void committed_batch_on_told(struct quorum *quorum)
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "shutting down: the quorum leader's log diverges from metadata that this node has already "
               "committed. A controller's volume was rolled back. Keep this node's directories, and see "
-              "docs/operations.md, \"A controller was rolled back\"",
+              "docs/operate/operations.md, \"A controller was rolled back\"",
               "offset=%lld", (long long)quorum->committed_batch->last.offset);
     quorum->runtime->failed = true;
 }

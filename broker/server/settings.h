@@ -1,7 +1,7 @@
 /*
  * settings.h - where a node's configs come from: its file, its environment and its command line.
  *
- * The later wins: the image's own file, the user's file, variables, --override. See docs/containers.md.
+ * The later wins: the image's own file, the user's file, variables, --override. See docs/start/containers.md.
  */
 #ifndef BROKER_SERVER_SETTINGS_H
 #define BROKER_SERVER_SETTINGS_H

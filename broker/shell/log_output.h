@@ -7,7 +7,7 @@
  * only while it has work. It also reports dropped lines, and once a second copies the queued audit lines to
  * the file `audit.pending`, so that the next start can write what this process could not.
  *
- * THREAD: any. SPEC: docs/audit.md.
+ * THREAD: any. SPEC: docs/secure/audit.md.
  */
 #ifndef BROKER_SHELL_LOG_OUTPUT_H
 #define BROKER_SHELL_LOG_OUTPUT_H

@@ -1,5 +1,6 @@
 /*
- * checkpoint.h - the objects from which `cairn restore` rebuilds a cluster. docs/formats.md has the format.
+ * checkpoint.h - the objects from which `cairn restore` rebuilds a cluster. docs/reference/formats.md has the
+ * format.
  *
  *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.metadata   the image, by one broker
  *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.state      the broker's partitions and group offsets

@@ -7,7 +7,7 @@
  * tells damage from a wrong key, and the tag also covers the object's name. The salt is an HMAC of the name
  * and the content, and gives each object an AES key of its own without any randomness.
  *
- * Brokers only encrypt; key_survey.h reports keys that differ. docs/formats.md has the details.
+ * Brokers only encrypt; key_survey.h reports keys that differ. docs/reference/formats.md has the details.
  *
  * PURE.
  */

@@ -1,4 +1,4 @@
-# `make dist`: the release files. Included by the Makefile at the top level; docs/install.md describes the results.
+# `make dist`: the release files. Included by the Makefile at the top level; docs/start/install.md describes the results.
 #
 # The self-contained binary has the same objects as build/release/cairn. Only the link differs: all libraries but
 # glibc are static, and broker/shell/static_*.c replace the functions in WRAPPED. Both binaries load the system's

@@ -29,6 +29,14 @@ check_self_contained() {
 $("${tools}objdump" -T "$1" | grep -F "GLIBC_$newest")"
 }
 
+# DIRECTORY gets docs/. A build of the examples leaves folders below theirs, which stay out.
+install_docs() {
+    local file
+    for file in docs/*.md docs/*/*.* docs/applications/examples/*.*; do
+        install -D -m 644 "$file" "$1/$file"
+    done
+}
+
 # BINARY TARGET
 install_stripped() {
     "${tools}strip" --remove-section=.comment -o "$2" "$1"
@@ -53,8 +61,7 @@ stage() {
     sed -i '/^# systemd allocates/d; /^DynamicUser=/d' "$root/usr/lib/systemd/system/cairn.service"
     gzip -9n "$root/usr/share/man/man1/cairn.1"
     install -D -m 644 -t "$root/usr/share/doc/cairn" README.md
-    install -D -m 644 -t "$root/usr/share/doc/cairn/docs" docs/*.*
-    install -D -m 644 -t "$root/usr/share/doc/cairn/docs/examples" docs/examples/*.*
+    install_docs "$root/usr/share/doc/cairn"
 }
 
 pack_tarball() {
@@ -64,8 +71,7 @@ pack_tarball() {
     install -m 755 deploy/install.sh "$root"
     install -m 644 deploy/cairn.service deploy/server.properties LICENSE README.md "$root"
     install -m 644 "$libraries/NOTICES" "$root/THIRD-PARTY-NOTICES"
-    install -D -m 644 -t "$root/docs" docs/*.*
-    install -D -m 644 -t "$root/docs/examples" docs/examples/*.*
+    install_docs "$root"
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
         gzip -n >"$out/$name.tar.gz"
 }

@@ -61,9 +61,9 @@ async function main(names) {
     await show(page, "");
     await page.emulateMedia({ colorScheme: "light" });
     await page.setViewportSize({ ...DESKTOP, height: 770 });
-    execFileSync("pngquant", ["--force", "--strip", "--output", "docs/console.png", "128", "-"], { input: await page.screenshot() });
+    execFileSync("pngquant", ["--force", "--strip", "--output", "docs/operate/console.png", "128", "-"], { input: await page.screenshot() });
     await shootReadOnly(browser);
-    console.log(page.problems.join("\n") || `Wrote ${FOLDER}/ and docs/console.png`);
+    console.log(page.problems.join("\n") || `Wrote ${FOLDER}/ and docs/operate/console.png`);
     process.exitCode = page.problems.length ? 1 : 0;
 }
 

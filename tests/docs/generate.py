@@ -105,7 +105,7 @@ PARTS = {"mirror_settings": mirror_settings, "configs": configs, "apis": apis, "
 
 def generated(binary):
     """Page -> what it should contain, for each page with a generated part."""
-    texts = {page: page.read_text() for page in sorted((ROOT / "docs").glob("*.md"))}
+    texts = {page: page.read_text() for page in sorted((ROOT / "docs").rglob("*.md"))}
     return {page: PART.sub(lambda part: "%s\n%s\n%s" % (part[1], PARTS[part[2]](binary), part[3]), text)
             for page, text in texts.items() if PART.search(text)}
 

@@ -129,7 +129,7 @@ class Shell:
 
 
 def follow_tutorial(shell, in_checkout):
-    for_checkout, *blocks = pages.blocks("docs/tutorial.md")
+    for_checkout, *blocks = pages.blocks("docs/start/tutorial.md")
     if in_checkout:
         shell.run(for_checkout.text)
 

@@ -1,4 +1,4 @@
-"""Runs the programs of docs/examples by the commands of its README, and compares their output with that page."""
+"""Runs the programs of docs/applications/examples by the commands of its README, and compares their output with that page."""
 import os
 import re
 import shutil
@@ -7,7 +7,7 @@ import pytest
 
 from checkout_shell import checkout_shell, pages, transcripts
 
-BLOCKS = pages.blocks("docs/examples/README.md")
+BLOCKS = pages.blocks("docs/applications/examples/README.md")
 DOWNLOADS = pages.ROOT / "build/interop"
 
 # Maven finds the client among the downloads of `make interop`. The options for the JVM only save processor time.

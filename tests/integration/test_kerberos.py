@@ -305,7 +305,7 @@ def test_a_node_without_gssapi_maps_no_kerberos_library(clusters):
 def test_the_example_in_the_docs_works(clusters, kdc, command):
     cluster = clusters(nodes=1, start=False, environment=kdc.environment)
     node = cluster.nodes[1]
-    page = pathlib.Path(ROOT, "docs/kerberos.md").read_text()
+    page = pathlib.Path(ROOT, "docs/secure/kerberos.md").read_text()
     for example, real in (("kafka1.example.com", node.host), ("EXAMPLE.COM", REALM), (":9092", f":{SASL_PORT}"),
                           ("/etc/cairn/kafka.keytab", str(kdc.keytab("kafka/" + node.host)))):
         page = page.replace(example, real)

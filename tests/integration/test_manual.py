@@ -1,4 +1,4 @@
-"""Runs the commands of README.md and docs/operations.md, balancer.md and security.md, as the pages have them.
+"""Runs the commands of README.md and docs/operate/operations.md, balancer.md and security.md, as the pages have them.
 
 Only addresses and directories are substituted. What is not run as written:
 - README, `apt-get install make` and `make test`: one needs root and the other is what runs this file. `make fresh`
@@ -121,10 +121,10 @@ def test_readme(terminal):
         terminal.run(recipe("stop"))
 
 
-# ---- docs/security.md ----
+# ---- docs/secure/security.md ----
 
 def test_tls_and_sasl_quickstart(terminal):
-    block = pages.blocks("docs/security.md")[0]
+    block = pages.blocks("docs/secure/security.md")[0]
     ports = {port: str(free_port()) for port in ("9093", "9094", "9095")}
 
     def with_free_ports(text):
@@ -144,7 +144,7 @@ def test_tls_and_sasl_quickstart(terminal):
     assert "broker 1 at localhost:" + ports["9095"] in output
 
 
-# ---- docs/operations.md ----
+# ---- docs/operate/operations.md ----
 
 class Operator:
     """Follows sections of the operations page on a cluster whose topic `orders` has RECORDS in partition 0."""
@@ -152,7 +152,7 @@ class Operator:
     def __init__(self, cluster, terminal):
         self.cluster, self.terminal = cluster, terminal
         terminal.hide_kafka_commands()
-        self.blocks = pages.blocks("docs/operations.md")
+        self.blocks = pages.blocks("docs/operate/operations.md")
         self.nodes = {**cluster.nodes, 4: Node(cluster, 4)}
         self.configure("balancer.enable=true", "balancer.disk.max.load=1")  # This machine's disk may be nearly full.
         cluster.create("orders", partitions=4)
@@ -239,14 +239,14 @@ def operator(cluster, terminal):
 def test_every_section_of_operations_is_followed():
     with open(__file__) as file:
         followed = set(re.findall(r'\.follow\("(.*)"\)', file.read()))
-    assert {block.heading for block in pages.blocks("docs/operations.md")} <= followed
+    assert {block.heading for block in pages.blocks("docs/operate/operations.md")} <= followed
 
 
 def test_operations_runs_without_the_links_to_cairn(terminal):
     terminal.hide_kafka_commands()
     assert terminal.attempt("kafka-topics --help").returncode == 127
     terminal.run("cairn version")
-    assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / "docs/operations.md").read_text()) == []
+    assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / "docs/operate/operations.md").read_text()) == []
 
 
 def wait_until_filled(operator):
@@ -297,14 +297,14 @@ def test_change_a_replication_factor(operator):
 
 def test_the_commands_of_the_balancer_page(cluster, terminal):
     terminal.run("export CAIRN_BOOTSTRAP=" + cluster.bootstrap)
-    for block in pages.blocks("docs/balancer.md"):
+    for block in pages.blocks("docs/operate/balancer.md"):
         for line in pages.lines(block):
             terminal.run(line)
 
 
 def test_the_balancer_page_names_all_configs_and_stalls():
     page, options, stalls = ((pages.ROOT / path).read_text()
-                             for path in ("docs/balancer.md", "common/options_balancer.c", "broker/balancer/stalls.c"))
+                             for path in ("docs/operate/balancer.md", "common/options_balancer.c", "broker/balancer/stalls.c"))
     assert set(re.findall(r"`(balancer\.[a-z.]+)`", page)) == set(re.findall(r'name = "(balancer\.[a-z.]+)"', options))
 
     causes = re.findall(r"^\| `(\w+)` ", page.partition("\n## Stalls")[2], re.M)

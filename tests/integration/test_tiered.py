@@ -279,7 +279,7 @@ def test_the_metadata_log_is_cut_sooner_once_a_topic_is_tiered(target):
 
 def documented_layout():
     """{structure: [(field, type)]}, from the tables under "The index object"."""
-    section = pathlib.Path(ROOT, "docs/formats.md").read_text().split("### The index object")[1].split("\n## ")[0]
+    section = pathlib.Path(ROOT, "docs/reference/formats.md").read_text().split("### The index object")[1].split("\n## ")[0]
     layout, name = {}, None
     for structure, field, kind in re.findall(r"^\| (\w*) ?\| `(\w+)` \| ([\w ]+) \|", section, re.MULTILINE):
         name = structure or name

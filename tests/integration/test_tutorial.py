@@ -1,11 +1,11 @@
-"""Follows docs/tutorial.md from a checkout. tests/release/test_packages.py follows it from the installed .deb."""
+"""Follows docs/start/tutorial.md from a checkout. tests/release/test_packages.py follows it from the installed .deb."""
 import re
 
 import pytest
 
 from checkout_shell import checkout_shell, pages, transcripts
 
-PAGE = "docs/tutorial.md"
+PAGE = "docs/start/tutorial.md"
 
 
 @pytest.mark.usefixtures("dev_loops")

@@ -16,7 +16,7 @@ pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="starts its own Kafka
 OLD, SEC, NEW, TWO, MOVED = range(9094, 9099)
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
 PROTOCOLS = {"OLD": "PLAINTEXT", "SEC": "SASL_PLAINTEXT", "TWO": "PLAINTEXT"}
-# Observation: (Kafka, Cairn). docs/listeners.md gives the reasons.
+# Observation: (Kafka, Cairn). docs/operate/listeners.md gives the reasons.
 DIFFERENCES = {
     "brokers in the metadata of an added listener": ({}, {1: TWO}),
     "another change while an added listener has a config of its own": (INVALID_REQUEST, 0),

@@ -192,7 +192,7 @@ def test_a_mirror_follows_kafka_under_load_while_nodes_are_killed(begin, kafka, 
     create_topics(kafka)
     kafka.cairn("user", "add", "mirror", "--mechanism", "SCRAM-SHA-512", text="secret\n")
     for rights in (("--topic", "*", "--operation", "Read", "--operation", "DescribeConfigs"), ("--group", "*", "--operation", "Describe"),
-                   ("--cluster", "--operation", "Describe")):  # As docs/mirroring.md lists them.
+                   ("--cluster", "--operation", "Describe")):  # As docs/data/mirroring.md lists them.
         kafka.cairn("kafka-acls", "--add", "--allow-principal", "User:mirror", *rights)
     config = tmp_path / "source.properties"
     config.write_text('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=%s username="mirror" password="secret";\n' % SCRAM)

@@ -1,4 +1,4 @@
-"""The programs of docs/clients.md, taken from the page, produce and consume with and without TLS and SASL.
+"""The programs of docs/applications/clients.md, taken from the page, produce and consume with and without TLS and SASL.
 
     /usr/bin/python3 -m pytest tests/release/test_client_snippets.py
 
@@ -15,7 +15,7 @@ import pytest
 
 from cluster import CAIRN, GUARD_S, ROOT, free_port
 
-PAGE = pathlib.Path(ROOT, "docs/clients.md").read_text()
+PAGE = pathlib.Path(ROOT, "docs/applications/clients.md").read_text()
 LIBRARIES, INTEROP = pathlib.Path(ROOT, "build/interop"), pathlib.Path(ROOT, "tests/interop")
 # The name in the greeting, the file, and the command that runs it.
 LANGUAGES = {

@@ -236,7 +236,7 @@ def test_plain_cluster_starts_rolls_grows_and_replaces_a_volume(namespace, machi
 
 
 def test_the_balancer_fills_a_new_pod_and_the_last_one_is_removed(namespace, machine):
-    """The steps of "Scaling" in docs/kubernetes.md. The short threshold replaces the wait of a minute."""
+    """The steps of "Scaling" in docs/start/kubernetes.md. The short threshold replaces the wait of a minute."""
     values = {"config": {"balancer.heal.broker.failure.threshold.ms": 3000, "balancer.disk.max.load": 1}}
     first, *_ = start_all(machine, namespace.install(values))
     first.exec("cairn", "topic", "create", "t", "--partitions", "8")

@@ -140,7 +140,7 @@ def test_alerts_use_series_that_exist_and_a_healthy_cluster_raises_none(query):
 
 
 def test_the_docs_name_every_alert_and_only_metrics_that_exist(query):
-    page = pathlib.Path(ROOT, "docs/monitoring.md").read_text()
+    page = pathlib.Path(ROOT, "docs/operate/monitoring.md").read_text()
     assert set(re.findall(r"`(Cairn[A-Z]\w+)`", page)) == {rule["alert"] for rule in alert_rules()}
     for name in re.findall(r"`((?:kafka|cairn|process)_[\w*]+)[`{]", page):
         assert query('count({__name__=~"%s"})' % name.replace("*", ".*")), name

@@ -1,4 +1,4 @@
-"""The commands of docs/install.md install, run and remove Cairn in a bare Debian 12 root."""
+"""The commands of docs/start/install.md install, run and remove Cairn in a bare Debian 12 root."""
 import contextlib
 import re
 import shlex
@@ -15,7 +15,7 @@ sys.path.insert(0, str(ROOT / "tests/docs"))
 import transcripts  # noqa: E402
 
 pytestmark = needs_root
-PAGE = (ROOT / "docs/install.md").read_text()
+PAGE = (ROOT / "docs/start/install.md").read_text()
 BLOCKS = {section.partition("\n")[0]: "".join(re.findall(r"```sh\n(.*?)```", section, re.S))
           for section in PAGE.split("\n## ")[1:] if "```" in section}
 REMOVE = dict(re.findall(r"^\| The (\S+) \| `(.*?)` \|", PAGE.partition("\n## Uninstall")[2], re.M))
@@ -112,8 +112,8 @@ def test_a_user_follows_the_tutorial_beside_the_service(debian):
 
 def test_the_deb_has_the_examples(tmp_path):
     run("dpkg-deb", "--extract", one("*.deb"), tmp_path)
-    packed = {path.name for path in (tmp_path / "usr/share/doc/cairn/docs/examples").iterdir()}
-    assert packed == {path.name for path in (ROOT / "docs/examples").iterdir() if path.is_file()}
+    packed = {path.name for path in (tmp_path / "usr/share/doc/cairn/docs/applications/examples").iterdir()}
+    assert packed == {path.name for path in (ROOT / "docs/applications/examples").iterdir() if path.is_file()}
 
 
 def test_the_rpm_serves_and_removing_it_keeps_the_data(debian):

@@ -213,7 +213,7 @@ def test_the_image_runs_without_a_module(engine, image):
 
 
 def test_the_page_shows_the_lines_that_these_programs_use():
-    page = pathlib.Path(ROOT, "docs/containers.md").read_text()
+    page = pathlib.Path(ROOT, "docs/start/containers.md").read_text()
     lines = [cell for cell in page.split("`") if f'"{IMAGE}"' in cell]
     programs = "".join((PROGRAMS / name).read_text() for name in ("Start.java", "start.py", "go/main.go", "start.js"))
     assert len(lines) >= 4

@@ -4,7 +4,8 @@
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
 
-/* How many stay, by docs/formats.md. A name begins with a number of fixed width, up to `separator`. */
+/* How many stay, by docs/reference/formats.md. A name begins with a number of fixed width, up to `separator`.
+ */
 static const struct kind {
     const char *folder, *ending, *separator;
     int kept;

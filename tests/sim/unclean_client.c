@@ -240,7 +240,7 @@ static void start(struct machine *machine)
     self->truth = world->truth->unclean;
     self->producer.id = -1;
     self->producer.is_idempotent = world_draw(world, 4) > 0;
-    /* A fetch from the store does not compare epochs: see docs/tiered-storage.md. */
+    /* A fetch from the store does not compare epochs: see docs/data/tiered-storage.md. */
     self->consumer.validates = world_draw(world, 2) || world->plan.tier.is_tiered;
     self->admin.policy = (enum unclean_policy)world_draw(world, UNCLEAN_POLICIES);
 

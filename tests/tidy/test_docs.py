@@ -28,7 +28,7 @@ def test_readme_table_lists_every_page():
 
 def test_readme_figures_are_those_of_the_benchmarks_page():
     figures = re.findall(r"\| [\d,]+ \S+ \| [\d,]+ \S+ \|$", README, re.M)
-    measured = (pages.ROOT / "docs/benchmarks.md").read_text()
+    measured = (pages.ROOT / "docs/reference/benchmarks.md").read_text()
     assert figures and [pair for pair in figures if pair not in measured] == []
 
 

@@ -1,11 +1,11 @@
-"""Each log message that docs/troubleshooting.md quotes occurs in a string of the source."""
+"""Each log message that docs/operate/troubleshooting.md quotes occurs in a string of the source."""
 import re
 
 from test_wording import FILES, ROOT, strings_of
 
 
 def test_quoted_messages_occur_in_the_source():
-    section = (ROOT / "docs/troubleshooting.md").read_text().split("\n## By log message\n")[1]
+    section = (ROOT / "docs/operate/troubleshooting.md").read_text().split("\n## By log message\n")[1]
     cells = [cell for cell in re.findall(r"^\| (.*?) \|", section, re.M) if cell != "Message"]
     assert cells and [cell for cell in cells if not re.fullmatch(r"`[^`]+`", cell)] == []
 

@@ -96,7 +96,7 @@ void import_choice_read_kafka(struct import *import, const char *dir, struct fin
         findings_refuse(findings, "%.*s%s", BUF_ARG(why),
                         err == ERR_CORRUPT
                             ? ". If other controllers have intact logs, start Kafka to repair this one, or "
-                              "see --lost-controller in docs/migrating.md"
+                              "see --lost-controller in docs/data/migrating.md"
                             : "");
     } else if (voters->voters.count <= 0 || voters->voters.count > QUORUM_SERVERS_MAX) {
         findings_refuse(findings,

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values with examples.
+# docs/start/kubernetes.md explains these values with examples.
 
 image:
   # `make image` builds it. Push it to a registry that your cluster can pull from.
