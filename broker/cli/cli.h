@@ -1,7 +1,7 @@
 /*
  * cli.h - the commands of `cairn`.
  *
- * ONE TABLE (main.c) names each command with its usage text. The text is also what the arguments are
+ * ONE TABLE (main/main.c) names each command with its usage text. The text is also what the arguments are
  * checked by (args.h), so help can neither lack an option nor promise one.
  *
  * A command yields the exit status: 0 done, 1 it failed, 2 it was called wrongly.

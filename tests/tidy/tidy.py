@@ -82,7 +82,7 @@ MAY_SEE = {
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
     "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share", "tier"),
-    "broker": {"common"} | broker("cli", "cli/kafka", "client", "server"),
+    "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
