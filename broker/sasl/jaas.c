@@ -6,11 +6,32 @@
 #include <ctype.h>
 #include <strings.h>
 
+/* Text from a web page or a word processor has spaces of other kinds, some without width. 0: it is none. */
+static size_t unicode_space_size(const char *at)
+{
+    struct str text = {at, (int32_t)strnlen(at, 4)};
+    if (text.size < 2 || utf8_size(text) < 2)
+        return 0;
+
+    uint32_t code = utf8_code(text);
+    bool is_space = code == 0xa0 || (code >= 0x2000 && code <= 0x200d) || code == 0x202f || code == 0x205f ||
+                    code == 0x2060 || code == 0x3000 || code == 0xfeff;
+    return is_space ? (size_t)utf8_size(text) : 0;
+}
+
+/* U+2018 to U+201F. */
+static bool is_typographic_quote(const char *at)
+{
+    return strncmp(at, "\xe2\x80", 2) == 0 && (uint8_t)at[2] >= 0x98 && (uint8_t)at[2] <= 0x9f;
+}
+
 const char *jaas_skip(const char *at)
 {
     for (;;) {
         at += strspn(at, " \t\r\n\f");
-        if (at[0] == '/' && at[1] == '/') {
+        if (unicode_space_size(at)) {
+            at += unicode_space_size(at);
+        } else if (at[0] == '/' && at[1] == '/') {
             at += strcspn(at, "\r\n");
         } else if (at[0] == '/' && at[1] == '*') {
             const char *end = strstr(at + 2, "*/");
@@ -53,6 +74,8 @@ static bool is_in_word(const char *at)
 {
     if (at[0] == '/' && (at[1] == '*' || (at[1] == '/' && (!at[2] || isspace((unsigned char)at[2])))))
         return false; /* A comment follows at once. */
+    if (unicode_space_size(at))
+        return false;
     return isalnum((unsigned char)*at) || (unsigned char)*at >= 0x80 || (*at && strchr("._-$/+@*", *at));
 }
 
@@ -105,6 +128,9 @@ static const char *fault_of(const char *at, struct jaas *jaas, struct buf *name,
     for (at = jaas_skip(at); *at && *at != ';'; at = jaas_skip(at)) {
         at = jaas_read_word(at, name);
         at = at ? jaas_skip(at) : NULL;
+        if (at && *at == '=' && is_typographic_quote(jaas_skip(at + 1)))
+            return "a value begins with a typographic quotation mark, a character from a web page or a word "
+                   "processor. Write straight quotes, as in NAME=\"VALUE\"";
         at = at && *at == '=' ? jaas_read_word(at + 1, value) : NULL;
         if (!at)
             return "options must have the form NAME=\"VALUE\"";
