@@ -180,12 +180,50 @@ static void warn_of_open_transactions(const struct args *args, struct routes *ro
     mem_free(stable);
 }
 
+static bool follows_partitions(const struct args *args)
+{
+    return !arg_flag(args, "--until-end") && !arg_text(args, "--partition", NULL);
+}
+
+/* NULL: it does not exist yet, and the user was told that the command waits for it. */
+static struct routed_topic *look_for_topic(struct routes *routes, const char *name)
+{
+    struct routed_topic *topic = routes_find(routes, name, false);
+    if (!topic)
+        fprintf(stderr, "cairn: topic %s does not exist yet; waiting for it. Press Ctrl-C to stop\n", name);
+    return topic;
+}
+
+static struct routed_topic *await_topic(struct routes *routes, const char *name)
+{
+    struct routed_topic *topic = NULL;
+    while (!topic)
+        topic = routes_find(routes, name, false);
+    return topic;
+}
+
+static bool lacks_topic(const struct routes *routes)
+{
+    const struct routed_topic *topic;
+    for (size_t at = 0; map_next(&routes->topics, &at, &topic);)
+        if (topic->count == 0)
+            return true;
+    return false;
+}
+
 /* `whole` becomes false when it lacks a partition that was wanted. */
 static void add_topic(const struct args *args, struct searcher *searcher, const char *name, struct when when,
                       bool *whole)
 {
     struct reader *reader = searcher->reader;
-    struct routed_topic *topic = routes_find(reader->routes, name, false);
+    struct routed_topic *topic = look_for_topic(reader->routes, name);
+    if (!topic && follows_partitions(args))
+        return; /* reader_follow() reads it from its beginning, and the other topics meanwhile. */
+    if (!topic) {
+        topic = await_topic(reader->routes, name);
+        when = (struct when){WHEN_EARLIEST, 0};
+    }
+
     int32_t count = topic->count, wanted = 0;
     int64_t *starts = mem_alloc((size_t)count * sizeof *starts),
             *ends = mem_alloc((size_t)count * sizeof *ends);
@@ -229,11 +267,14 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
             add_topic(args, &output->searcher, name, when, &whole);
     map_free(&named);
     reader_start(output->sink.reader);
-    bool follows = !arg_flag(args, "--until-end") && !arg_text(args, "--partition", NULL);
-    while (!reader_done(output->sink.reader)) {
-        if (follows)
-            reader_follow(output->sink.reader);
-        client_turn(output->sink.reader->routes->client, INT64_MAX);
+    struct reader *reader = output->sink.reader;
+    while (!reader_done(reader) ||
+           (lacks_topic(reader->routes) && !reader->stopped && !reader->failure.size)) {
+        if (follows_partitions(args))
+            reader_follow(reader);
+        if (lacks_topic(reader->routes))
+            routes_doubt(reader->routes);
+        client_turn(reader->routes->client, INT64_MAX);
         sink_flush(&output->sink);
     }
     sink_flush(&output->sink); /* All may have come while the last topic was looked up. */
@@ -243,13 +284,20 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
 /* Ends in an orderly way also by Ctrl-C or when the reader of a pipe has gone: others shall go on at once. */
 static bool read_as_member(const struct args *args, struct output *output, struct when when)
 {
-    struct client *client = output->sink.reader->routes->client;
+    struct routes *routes = output->sink.reader->routes;
+    struct client *client = routes->client;
     struct member member;
     const char *name;
+    bool are_all_new = routes->awaits_topics;
+    for (int at = 0; routes->awaits_topics && (name = arg_operand(args, &at));)
+        are_all_new &= !look_for_topic(routes, name);
+    if (are_all_new)
+        when = (struct when){WHEN_EARLIEST, 0};
+
     member_init(&member, output->sink.reader, arg_text(args, "--group", NULL), when);
     member.flush = sink_flush;
     for (int at = 0; (name = arg_operand(args, &at));) {
-        struct routed_topic *topic = routes_find(member.reader->routes, name, false);
+        struct routed_topic *topic = await_topic(routes, name);
         warn_of_open_transactions(args, member.reader->routes, topic);
         member_subscribe(&member, topic, arg_flag(args, "--until-end"));
     }
@@ -298,6 +346,7 @@ int cli_consume(const struct args *args)
     routes_init(&routes, client);
     reader_init(&reader, &routes);
     reader.committed = routes.committed = committed;
+    routes.awaits_topics = output.terminal && !arg_flag(args, "--until-end");
     reader.on_record = on_record;
     reader.context = &output;
     output.sink.reader = &reader;

@@ -14,8 +14,9 @@ static void find_coordinator(struct group_view *view)
     int16_t error;
     while (
         (error = cluster_coordinator(view->client, COORDINATOR_OF_GROUP, view->name, &view->coordinator))) {
-        if (error == KE_NETWORK_EXCEPTION || error == KE_GROUP_AUTHORIZATION_FAILED ||
-            client_now(view->client) > until)
+        if (error == KE_NETWORK_EXCEPTION)
+            client_exit_unanswered(view->client);
+        if (error == KE_GROUP_AUTHORIZATION_FAILED || client_now(view->client) > until)
             exit(
                 client_complain("cannot find the coordinator of group", str_of(view->name), error, STR_NULL));
         cluster_pause(view->client, PAUSE_MS);

@@ -125,9 +125,9 @@ int cli_quorum_add(const struct args *args)
     request->timeout_ms = 30000;
     request->ack_when_committed = true;
     request->voter_id = place.id;
-    request->voter_directory_id =
-        quorum_observer_directory(cluster_quorum(client, &arena), request->voter_id);
-    client_exit_if_no_controller(client);
+    const struct describe_quorum_response_partition *quorum = quorum_partition(
+        client_must_ask(client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(&arena), &arena));
+    request->voter_directory_id = quorum_observer_directory(quorum, request->voter_id);
     if (uuid_is_zero(request->voter_directory_id)) {
         fprintf(stderr,
                 "cairn: cannot add %s: controller %d is not an observer of the metadata quorum. Start it "

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { UNREACHED_MS = 3000, AWAKE_MS = 3000 };
+enum { UNREACHED_MS = 3000, AWAKE_MS = 3000, DEFAULT_PORT = 9092 };
 
 int64_t client_now(struct client *client)
 {
@@ -26,22 +26,15 @@ void client_turn(struct client *client, int64_t until_ms)
     timers_fire(&client->timers, client_now(client));
 }
 
-static struct peer *new_peer(struct client *client, const char *host, int port)
-{
-    struct peer *peer = mem_zalloc(sizeof *peer);
-    peer_init(peer, &client->shell.env, &client->timers, &client->scratch, host, port, client->name);
-    peer->login = client->login;
-    return peer;
-}
+/* ---- connections ---- */
 
-/* ---- brokers that were learnt ---- */
-
-/* A broker at the address that the cluster tells for it. */
+/* A bootstrap server, or a broker at the address that the cluster tells for it. */
 struct contact {
     struct client *client;
     int32_t id;
     int64_t since_ms; /* When it was first tried in vain. */
     bool settled;     /* It was reached once, or the user knows that it cannot be. */
+    bool was_gone;    /* The last attempt that has ended was refused. The peer forgets that with the next. */
 };
 
 /*
@@ -53,6 +46,7 @@ static void on_lost(struct peer *peer)
 {
     struct contact *contact = peer->owner;
     int64_t now = client_now(contact->client);
+    contact->was_gone = peer->gone;
     contact->settled |= !peer->refused;
     if (!contact->since_ms)
         contact->since_ms = now;
@@ -66,13 +60,21 @@ static void on_lost(struct peer *peer)
                 contact->id, peer->host, peer->port);
 }
 
-static void watch_contact(struct client *client, struct peer *peer, int32_t id)
+static struct peer *new_peer(struct client *client, const char *host, int port)
 {
-    struct contact *contact = mem_zalloc(sizeof *contact);
-    contact->client = client;
-    contact->id = id;
-    peer->owner = contact;
+    struct peer *peer = mem_zalloc(sizeof *peer);
+    peer_init(peer, &client->shell.env, &client->timers, &client->scratch, host, port, client->name);
+    peer->login = client->login;
+    peer->owner = mem_copy(&(struct contact){.client = client, .settled = true}, sizeof(struct contact));
     peer->on_lost = on_lost;
+    return peer;
+}
+
+static void watch_contact(struct peer *peer, int32_t id)
+{
+    struct contact *contact = peer->owner;
+    contact->id = id;
+    contact->settled = false;
 }
 
 static bool add_bootstrap(struct client *client, const char *item, size_t size)
@@ -155,7 +157,7 @@ void client_learn(struct client *client, int32_t id, struct str host, int port)
     if (peer)
         return;
     peer = new_peer(client, text, port);
-    watch_contact(client, peer, id);
+    watch_contact(peer, id);
     vec_push(&client->peers, peer);
     map_put_int(&client->brokers, id, peer);
 }
@@ -308,12 +310,22 @@ static enum err ask_watching(struct client *client, struct peer *peer, const str
     return err;
 }
 
+static bool is_default_address(const struct peer *peer)
+{
+    return peer->port == DEFAULT_PORT &&
+           (strcmp(peer->host, "localhost") == 0 || strcmp(peer->host, "127.0.0.1") == 0);
+}
+
 static const char *reason(const struct client *client)
 {
     const struct peer *peer = client->silent;
+    bool is_gone = peer->refused && (peer->gone || ((const struct contact *)peer->owner)->was_gone);
     if (!client->silence)
         return "the request is still pending";
-    if (peer->refused && peer->gone)
+    if (is_gone && is_default_address(peer) && client->brokers.count == 0)
+        return "connection refused. Start a local cluster with `cairn dev`, or name another one with "
+               "--bootstrap-server";
+    if (is_gone)
         return "connection refused. Check that the broker is running and that the port is correct";
     if (peer->refused && client->silence == ERR_TIMEOUT)
         return "connection timed out. Check that the host is up and that no firewall blocks the port";
@@ -409,17 +421,22 @@ void client_exit_if_no_controller(struct client *client)
     exit(1);
 }
 
+void client_exit_unanswered(struct client *client)
+{
+    client_exit_if_no_controller(client);
+    if (!client->complained)
+        fprintf(stderr, "cairn: no response from %s\n", client_silence(client));
+    exit(1);
+}
+
 void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_t version,
                       const void *request, struct arena *arena)
 {
     void *response;
     enum err err = client_ask(client, broker, key, version, request, arena, &response);
-    if (!err)
-        return response;
-    client_exit_if_no_controller(client);
-    if (!client->complained)
-        fprintf(stderr, "cairn: no response from %s\n", client_silence(client));
-    exit(1);
+    if (err)
+        client_exit_unanswered(client);
+    return response;
 }
 
 void client_expect(bool sense)

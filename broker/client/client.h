@@ -63,7 +63,8 @@ NODISCARD enum err client_ask(struct client *client, int32_t broker, int16_t key
 void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_t version,
                       const void *request, struct arena *arena);
 
-void client_exit_if_no_controller(struct client *client); /* After a client_ask() that has failed. */
+void client_exit_if_no_controller(struct client *client);     /* After a client_ask() that has failed. */
+_Noreturn void client_exit_unanswered(struct client *client); /* The same for any cause, which it names. */
 
 /* The first of a list in an answer. A broker that owes one and leaves it out ends the command. */
 #define client_first(list) (client_expect((list).count > 0), &(list).items[0])

@@ -284,7 +284,8 @@ static void wait_for_anybody(struct routes *routes, int64_t until_ms)
     if (routes->answers > 0)
         return;
     if (!client->complained)
-        fprintf(stderr, "cairn: timed out waiting for a response from the bootstrap servers\n");
+        fprintf(stderr, "cairn: timed out waiting for a response from the bootstrap servers: %s\n",
+                client_silence(client));
     exit(1);
 }
 
@@ -321,8 +322,10 @@ struct routed_topic *routes_find(struct routes *routes, const char *name, bool c
     for (; client_now(routes->client) < until; routes_await(routes, until)) {
         /* A topic that was made a moment ago may not have come round yet. */
         bool missing = topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION && !create;
-        if ((topic->error && !routes_heal(topic->error)) ||
-            (missing && client_now(routes->client) - start > CREATED_MS))
+        bool is_absent = missing && client_now(routes->client) - start > CREATED_MS;
+        if (is_absent && routes->awaits_topics)
+            return NULL;
+        if (is_absent || (topic->error && !routes_heal(topic->error)))
             break;
         if (!is_led(routes, topic, start, &said))
             continue;
