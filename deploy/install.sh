@@ -45,7 +45,7 @@ for_sed() { printf '%s\n' "$1" | sed 's/[\\|&]/\\&/g'; }
 install_all() {
     require_writable "$bin/cairn"
     [ -e "$config" ] || require_writable "$config"
-    help=$("$BINARY" help) || fail "Cannot run $BINARY on this machine. Nothing was installed."
+    help=$("$BINARY" help all) || fail "Cannot run $BINARY on this machine. Nothing was installed."
 
     install -D -m 755 "$BINARY" "$bin/cairn"
     kept=0

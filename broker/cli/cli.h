@@ -24,12 +24,13 @@ extern const size_t command_count;
 
 /* The command that `argv` begins with, and in `words` how many words name it. NULL: there is none. */
 const struct command *cli_find(int argc, const char *const *argv, int *words);
-void cli_print_commands(FILE *to);
+void cli_print_overview(FILE *to);
+void cli_print_usage(FILE *to, const char *prefix, const struct command *command);
 void cli_print_help(const struct command *command);
 
 /* Says what was meant by a word that is no command, or what has to stand behind it: the whole help would push
  * that off the screen. Yields the exit status. */
-int cli_explain(const char *word);
+int cli_explain(const char *word, const char *next); /* `next` may be NULL. */
 
 /* Why a command does not take one of the options that all others have; NULL: it does. */
 const char *cli_refusal(const struct command *command, const char *option);

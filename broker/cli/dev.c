@@ -3,7 +3,11 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/demo.h"
+#include "broker/cli/dev_ports.h"
 #include "broker/cli/dev_registry.h"
+#include "broker/cli/dev_running.h"
+#include "broker/cli/dev_status.h"
+#include "broker/cli/dev_stop.h"
 #include "broker/cli/dev_voters.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
@@ -14,19 +18,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-/* What is added to a broker's port: the first one of 9092 has its console at 9644. */
-enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552 };
-enum { DEFAULT_NODES = 3, START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5, UPLOAD_MS = 2000 };
+enum { DEFAULT_NODES = 3, DEFAULT_PORT = 9092, START_MS = 30000, LAST_LINES = 5, UPLOAD_MS = 2000 };
 
 struct dev {
     const struct args *args;
@@ -43,7 +43,7 @@ struct dev {
 
 static struct dev_voters voters_of(const struct dev *dev)
 {
-    return (struct dev_voters){dev->dir, dev->host, dev->port + CONTROLLER_PORT, dev->nodes};
+    return (struct dev_voters){dev->dir, dev->host, dev->port + DEV_CONTROLLER_PORT, dev->nodes};
 }
 
 static bool write_properties(const struct dev *dev, int id, const char *path)
@@ -60,14 +60,14 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
             "process.roles=broker,controller\n",
             id, id);
     fprintf(file, "listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d", dev->host, dev->port + id - 1, dev->host,
-            dev->port + CONTROLLER_PORT + id - 1);
+            dev->port + DEV_CONTROLLER_PORT + id - 1);
     struct dev_voters voters = voters_of(dev);
     struct buf line = {0};
     dev_voters_line(&voters, dev->nodes, &line);
     fputs((char *)line.data, file);
     buf_free(&line);
     fprintf(file, "admin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
-            dev->port + ADMIN_PORT + id - 1);
+            dev->port + DEV_ADMIN_PORT + id - 1);
     fprintf(file, "schema.registry.listeners=http://%s:%d\n", dev->host,
             dev_registry_choose_port(dev->host, dev->port + id - 1));
     fprintf(file, "log.dirs=%s\n", data);
@@ -107,16 +107,19 @@ static bool has_no_nodes(const struct dev *dev)
     return true;
 }
 
-/* Of the address in a node's file. NULL: it is new, or listens on all addresses. */
-static const char *known_host(const struct dev *dev, int id, char host[HOST_MAX])
+/* The address in a node's file. The port is 0 if the node is new, and the host empty if it is any. */
+static int known_address(const struct dev *dev, int id, char host[HOST_MAX])
 {
     struct buf address = {0};
     bool known = !is_new(dev, id) && local_address(dev->dir, id, &address);
     buf_put_u8(&address, 0);
-    const char *text = (char *)address.data;
-    snprintf(host, HOST_MAX, "%.*s", known ? (int)(strrchr(text, ':') - text) : 0, text);
+    const char *text = (char *)address.data, *colon = known ? strrchr(text, ':') : text;
+    snprintf(host, HOST_MAX, "%.*s", (int)(colon - text), text);
+    if (strcmp(host, "0.0.0.0") == 0)
+        *host = '\0';
+    int port = known ? atoi(colon + 1) : 0;
     buf_free(&address);
-    return *host && strcmp(host, "0.0.0.0") != 0 ? host : NULL;
+    return port;
 }
 
 /* Its file stays, so it listens where it did when the directory was new. */
@@ -127,12 +130,10 @@ static bool is_where_asked(const struct dev *dev, int id)
     if (is_new(dev, id))
         return true;
     bool good = local_address(dev->dir, id, &address);
-    const char *host = good && arg_text(dev->args, "--host", NULL) ? known_host(dev, id, text) : NULL;
-    bool any_port = arg_flag(dev->args, "--stop") && !arg_text(dev->args, "--port", NULL);
+    bool has_host = good && arg_text(dev->args, "--host", NULL) && known_address(dev, id, text) && *text;
     buf_put_u8(&address, 0);
     snprintf(port, sizeof port, ":%d", dev->port + id - 1);
-    if (good && ((host && strcmp(host, dev->host) != 0) ||
-                 !(any_port || text_ends_with((char *)address.data, port)))) {
+    if (good && ((has_host && strcmp(text, dev->host) != 0) || !text_ends_with((char *)address.data, port))) {
         fprintf(stderr,
                 "cairn: %s already contains a cluster whose node %d is at %s. Use the same --host and "
                 "--port, or another --dir.\n",
@@ -160,15 +161,13 @@ static bool is_tiered_as_asked(const struct dev *dev, int id)
 /* Whoever else answers there would be taken for this cluster. */
 static bool is_free(const struct dev *dev, int port)
 {
-    int fd = shell_bind(dev->host, port);
-    if (fd < 0)
-        fprintf(stderr,
-                "cairn: cannot listen on %s:%d: %s. Choose other ports with --port (in a checkout, make "
-                "cluster PORT=...).\n",
-                dev->host, port, strerror(errno));
-    else
-        close(fd);
-    return fd >= 0;
+    struct buf why = {0};
+    bool can_listen = dev_port_is_free(dev->host, port, &why);
+    if (!can_listen)
+        fprintf(stderr, "cairn: %s Choose other ports with --port (in a checkout, make cluster PORT=...).\n",
+                (char *)why.data);
+    buf_free(&why);
+    return can_listen;
 }
 
 static bool can_listen(const struct dev *dev, int id)
@@ -176,16 +175,51 @@ static bool can_listen(const struct dev *dev, int id)
     int port = dev->port + id - 1;
     if (!is_new(dev, id))
         return local_can_listen(dev->dir, id);
-    return is_free(dev, port) && is_free(dev, port + CONTROLLER_PORT) && is_free(dev, port + ADMIN_PORT);
+    return is_free(dev, port) && is_free(dev, port + DEV_CONTROLLER_PORT) &&
+           is_free(dev, port + DEV_ADMIN_PORT);
+}
+
+/* A voter that is left out would be waited for in vain. */
+static bool has_all_voters(const struct dev *dev)
+{
+    struct dev_voters voters = voters_of(dev);
+    int count = dev_voters_listed(&voters, 1);
+    if (count <= dev->nodes || is_new(dev, dev->nodes + 1))
+        return true;
+
+    fprintf(stderr,
+            "cairn: %s already contains a cluster of %d nodes, which cannot start with --nodes %d. Leave out "
+            "--nodes, or use another --dir.\n",
+            dev->dir, count, dev->nodes);
+    return false;
+}
+
+/* `path` ends with a slash. Its parents are created too. */
+static bool make_directory(char *path)
+{
+    int error = 0;
+    for (char *slash = strchr(path + 1, '/'); slash && !error; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (access(path, F_OK) != 0 && mkdir(path, 0777) != 0 && errno != EEXIST)
+            error = errno;
+        *slash = '/';
+    }
+
+    if (!error && access(path, W_OK) != 0)
+        error = errno;
+    if (error)
+        fprintf(stderr, "cairn: cannot write to %s: %s. Choose another directory with --dir.\n", path,
+                strerror(error));
+    return !error;
 }
 
 static bool start_node(struct dev *dev, int id)
 {
     char path[LOCAL_PATH];
     struct stat log;
-    mkdir(dev->dir, 0777);
     local_path(dev->dir, id, "", path);
-    mkdir(path, 0777);
+    if (!make_directory(path))
+        return false;
     local_path(dev->dir, id, "log", path);
     dev->log_sizes[id] = stat(path, &log) ? 0 : log.st_size;
     local_path(dev->dir, id, "server.properties", path);
@@ -196,75 +230,11 @@ static bool start_node(struct dev *dev, int id)
     return dev->children[id] > 0;
 }
 
-/* ---- stopping ---- */
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
-/*
- * A node gives up its lock a moment before its ports, so the processes themselves are waited for. `pids` are
- * by node id; those that have ended become 0.
- */
-static void end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
-{
-    struct pollfd ends[LOCAL_NODES_MAX + 1];
-    int left = 0;
-    int64_t end_ms = now_ms() + STOP_MS, wait;
-    for (int id = 0; id <= LOCAL_NODES_MAX; id++) {
-        /* glibc has pidfd_open() from 2.36 on, and musl not at all. */
-        ends[id] = (struct pollfd){pids[id] > 0 ? (int)syscall(SYS_pidfd_open, pids[id], 0) : -1, POLLIN, 0};
-        if (pids[id] > 0 && kill(pids[id], signal) == 0 && ends[id].fd < 0)
-            pids[id] = 0; /* This kernel cannot tell more. */
-        left += ends[id].fd >= 0;
-    }
-    while (left && (wait = end_ms - now_ms()) > 0 && poll(ends, countof(ends), (int)wait) > 0)
-        for (int id = 1; id <= LOCAL_NODES_MAX; id++)
-            if (ends[id].revents) {
-                close(ends[id].fd);
-                ends[id] = (struct pollfd){.fd = -1};
-                pids[id] = 0;
-                left--;
-            }
-}
-
-static int stop_nodes(const struct dev *dev)
-{
-    struct table table = table_of(dev->args, "node pid stopped");
-    pid_t pids[LOCAL_NODES_MAX + 1] = {0}, living[LOCAL_NODES_MAX + 1] = {0};
-    int count = 0, left = 0;
-    demo_stop(dev->dir); /* Its consumers need the brokers to leave their groups. */
-    for (int id = 1; id <= LOCAL_NODES_MAX; id++)
-        living[id] = pids[id] = local_pid(dev->dir, id);
-    end_processes(living, SIGTERM);
-    for (int id = 1; id <= LOCAL_NODES_MAX; id++) {
-        if (pids[id] <= 0)
-            continue;
-        bool runs = living[id] && local_pid(dev->dir, id);
-        if (runs)
-            fprintf(stderr, "cairn: node %d is still running after %d s; see %s/%d/log\n", id, STOP_MS / 1000,
-                    dev->dir, id);
-        count++;
-        left += runs;
-        table_int(&table, id);
-        table_int(&table, pids[id]);
-        table_bool(&table, !runs);
-    }
-    if (!table.json)
-        printf(count ? "Stopped %d node%s.\n" : "Nothing was running.\n", count - left,
-               count - left == 1 ? "" : "s");
-    table_print_if_json(&table);
-    return left ? 1 : 0;
-}
-
 /* Half a cluster would only hold ports. Those that ran before this command are not its business. */
 static int give_up(struct dev *dev)
 {
-    end_processes(dev->children, SIGTERM);
-    end_processes(dev->children, SIGKILL);
+    dev_end_processes(dev->children, SIGTERM);
+    dev_end_processes(dev->children, SIGKILL);
     return 1;
 }
 
@@ -359,7 +329,7 @@ static bool add_voters(struct dev *dev, int old_count)
 
     /* Node 1 still runs with a config that names only itself, which `cairn doctor` would report. */
     pid_t pids[LOCAL_NODES_MAX + 1] = {[1] = local_pid(dev->dir, 1)};
-    end_processes(pids, SIGTERM);
+    dev_end_processes(pids, SIGTERM);
     return start_node(dev, 1);
 }
 
@@ -375,31 +345,20 @@ static void explain_demo(const struct dev *dev)
            dev->host, dev->port);
 }
 
-static void explain_registry(const struct dev *dev)
-{
-    struct buf url = {0};
-
-    for (int id = 1; id <= dev->nodes && url.size == 0; id++)
-        if (dev_registry_url(dev->dir, id, &url))
-            printf("\nSchema registry: %.*s", (int)url.size, (char *)url.data);
-    buf_free(&url);
-}
-
 static void explain(const struct dev *dev, bool was_there)
 {
     const char *host = dev->host;
-    printf("%s: %d broker%s at %s:%d", was_there ? "Already running" : "Ready", dev->nodes,
-           dev->nodes == 1 ? "" : "s", host, dev->port);
-    for (int i = 1; i < dev->nodes; i++)
-        printf(",%s:%d", host, dev->port + i);
-    struct buf console = {0};
-    if (local_console(dev->dir, 1, &console))
-        printf("\nConsole: %.*s", (int)console.size, (char *)console.data);
-    buf_free(&console);
-    explain_registry(dev);
-    printf("\n\nTry:\n  export CAIRN_BOOTSTRAP=%s:%d\n  echo hello | %s produce greetings\n"
+    struct buf servers = {0};
+    for (int i = 0; i < dev->nodes; i++)
+        buf_printf(&servers, "%s%s:%d", i ? "," : "", host, dev->port + i);
+
+    printf("%s: %d broker%s at %s\n", was_there ? "Already running" : "Ready", dev->nodes,
+           dev->nodes == 1 ? "" : "s", (char *)servers.data);
+    dev_print_urls(dev->dir, dev->nodes);
+    printf("\nTry:\n  export CAIRN_BOOTSTRAP=%s\n  echo hello | %s produce greetings\n"
            "  %s consume greetings --until-end\n\nData and logs: %s\n",
-           host, dev->port, program_invocation_name, program_invocation_name, dev->dir);
+           (char *)servers.data, program_invocation_name, program_invocation_name, dev->dir);
+    buf_free(&servers);
     if (dev->tiered)
         printf(
             "Remote store: %s/store\n\nA topic whose records move there after 10 seconds:\n"
@@ -412,45 +371,49 @@ static void explain(const struct dev *dev, bool was_there)
 
 static void print_nodes(const struct dev *dev)
 {
-    struct table table = table_of(dev->args, "node pid started address console directory schema_registry");
-    for (int id = 1; id <= dev->nodes; id++) {
-        struct buf address = {0}, console = {0}, registry = {0};
-        char path[LOCAL_PATH];
-        bool is_broker = local_address(dev->dir, id, &address),
-             has_console = local_console(dev->dir, id, &console);
-        local_full_path(dev->dir, id, "", path);
-        table_int(&table, id);
-        table_int(&table, local_pid(dev->dir, id));
-        table_bool(&table, dev->children[id] > 0);
-        table_text(&table, is_broker ? (struct str){(char *)address.data, (int32_t)address.size} : STR_NULL);
-        table_text(&table,
-                   has_console ? (struct str){(char *)console.data, (int32_t)console.size} : STR_NULL);
-        table_text(&table, str_of(path));
-        bool has_registry = dev_registry_url(dev->dir, id, &registry);
-        table_text(&table,
-                   has_registry ? (struct str){(char *)registry.data, (int32_t)registry.size} : STR_NULL);
-        buf_free(&registry);
-        buf_free(&address);
-        buf_free(&console);
-    }
+    struct table table = table_of(dev->args, DEV_NODE_COLUMNS);
+    for (int id = 1; id <= dev->nodes; id++)
+        dev_add_node_row(&table, dev->dir,
+                         (struct dev_node_row){id, local_pid(dev->dir, id), dev->children[id] > 0});
     table_print(&table);
+}
+
+/* A signal that is ignored, as SIGHUP is under nohup, stops nothing. */
+static sigset_t stop_signals(void)
+{
+    sigset_t signals;
+    struct sigaction hangup;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGQUIT);
+    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+        sigaddset(&signals, SIGHUP);
+    return signals;
 }
 
 static int supervise(const struct dev *dev)
 {
-    sigset_t wanted;
-    int which;
-    sigemptyset(&wanted);
-    sigaddset(&wanted, SIGINT);
-    sigaddset(&wanted, SIGTERM);
+    sigset_t wanted = stop_signals();
+    struct dev_cluster own = dev_cluster_in(dev->dir);
     if (!arg_json(dev->args))
         printf("\nPress Ctrl-C to stop the cluster.\n");
     fflush(stdout);
-    sigwait(&wanted, &which);
-    return stop_nodes(dev);
+
+    while (sigtimedwait(&wanted, NULL, &(struct timespec){.tv_sec = 1}) < 0) {
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            continue;
+        if (!dev_cluster_refresh(&own)) {
+            fprintf(stderr, "cairn: no node in %s is running any more\n", dev->dir);
+            return 0;
+        }
+    }
+
+    dev_cluster_refresh(&own);
+    return dev_stop(dev->args, &own, false);
 }
 
-/* The directory says which cluster stops. Who describes another one has forgotten to name it. */
+/* A directory with nodes says which cluster stops. Who describes another one has forgotten to name it. */
 static int stop_asked(const struct dev *dev)
 {
     bool placed = arg_text(dev->args, "--host", NULL) || arg_text(dev->args, "--port", NULL);
@@ -470,29 +433,45 @@ static int stop_asked(const struct dev *dev)
                 dev->dir);
         return 2;
     }
-    return placed && !is_where_asked(dev, 1) ? 1 : stop_nodes(dev);
+    if (!arg_text(dev->args, "--dir", NULL) && has_no_nodes(dev))
+        return dev_stop_elsewhere(dev->args);
+
+    struct dev_cluster own = dev_cluster_in(dev->dir);
+    return placed && !is_where_asked(dev, 1) ? 1 : dev_stop(dev->args, &own, false);
+}
+
+/* Without --port and --host, or with --port 0, a directory keeps the address that it has. */
+static void take_address(struct dev *dev, char host[HOST_MAX])
+{
+    int known_port = known_address(dev, 1, host);
+    if (!arg_text(dev->args, "--host", NULL) && *host)
+        dev->host = host;
+
+    dev->port = (int)arg_int(dev->args, "--port", known_port ? known_port : DEFAULT_PORT, 0, 64900);
+    if (dev->port == 0)
+        dev->port = known_port;
 }
 
 int cli_dev(const struct args *args)
 {
+    char host[HOST_MAX];
     struct dev dev = {.args = args,
-                      .port = (int)arg_int(args, "--port", 9092, 1, 64900),
                       .host = arg_text(args, "--host", "127.0.0.1"),
                       .dir = arg_text(args, "--dir", "cairn-dev")};
+    if (arg_flag(args, "--status"))
+        return dev_status(args);
     dev.nodes = (int)arg_int(args, "--nodes", default_nodes(&dev), 1, LOCAL_NODES_MAX);
+    take_address(&dev, host);
     if (arg_flag(args, "--stop"))
         return stop_asked(&dev);
+    if (dev.port == 0)
+        dev.port = dev_ports_reserve(dev.host, dev.nodes);
+    if (dev.port == 0 || !has_all_voters(&dev))
+        return 1;
     if (is_new(&dev, 1) || local_is_plaintext(dev.dir, 1))
         unsetenv("CAIRN_CONFIG"); /* It is meant for another cluster. */
     dev.tiered = arg_flag(args, "--tiered") || local_is_tiered(dev.dir, 1);
     dev.is_first_start = has_no_nodes(&dev);
-    char host[HOST_MAX];
-    if (!arg_text(args, "--host", NULL) && known_host(&dev, 1, host))
-        dev.host = host;
-    sigset_t held;
-    sigemptyset(&held);
-    sigaddset(&held, SIGINT);
-    sigaddset(&held, SIGTERM);
     int alive = 0, old_voters = count_old_voters(&dev);
     for (int id = 1; id <= dev.nodes; id++) {
         bool runs = local_pid(dev.dir, id) > 0;
@@ -500,6 +479,12 @@ int cli_dev(const struct args *args)
         if (!is_where_asked(&dev, id) || !is_tiered_as_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
             return 1;
     }
+
+    /* From its first node on, a cluster in the foreground does not outlive its terminal. */
+    sigset_t held = stop_signals();
+    sigaddset(&held, SIGPIPE);
+    if (!arg_flag(args, "--detach"))
+        sigprocmask(SIG_BLOCK, &held, NULL);
     for (int id = 1; id <= dev.nodes; id++)
         if (!local_pid(dev.dir, id) && !start_node(&dev, id))
             return give_up(&dev);
@@ -507,8 +492,6 @@ int cli_dev(const struct args *args)
         return give_up(&dev);
     if (old_voters < dev.nodes && !add_voters(&dev, old_voters))
         return 1; /* The new nodes keep running, because the quorum may need their votes. */
-    if (!arg_flag(args, "--detach"))
-        sigprocmask(SIG_BLOCK, &held, NULL);
     if (!wait_ready(&dev) || (arg_flag(args, "--demo") && !demo_start(dev.dir)))
         return give_up(&dev);
     if (arg_json(args))

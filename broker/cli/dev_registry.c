@@ -1,11 +1,11 @@
 /* dev_registry.c - see dev_registry.h. */
 #include "broker/cli/dev_registry.h"
 
+#include "broker/cli/dev_ports.h"
 #include "broker/cli/local.h"
 #include "broker/net/listeners.h"
 #include "broker/shell/shell.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -19,20 +19,12 @@ enum {
 
 _Static_assert((int)PORT_STEP > (int)LOCAL_NODES_MAX, "two nodes never choose the same port");
 
-static bool is_free(const char *host, int port)
-{
-    int fd = shell_bind(host, port);
-    if (fd >= 0)
-        close(fd);
-    return fd >= 0;
-}
-
 int dev_registry_choose_port(const char *host, int broker_port)
 {
     int first = broker_port - PORT_BELOW >= PORT_LOWEST ? broker_port - PORT_BELOW : broker_port + PORT_ABOVE;
 
     for (int i = 0; i < PORT_TRIES; i++)
-        if (is_free(host, first + i * PORT_STEP))
+        if (dev_port_is_free(host, first + i * PORT_STEP, NULL))
             return first + i * PORT_STEP;
     return first;
 }
@@ -58,15 +50,15 @@ const char *dev_registry_override(const char *dir, int id)
     read_listeners(path, &listeners);
 
     for (int i = 0; i < listeners.count; i++) {
-        const char *host = listeners.list[i].host;
-        if (is_free(host, listeners.list[i].port))
+        struct buf why = {0};
+        if (dev_port_is_free(listeners.list[i].host, listeners.list[i].port, &why))
             continue;
 
-        fprintf(stderr,
-                "cairn: node %d starts without its schema registry port: cannot listen on %s:%d: %s. The "
-                "address is "
-                "configured in %s.\n",
-                id, *host ? host : "*", listeners.list[i].port, strerror(errno), path);
+        fprintf(
+            stderr,
+            "cairn: node %d starts without its schema registry port: %s The address is configured in %s.\n",
+            id, (char *)why.data, path);
+        buf_free(&why);
         return DEV_REGISTRY_OFF;
     }
     return "";

@@ -1,6 +1,7 @@
 /* local.c - see local.h. */
 #include "broker/cli/local.h"
 
+#include "broker/cli/dev_ports.h"
 #include "broker/cli/dev_registry.h"
 #include "broker/net/listeners.h"
 #include "broker/shell/shell.h"
@@ -8,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -174,6 +176,9 @@ static _Noreturn void become_node(const char *dir, int id, const char *const ove
     local_full_path(dir, id, "server.properties", path);
     local_path(dir, id, "log", log);
     int out = open(log, O_WRONLY | O_CREAT | O_APPEND, 0666), in = open("/dev/null", O_RDONLY);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
     setsid(); /* Ctrl-C is for us alone: we end the nodes in good order. */
     if (out < 0 || in < 0 || dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0)
         _exit(127);
@@ -237,13 +242,12 @@ bool local_address(const char *dir, int id, struct buf *out)
 
 static bool is_free(const char *path, const char *host, int port)
 {
-    int fd = shell_bind(host, port);
-    if (fd < 0)
-        fprintf(stderr, "cairn: cannot listen on %s:%d: %s. The address is configured in %s.\n",
-                *host ? host : "*", port, strerror(errno), path);
-    else
-        close(fd);
-    return fd >= 0;
+    struct buf why = {0};
+    bool can_listen = dev_port_is_free(host, port, &why);
+    if (!can_listen)
+        fprintf(stderr, "cairn: %s The address is configured in %s.\n", (char *)why.data, path);
+    buf_free(&why);
+    return can_listen;
 }
 
 bool local_can_listen(const char *dir, int id)

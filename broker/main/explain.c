@@ -1,32 +1,34 @@
 /* explain.c - what to say to a word that is no command. */
 #include "broker/cli/cli.h"
-#include "common/config.h"
+#include "broker/main/near_miss.h"
 
 #include <stdio.h>
 #include <string.h>
 
-int cli_explain(const char *word)
+int cli_explain(const char *word, const char *next)
 {
-    struct guess guess = {0};
+    const char *meant = word[0] == '-' ? NULL : near_miss_find(word, next);
+    bool is_pair = meant && next && meant != near_miss_find(word, NULL);
+    if (meant) {
+        fprintf(stderr, "cairn: unknown command %.*s%s%s; did you mean %s?\n  cairn %s\n",
+                (int)strcspn(word, "="), word, is_pair ? " " : "", is_pair ? next : "", meant, meant);
+        return 2;
+    }
     bool found = false;
     for (size_t i = 0; i < command_count; i++) {
         const char *name = commands[i].name;
-        size_t size = strcspn(name, " ");
-        guess_try(&guess, word, name);
-        if (!name[size] || strncmp(name, word, size) != 0 || (word[size] && strcmp(word + size, "s") != 0))
+        if (!near_miss_is_in_group(name, word))
             continue;
         if (!found)
-            fprintf(stderr, "cairn: `%.*s` needs a subcommand:\n", (int)size, word);
-        fprintf(stderr, "  cairn %s%s%s\n", name, *commands[i].usage ? " " : "", commands[i].usage);
+            fprintf(stderr, "cairn: `%.*s` needs a subcommand:\n", (int)strcspn(name, " "), name);
+        cli_print_usage(stderr, "  cairn ", &commands[i]);
         found = true;
     }
     if (found)
         return 2;
     if (word[0] == '-')
         fprintf(stderr, "cairn: options follow the command, as in: cairn topic list -o json\n");
-    bool near = guess.best && guess.away <= 2;
-    fprintf(stderr, "cairn: unknown command %.*s%s%s%s `cairn help` lists all commands.\n",
-            (int)strcspn(word, "="), word, near ? "; did you mean " : ".", near ? guess.best : "",
-            near ? "?" : "");
+    fprintf(stderr, "cairn: unknown command %.*s. `cairn help` lists the commands.\n",
+            (int)strcspn(word, "="), word);
     return 2;
 }

@@ -3,6 +3,7 @@
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/exit_status.h"
 #include "broker/client/terminal.h"
+#include "broker/main/near_miss.h"
 #include "broker/server/server.h"
 
 #include <stdio.h>
@@ -21,10 +22,12 @@
 const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
-    {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--demo] [--detach] [--stop]",
+    {"dev", cli_dev,
+     "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--demo] [--detach] [--stop] [--status]",
      "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store;\n"
      "      --demo adds sample topics, light traffic, a healthy consumer group and a lagging one;\n"
-     "      a higher --nodes adds voters to the cluster in DIR, and restarts its node if it had only one"},
+     "      a higher --nodes adds voters to the cluster in DIR, and restarts its node if it had only one;\n"
+     "      --port 0 picks free ports; --status and --stop find a running cluster from any directory"},
     {"drill watch", cli_drill_watch, "",
      "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",
@@ -203,7 +206,7 @@ const struct command commands[] = {
     {"version", cli_version, "",
      "Print the version, the compatible Kafka release, the commit and the data format version"},
     {"help", cli_help, "[COMMAND...] [--man]",
-     "List all commands, or show the help of a command or command group; --man prints the man page"},
+     "Show the main commands, `all` of them, or the help of a command or group; --man prints the man page"},
 };
 const size_t command_count = sizeof commands / sizeof commands[0];
 
@@ -289,7 +292,7 @@ static int run(const struct command *command, const struct args *args)
         return cli_server(args->argc, args->argv);
     terminal_protect(TERMINAL_ALWAYS);
     if (!args_check(args) || !takes_all(command, args)) {
-        fprintf(stderr, "usage: cairn %s %s\n", command->name, command->usage);
+        cli_print_usage(stderr, "usage: cairn ", command);
         return 2;
     }
     arg_json(args); /* A wrong format ends the command before it has changed anything. */
@@ -302,7 +305,7 @@ static int dispatch(int argc, char **argv)
     if (tool)
         return kafka_tool_run(tool, argc - 1, argv + 1);
     if (argc < 2) {
-        cli_print_commands(stderr);
+        cli_print_overview(stderr);
         return 2;
     }
     tool = kafka_tool(argv[1]);
@@ -312,11 +315,13 @@ static int dispatch(int argc, char **argv)
         argv[1] = "version";
     int words;
     const struct command *command = cli_find(argc - 1, (const char *const *)argv + 1, &words);
+    if (command && command->run == cli_dev && argc > 2 && near_miss_find_alias(argv[1], argv[2]))
+        return cli_explain(argv[1], argv[2]);
     if (command)
         return run(command, &(struct args){command->usage, argc - 1 - words, argv + 1 + words});
     struct args args = {"", argc - 1, argv + 1};
     bool wants_help = args_want_help(&args) || (argc == 3 && strcmp(argv[2], "help") == 0);
-    return wants_help ? cli_help(&args) : cli_explain(argv[1]);
+    return wants_help ? cli_help(&args) : cli_explain(argv[1], argc > 2 ? argv[2] : NULL);
 }
 
 int main(int argc, char **argv)

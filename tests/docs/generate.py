@@ -88,8 +88,8 @@ def apis(binary):
 
 
 def help_text(binary):
-    """`cairn help` without its first line, which has the version."""
-    lines = subprocess.check_output([binary, "help"], text=True).splitlines()[1:]
+    """`cairn help all` without its first line, which has the version."""
+    lines = subprocess.check_output([binary, "help", "all"], text=True).splitlines()[1:]
     return "```text\n%s\n```\n" % "\n".join(line.rstrip() for line in lines).strip("\n")
 
 

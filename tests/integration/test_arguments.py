@@ -35,7 +35,7 @@ def test_values_follow_an_equals_sign(shared):
 
 
 def test_every_option_in_the_help_is_read_so():
-    usages = re.findall(r"^  (?!server|help)([a-z][a-z -]*) ([A-Z\[].*)", run("help").stdout, re.M)
+    usages = re.findall(r"^  (?!server|help)([a-z][a-z -]*) ([A-Z\[].*)", run("help", "all").stdout, re.M)
     assert len(usages) > 30
     for command, usage in usages:
         options = [option + "=1" for option in re.findall(r"(--[a-z-]+) [A-Z]", usage)]

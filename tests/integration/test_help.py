@@ -15,7 +15,7 @@ def run(*words):
 
 
 def listed():
-    return re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)(?: |$)", run("help").stdout, re.MULTILINE)
+    return re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)(?: |$)", run("help", "all").stdout, re.MULTILINE)
 
 
 def test_every_command_has_its_help_in_every_spelling():
@@ -24,7 +24,7 @@ def test_every_command_has_its_help_in_every_spelling():
     for name in names:
         words = name.split()
         wanted = run("help", *words).stdout
-        assert wanted.startswith("cairn " + name) and len(wanted.splitlines()) < 12
+        assert wanted.startswith("cairn " + name) and len(wanted.splitlines()) < 50
         for line in [*words, "-h"], [*words, "operand", "--no-such-option", "--help"], ["--help", *words]:
             done = run(*line)
             assert (done.returncode, done.stdout, done.stderr) == (0, wanted, ""), line

@@ -40,7 +40,7 @@ class Terminal:
     def __init__(self, directory):
         self.directory = directory
         (directory / "build").mkdir()
-        listed = subprocess.check_output([CAIRN, "help"], text=True)
+        listed = subprocess.check_output([CAIRN, "help", "all"], text=True)
         for name in {"cairn", *re.findall(r"\bkafka-[a-z2-]+", listed)}:
             (directory / "build" / name).symlink_to(CAIRN)
         self.environment = {**os.environ, "PATH": "%s/build:%s" % (directory, os.environ["PATH"])}

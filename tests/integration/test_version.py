@@ -66,7 +66,7 @@ def test_the_man_page_has_every_command_of_the_help():
     assert page.startswith('.TH CAIRN 1 "" ')
     for escape, plain in ("\\&", ""), ("\\fB", ""), ("\\fR", ""), ("\\-", "-"), ("\\(aq", "'"), ("\\(ga", "`"):
         page = page.replace(escape, plain)
-    lines = re.findall(r"^  +(\S.*?) *$", run("help").stdout, re.MULTILINE)
+    lines = re.findall(r"^  +(\S.*?) *$", run("help", "all").stdout, re.MULTILINE)
     assert "kafka-topics" in lines and "topic list" in lines
     assert [line for line in lines if line not in page] == []
 

@@ -87,7 +87,7 @@ MAY_SEE = {
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
 CRYPTO = {"common/crypto.c", "common/md5.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
-OUTER = broker("shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.
+OUTER = broker("main", "shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 

@@ -1,0 +1,17 @@
+/* help_details.h - what `cairn help COMMAND` says beyond the command table: options, formats and an example.
+ */
+#ifndef BROKER_MAIN_HELP_DETAILS_H
+#define BROKER_MAIN_HELP_DETAILS_H
+
+struct help_details {
+    const char *command;
+    const char *about; /* NULL: the summary in the command table. */
+    /* A line for each option or value: its name, a tab, and what it means. A line without a tab is a heading.
+     */
+    const char *options;
+    const char *examples; /* A command line each. */
+};
+
+const struct help_details *help_details_of(const char *command); /* Every command has them. */
+
+#endif
