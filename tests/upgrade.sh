@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds released commits and tests a rolling upgrade from each: tests/upgrade.sh [COMMIT...]
+# Builds the releases and tests a rolling upgrade from each: tests/upgrade.sh [COMMIT...]
 # OTHER=BINARY tests that binary instead. SLICE=N takes every Nth commit (tests/slice.sh). BUILD_ONLY=1 runs no test.
 set -eu
 cd "$(dirname "$0")/.."
@@ -14,7 +14,8 @@ if [ -n "${OTHER:-}" ]; then
     exit
 fi
 
-[ $# -gt 0 ] || set -- 3484347 95c57730 bdada5b3 1ac8ad11 fdf600c5 864b7209 c1f2a86b
+# The releases of docs/operate/upgrading.md, oldest first: the one without a version, 1.0.0 and 1.1.0.
+[ $# -gt 0 ] || set -- 3484347 95c57730 c1f2a86b
 for commit in $(printf '%s\n' "$@" | tests/slice.sh); do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then

@@ -5,7 +5,7 @@
     W=tiered-memory      a node's peak memory with large segments and many readers, against a node without a store
     W=tiered-segments    start-up and metadata changes with 100,000 remote segments in a directory, against few;
                          then W=tiered-small
-    W=tiered-small       a consumer of 288 small segments in a mock of S3 with 30 ms latency, against commit 95c57730
+    W=tiered-small       a consumer of 288 small segments in a mock of S3 with 30 ms latency, against release 1.0.0
     PROFILE=1            also says where the time of the remote read goes
 """
 import contextlib

@@ -150,7 +150,7 @@ cp -a {root}/etc %{{buildroot}}
 
 
 def pack_old_config(kind, directory, package):
-    """Up to fdf600c5 the packages owned the config, which had no balancer."""
+    """The packages of 1.0.0 own the config, which has no balancer."""
     root = directory / "old"
     (root / CONFIG).parent.mkdir(parents=True)
     (root / CONFIG).write_text("node.id=1\n")
