@@ -5,10 +5,10 @@
  * Every broker lists the claims once a period, and one broker makes the next claim. Each listing sets the
  * state:
  *
- *     the store has the metadata's claim, or the one before    OWN
- *     it has a later one                                       UNSURE, as the metadata may lag; again:
- * OTHER_COPY it has neither                                           OTHER_STORE the metadata has no claim
- * UNSURE, until claim 0 is committed
+ *   - OWN: the store has the metadata's claim, or the one before.
+ *   - UNSURE: it has a later one, as the metadata may lag. If that lasts, OTHER_COPY.
+ *   - OTHER_STORE: it has neither.
+ *   - UNSURE: the metadata has no claim, until claim 0 is committed.
  *
  * A generation of a release without claims belongs to another copy if its checkpoints are ahead of the
  * metadata.

@@ -1,4 +1,4 @@
-"""The same changes of listeners and SASL configs on one node of Kafka 4.3 and one of Cairn, and what clients see of them."""
+"""The same changes of listeners and SASL configs on one node of Kafka 4.4 and one of Cairn, and what clients see of them."""
 import glob
 import os
 import socket

@@ -156,7 +156,7 @@ def source_settings(replicas):
             "auto.create.topics.enable": "false"}
 
 
-# ---- Kafka 4.3 ----
+# ---- Kafka 4.4 ----
 
 class GuardedNode(KafkaNode):
     """The test itself comes by PLAINTEXT as a super user, the mirror by SASL."""

@@ -1,4 +1,4 @@
-"""The table of deletions in storage/README.md names files, tests and invariants that exist."""
+"""The table of deletions in storage/README.md names files, tests and invariants that exist, and all that delete objects."""
 import re
 from pathlib import Path
 
@@ -14,6 +14,14 @@ def test_each_row_names_its_source_files():
         assert names, what
         for name in names:
             assert (ROOT / ("broker" if "/" in name else "storage") / name).exists(), name
+
+
+def test_each_file_that_deletes_objects_has_a_row():
+    sources = [path for folder in ("broker", "storage") for path in (ROOT / folder).rglob("*.c")]
+    deleting = {str(path.relative_to(ROOT)).partition("/")[2] for path in sources if "store->ops->remove(" in path.read_text()}
+    listed = {name for what, _, _ in ROWS for name in re.findall(r"`([\w/]+\.c)`", what)}
+
+    assert deleting and deleting - listed == set()
 
 
 def test_each_row_names_its_tests():
