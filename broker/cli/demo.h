@@ -15,6 +15,7 @@
 #define DEMO_ORDERS "demo-orders"
 #define DEMO_PAYMENTS "demo-payments"
 #define DEMO_STOCK "demo-stock"
+#define DEMO_SHIPMENTS "demo-shipments" /* It has a schema, and exists only with a schema registry. */
 #define DEMO_HEALTHY_GROUP "demo-billing"
 #define DEMO_LAGGING_GROUP "demo-analytics"
 
@@ -30,7 +31,7 @@ void demo_stop(const char *dir); /* It waits for the processes, if there are any
 struct demo_worker {
     const char *name;  /* It is the client id, and a consumer's member id. */
     const char *group; /* It is NULL for the producer. */
-    int64_t lag;       /* A consumer stays this many records behind in each partition. */
+    int64_t lag;       /* A consumer falls this many records behind in each partition. */
     void (*on_ready)(void);
     struct client *client;
 };

@@ -1,6 +1,6 @@
-/* demo_produce.c - the demo's topics, and a shop that writes orders, payments and stock to them; see demo.h.
- */
+/* demo_produce.c - the demo's topics, and a shop that writes to them; see demo.h. */
 #include "broker/cli/demo.h"
+#include "broker/cli/demo_schema.h"
 #include "broker/client/cluster.h"
 #include "broker/client/writer.h"
 #include "common/prng.h"
@@ -8,9 +8,11 @@
 
 #include <stdio.h>
 
-enum { ORDER_EVERY_MS = 200, FIRST_ORDERS = 3000, FIRST_NUMBER = 1000, CUSTOMERS = 500 };
+enum { ORDER_EVERY_MS = 50, ORDERS_AT_ONCE = 4, FIRST_NUMBER = 1000, CUSTOMERS = 500 };
+/* The console's charts scale to their highest 2 seconds, so the first orders are no more than that time's. */
+enum { FIRST_ORDERS = 2000 / ORDER_EVERY_MS };
 enum { GIVE_UP_MS = 15000, RETRY_MS = 20, TOPIC_RESOURCE = 2 };
-enum { ORDERS, PAYMENTS, STOCK, TOPICS };
+enum { ORDERS, PAYMENTS, STOCK, SHIPMENTS, TOPICS };
 
 /* The configs keep each partition within a few MiB. */
 static const struct sample_topic {
@@ -29,6 +31,11 @@ static const struct sample_topic {
     [STOCK] = {DEMO_STOCK,
                1,
                {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "600000"}}},
+    [SHIPMENTS] = {DEMO_SHIPMENTS,
+                   1,
+                   {{"cleanup.policy", "delete"},
+                    {"segment.bytes", "1048576"},
+                    {"retention.bytes", "2097152"}}},
 };
 
 static const struct product {
@@ -41,6 +48,8 @@ struct shop {
     struct client *client;
     struct routes routes;
     struct writer *writers[TOPICS];
+    int topic_count;            /* Without a schema registry, SHIPMENTS is left out. */
+    struct demo_schema *schema; /* It is NULL while no shipments are written. */
     struct prng prng;
     int64_t order_count;
 };
@@ -122,6 +131,29 @@ static void put(struct writer *writer, int64_t timestamp, struct str key, struct
                                      .header_count = value.size >= 0});
 }
 
+static void put_shipment(struct shop *shop, int64_t timestamp, struct str order, struct arena *arena)
+{
+    static const char *const carriers[] = {"POST", "POST", "COURIER", "FREIGHT"};
+    static const char *const cities[] = {"Ghent", "Graz", "Kraków", "Leeds", "Lisbon", "Oslo", "Turin"};
+    const char *carrier = carriers[pick(shop, countof(carriers))],
+               *city = cities[pick(shop, countof(cities))];
+    struct str json =
+        arena_printf(arena, "{\"order\":\"%s\",\"carrier\":\"%s\",\"city\":\"%s\",\"grams\":%d}", order.data,
+                     carrier, city, 100 + 10 * pick(shop, 500));
+
+    struct str value = demo_schema_encode(shop->schema, json);
+    if (value.size < 0) {
+        demo_schema_free(shop->schema);
+        shop->schema = NULL;
+        return;
+    }
+
+    writer_put(shop->writers[SHIPMENTS], ANY_PARTITION,
+               &(struct record_data){.timestamp = timestamp,
+                                     .key = {(const uint8_t *)order.data, order.size},
+                                     .value = {(const uint8_t *)value.data, value.size}});
+}
+
 static void put_order(struct shop *shop, int64_t timestamp)
 {
     static const char *const methods[] = {"card", "card", "invoice", "transfer"};
@@ -147,16 +179,19 @@ static void put_order(struct shop *shop, int64_t timestamp)
         struct str stock = arena_printf(&arena, "{\"product\":\"%s\",\"in_stock\":%d}", product->name, left);
         put(shop->writers[STOCK], timestamp, str_of(product->name), left ? stock : STR_NULL);
     }
+
+    if (shop->schema && shop->order_count % 2 == 0)
+        put_shipment(shop, timestamp, order, &arena);
     arena_free(&arena);
 }
 
 /* Returns false if a writer has given up. */
 static bool deliver(struct shop *shop)
 {
-    for (int i = 0; i < TOPICS; i++)
+    for (int i = 0; i < shop->topic_count; i++)
         writer_flush(shop->writers[i]);
 
-    for (int i = 0; i < TOPICS; i++) {
+    for (int i = 0; i < shop->topic_count; i++) {
         const struct writer *writer = shop->writers[i];
         while (!writer_idle(writer))
             client_turn(shop->client, INT64_MAX);
@@ -177,7 +212,7 @@ static void run(struct shop *shop, const struct demo_worker *worker)
     env->ops->random(env, &shop->prng.state, sizeof shop->prng.state);
     shop->order_count = count_records(&shop->routes, shop->writers[ORDERS]->topic);
 
-    /* A new shop begins with a past, so that there is something to search and a group can lag at once. */
+    /* A new shop begins with a past, so that each topic has records and a group lags at once. */
     int64_t now_ms = env_wall(env);
     for (int64_t left = shop->order_count ? 0 : FIRST_ORDERS; left > 0; left--)
         put_order(shop, now_ms - left * ORDER_EVERY_MS);
@@ -186,28 +221,38 @@ static void run(struct shop *shop, const struct demo_worker *worker)
     worker->on_ready();
 
     do {
-        cluster_pause(shop->client, ORDER_EVERY_MS / 2 + pick(shop, ORDER_EVERY_MS));
-        put_order(shop, env_wall(env));
+        cluster_pause(shop->client, ORDERS_AT_ONCE * ORDER_EVERY_MS);
+        for (int left = 1 + pick(shop, 2 * ORDERS_AT_ONCE - 1); left > 0; left--)
+            put_order(shop, env_wall(env));
     } while (deliver(shop));
+}
+
+static bool create_topics(const struct shop *shop)
+{
+    for (int i = 0; i < shop->topic_count; i++)
+        if (!create_topic(shop->client, &topics[i]))
+            return false;
+    return limit_offsets_topic(shop->client);
 }
 
 void demo_produce(const struct demo_worker *worker)
 {
-    for (int i = 0; i < TOPICS; i++)
-        if (!create_topic(worker->client, &topics[i]))
-            return;
-    if (!limit_offsets_topic(worker->client))
+    struct shop shop = {.client = worker->client, .schema = demo_schema_register(worker->client)};
+    shop.topic_count = shop.schema ? TOPICS : SHIPMENTS;
+    if (!create_topics(&shop)) {
+        demo_schema_free(shop.schema);
         return;
+    }
 
-    struct shop shop = {.client = worker->client};
     routes_init(&shop.routes, shop.client);
-    for (int i = 0; i < TOPICS; i++)
+    for (int i = 0; i < shop.topic_count; i++)
         shop.writers[i] = writer_new(&shop.routes, routes_find(&shop.routes, topics[i].name, false),
                                      &(struct writer_how){.all = true, .give_up_ms = GIVE_UP_MS});
 
     run(&shop, worker);
 
-    for (int i = 0; i < TOPICS; i++)
+    for (int i = 0; i < shop.topic_count; i++)
         writer_free(shop.writers[i]);
     routes_free(&shop.routes);
+    demo_schema_free(shop.schema);
 }

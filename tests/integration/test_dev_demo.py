@@ -4,7 +4,10 @@ import json
 import os
 import pathlib
 import signal
+import socket
+import statistics
 import subprocess
+import urllib.request
 
 import pytest
 
@@ -66,22 +69,67 @@ def demo(tmp_path):
 
 def test_it_has_records_and_groups_at_once_and_stops_with_the_cluster(demo):
     assert "group describe demo-analytics" in demo.dev("--demo", "--detach", "--nodes", 1, "--tiered")
-    assert demo.total("demo-analytics", "lag") >= 6 * 80
+    assert demo.total("demo-analytics", "lag") >= 40
 
     for topic, key in ("demo-orders", "customer"), ("demo-payments", "order"), ("demo-stock", "product"):
         records = [json.loads(line) for line in demo.client("consume", topic, "--until-end", "-o", "json").splitlines()]
-        assert len(records) > 100
+        assert len(records) >= 8
         assert all(json.loads(one["value"])[key] == one["key"] for one in records if one["value"])
 
-    for topic in "demo-orders", "demo-payments", "demo-stock", "__consumer_offsets":
+    for topic in "demo-orders", "demo-payments", "demo-stock", "demo-shipments", "__consumer_offsets":
         configs = {row["name"]: row["value"] for row in demo.ask("config", "list", "--topic", topic)}
         assert int(configs["segment.bytes"]) <= 4 << 20
         assert configs["cleanup.policy"] == "compact" or 0 < int(configs["retention.bytes"]) <= 4 << 20
 
     demo.await_traffic()
+    wait_for(lambda: demo.total("demo-analytics", "lag") >= 6 * 80, "the lag to grow")
     refused = run("dev", "--stop", "--demo", "--dir", demo.directory)
     assert refused.returncode == 2 and "leave out --demo" in refused.stderr and demo.is_running()
     assert demo.dev("--stop") == "Stopped 1 node.\n" and not demo.is_running()
+
+
+def shipments(demo):
+    return [json.loads(line) for line in demo.client("consume", "demo-shipments", "--decode", "--until-end", "-o", "json").splitlines()]
+
+
+def test_its_shipments_have_a_schema_also_after_the_user_has_added_a_version(demo):
+    demo.start("--nodes", 1)
+    first = shipments(demo)
+    assert len(first) >= 20 and all(one["value_decoded"]["order"] == one["key"] for one in first)
+
+    other = {"type": "record", "name": "demo.Shipment", "fields": [{"name": "city", "type": "string"}]}
+    request = urllib.request.Request("http://%s:9644/v1/subjects/demo-shipments-value/versions" % demo.host,
+                                     json.dumps({"schema": json.dumps(other)}).encode(), {"Content-Type": "application/json"})
+    urllib.request.urlopen(request, timeout=GUARD_S).close()
+
+    demo.start("--nodes", 1)
+    count = len(shipments(demo))
+    wait_for(lambda: len(shipments(demo)) > count, "more shipments")
+    assert {one["value_schema_id"] for one in shipments(demo)} == {first[0]["value_schema_id"]}
+
+
+def test_it_runs_without_a_schema_registry(demo):
+    url = json.loads(demo.dev("--nodes", 1, "--detach", "-o", "json"))[0]["schema_registry"]
+    demo.dev("--stop")
+    with socket.create_server((demo.host, int(url.rsplit(":", 1)[1]))):
+        demo.start("--nodes", 1)
+
+    topics = demo.client("topic", "list")
+    assert "demo-orders" in topics and "demo-shipments" not in topics
+    assert "leaves out demo-shipments" in (demo.directory / "demo/log").read_text()
+
+
+def test_its_start_does_not_flatten_the_charts(demo):
+    def busy_samples():
+        with urllib.request.urlopen("http://%s:9644/v1/overview" % demo.host, timeout=GUARD_S) as response:
+            return [sample for sample in json.load(response)["history"] if sample["recordsInPerSec"]]
+
+    demo.start("--nodes", 1)
+    wait_for(lambda: len(busy_samples()) >= 6, "the charts to fill")
+    samples = busy_samples()
+    for series in "recordsInPerSec", "bytesInPerSec", "bytesOutPerSec":
+        values = [sample[series] for sample in samples]
+        assert max(values) < 5 * statistics.median(values), values
 
 
 def test_another_start_replaces_the_demo_and_continues_its_orders(demo):
