@@ -55,3 +55,49 @@ void record_line_end(struct buf *out)
 {
     buf_printf(out, "]}");
 }
+
+static struct str text_of(const struct buf *buf)
+{
+    return (struct str){(const char *)buf->data, (int32_t)buf->size};
+}
+
+/* Unprintable characters can only be inside its strings, where an escape means the same. */
+static void put_printable_json(struct buf *out, struct str json)
+{
+    for (int32_t at = 0; at < json.size;) {
+        struct str rest = {json.data + at, json.size - at};
+        int32_t size = printable_size(rest);
+        if (size > 0) {
+            buf_put(out, rest.data, (size_t)size);
+        } else {
+            size = utf8_size(rest);
+            buf_printf(out, "\\u%04x", size > 0 ? utf8_code(rest) : 0xfffdU);
+        }
+        at += size > 0 ? size : 1;
+    }
+}
+
+void record_line_add_decoded(struct buf *out, const char *name, enum schema_outcome outcome,
+                             const struct schema_result *result)
+{
+    verify(out->size > 0 && out->data[out->size - 1] == '}');
+    if (outcome == SCHEMA_ABSENT)
+        return;
+
+    out->size--;
+    if (result->id >= 0)
+        buf_printf(out, ",\"%s_schema_id\":%d", name, result->id);
+    if (result->message.size) {
+        buf_printf(out, ",\"%s_message\":", name);
+        printable_put_json(out, text_of(&result->message));
+    }
+
+    if (outcome == SCHEMA_DONE) {
+        buf_printf(out, ",\"%s_decoded\":", name);
+        put_printable_json(out, text_of(&result->data));
+    } else {
+        buf_printf(out, ",\"%s_decode_error\":", name);
+        printable_put_json(out, text_of(&result->why));
+    }
+    buf_put_u8(out, '}');
+}

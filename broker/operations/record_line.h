@@ -7,6 +7,7 @@
 #ifndef BROKER_OPERATIONS_RECORD_LINE_H
 #define BROKER_OPERATIONS_RECORD_LINE_H
 
+#include "broker/operations/schema_cache.h"
 #include "common/buf.h"
 
 struct record_line {
@@ -24,5 +25,9 @@ struct record_line_header {
 void record_line_begin(struct buf *out, const struct record_line *record);
 void record_line_add_header(struct buf *out, struct record_line_header header);
 void record_line_end(struct buf *out);
+
+/* Adds to an ended line what `cairn consume --decode` shows of one field. `name` is "key" or "value". */
+void record_line_add_decoded(struct buf *out, const char *name, enum schema_outcome outcome,
+                             const struct schema_result *result);
 
 #endif

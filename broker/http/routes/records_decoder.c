@@ -208,7 +208,8 @@ static void put_match(struct records_decoder *decoder, struct decoder_input *inp
     size_t pos = input->json.size;
     cut_record(record, decoder->max_field_bytes);
     if (decoder->exports)
-        records_export_put(&input->json, decoder->topic, input->partition, record);
+        records_export_put(&input->json, decoder->topic, input->partition, record,
+                           decoder->decodes_line ? decoder->fields : NULL);
     else
         records_json_put(&input->json, input->partition, record, false);
 
@@ -310,6 +311,7 @@ struct records_decoder *records_decoder_new(const struct records_page *page, str
     struct records_decoder *decoder = mem_alloc(sizeof *decoder);
     *decoder = (struct records_decoder){.job = {.work = decode_records, .destroy = destroy},
                                         .exports = page->form == RECORDS_EXPORTED,
+                                        .decodes_line = page->decodes_line,
                                         .max_field_bytes = page->max_field_bytes};
     decoder->topic = arena_str(&decoder->arena, topic);
     decoder->contains =

@@ -9,6 +9,7 @@
 #ifndef BROKER_HTTP_ROUTES_RECORDS_DECODER_H
 #define BROKER_HTTP_ROUTES_RECORDS_DECODER_H
 
+#include "broker/http/routes/records_export.h"
 #include "broker/http/routes/records_page.h"
 #include "broker/http/routes/schema_job.h"
 #include "messages.h"
@@ -36,14 +37,10 @@ struct records_decoder {
     struct arena arena;
     struct str topic;
     struct bytes contains, key;
-    bool exports;
+    bool exports, decodes_line;
     int32_t max_field_bytes;
     size_t turn, json_bytes;
-    struct decoded_field {
-        bool is_known;
-        enum schema_outcome outcome;
-        struct schema_result result;
-    } fields[2]; /* The key and the value of the record whose turn it is. */
+    struct decoded_field fields[2]; /* The key and the value of the record whose turn it is. */
 };
 
 /* It copies what it needs of the page. Free it by schema_job_release(). */

@@ -21,7 +21,8 @@ static bool is_whole(const struct search_records_response_record *record)
 }
 
 void records_export_put(struct buf *out, struct str topic, int32_t partition,
-                        const struct search_records_response_record *record)
+                        const struct search_records_response_record *record,
+                        const struct decoded_field *decoded)
 {
     struct buf line = {0};
     if (is_whole(record)) {
@@ -36,6 +37,11 @@ void records_export_put(struct buf *out, struct str topic, int32_t partition,
             record_line_add_header(&line, (struct record_line_header){header->name, header->value});
         }
         record_line_end(&line);
+    }
+
+    if (line.size && decoded) {
+        record_line_add_decoded(&line, "key", decoded[0].outcome, &decoded[0].result);
+        record_line_add_decoded(&line, "value", decoded[1].outcome, &decoded[1].result);
     }
 
     struct json_out json = {.text = *out};

@@ -202,7 +202,7 @@ static void take_response(struct rest_call *call, struct page_partition *partiti
         const struct search_records_response_record *record = &response->records.items[i];
         size_t pos = partition->json.size;
         if (page->form == RECORDS_EXPORTED)
-            records_export_put(&partition->json, call->params[0], index_of(page, partition), record);
+            records_export_put(&partition->json, call->params[0], index_of(page, partition), record, NULL);
         else
             records_json_put(&partition->json, index_of(page, partition), record,
                              page->form == RECORDS_DECODED);

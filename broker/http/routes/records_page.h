@@ -54,6 +54,7 @@ struct records_page {
     enum records_form form;
     bool uses_schemas;    /* Keys and values are decoded by their schemas. */
     bool matches_decoded; /* The filter's `contains` and `key` are applied after that. */
+    bool decodes_line;    /* An exported line has the decoded fields too. */
     int32_t max_field_bytes;
     int32_t first; /* The partition of partitions.items[0]. */
     VEC(struct page_partition) partitions;

@@ -101,6 +101,11 @@ static void read_schema_use(struct rest_call *call, struct records_page *page)
     if (matches && !decodes)
         INVALID(call, "match=decoded needs schemas=true");
 
+    page->decodes_line = page->form == RECORDS_EXPORTED &&
+                         read_choice(call, "decodeLine", (const char *[]){"false", "true"}, false);
+    if (page->decodes_line && !decodes)
+        INVALID(call, "decodeLine=true needs schemas=true");
+
     /* The keys of an internal topic begin with the byte 0, but name no schema. */
     page->uses_schemas = decodes && !topic_is_internal(call->params[0]);
     page->matches_decoded =
