@@ -23,14 +23,28 @@ test("the backup is current, names what it leaves out, and is not examined witho
     await see(page, "No topic is tiered");
     await page.getByRole("main").getByRole("link", { name: "Backup" }).click();
 
-    await see(page, "Current:");
+    assert.equal(await page.locator(".notice.good").innerText(), "Current: the backup is up to date.");
     await see(row(page, "scratch"), "Neither backed up nor tiered");
     assert.equal(await row(page, "orders").count(), 0);
     assert.deepEqual(await flaws(page), []);
+
+    const current = await cluster.api("GET", "/v1/backup");
+    await page.route("**/v1/backup", route => route.fulfill({ json: { ...current, state: "current", problem: "an upload fails" } }));
+    await see(page, "an upload fails");
+    assert.equal(await page.locator(".notice.good").count(), 0);
+    await page.unroute("**/v1/backup");
 
     const store = join(cluster.directory, "store");
     renameSync(store, `${store}-away`);
     writeFileSync(store, "a file, so that no directory is made here");
     await see(page.getByRole("alert"), "Not examined:");
     await see(page, "broker 1 cannot use the remote store");
+});
+
+test("the overview is not green while a broker does not respond", async (page, cluster) => {
+    await see(page.locator(".notice.good"), "Healthy:");
+    const overview = await cluster.api("GET", "/v1/overview");
+    await page.route("**/v1/overview", route => route.fulfill({ json: { ...overview, unreachable: [1] } }));
+    await see(page, "No response from broker 1");
+    assert.equal(await page.locator(".notice.good").count(), 0);
 });

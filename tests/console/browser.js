@@ -1,5 +1,5 @@
 // Headless Chromium, and the steps that the tests and the screenshots share.
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { chromium } from "playwright-core";
 import { GUARD_MS, PASSWORDS } from "./cluster.js";
@@ -56,6 +56,14 @@ export async function fill(page, values) {
         const control = page.locator("dialog .field").filter({ has: page.locator(`label > span:text-is("${label}")`) }).locator("input, select, textarea");
         await (await control.evaluate(element => element.tagName) === "SELECT" ? control.selectOption({ label: value }) : control.fill(value));
     }
+}
+
+/** Downloads the search's records, and returns the file. */
+export async function download(page, values = {}) {
+    await click(page, "Download");
+    await fill(page, values);
+    const [file] = await Promise.all([page.waitForEvent("download"), click(page.getByRole("dialog"), "Download")]);
+    return { name: file.suggestedFilename(), text: readFileSync(await file.path(), "utf8") };
 }
 
 /** Submits the open dialog. Fails with the dialog's error, if it shows one. */

@@ -1,8 +1,8 @@
 // Downloading and republishing records, and showing them decoded.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
 import { flaws } from "./accessibility.js";
-import { click, fill, show, submit } from "./browser.js";
+import { click, download, fill, show, submit } from "./browser.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";
 
 const test = consoleTests(plainCluster({ size: 1 }));
@@ -31,15 +31,14 @@ async function contents(cluster, topic) {
     return (await consume(cluster, topic)).trimEnd().split("\n").map(line => line.slice(line.indexOf('"key')));
 }
 
-async function download(page, values = {}) {
-    await click(page, "Download");
-    await fill(page, values);
-    const [file] = await Promise.all([page.waitForEvent("download"), click(page.getByRole("dialog"), "Download")]);
-    return { name: file.suggestedFilename(), text: readFileSync(await file.path(), "utf8") };
-}
-
 function valuesOf(file) {
     return file.text.trimEnd().split("\n").map(line => JSON.parse(line).value);
+}
+
+/** Python reads the file, so that the quoting is checked by a parser that is not ours. */
+function csvRows(file) {
+    const script = "import csv, json; print(json.dumps(list(csv.DictReader(open(0, encoding='utf-8-sig', newline=''), strict=True))))";
+    return JSON.parse(execFileSync("python3", ["-c", script], { input: file.text }));
 }
 
 test("downloads what cairn consume prints, oldest first", async (page, cluster) => {
@@ -78,6 +77,70 @@ test("says which records a download lacks, and why its search ended", async (pag
     const file = await download(page);
     assert.deepEqual([file.name, valuesOf(file)], ["gaps-partial.jsonl", ["short"]]);
     await see(page.getByRole("dialog"), /The search failed: no leader\. Left out 1 record .* at offset 1 of partition 0/);
+});
+
+test("downloads CSV in which a formula stays text", async (page, cluster) => {
+    const guarded = ["=1+1", "+1", "-1", "@SUM(A1)", "\tx", "\rx", "\nx", "  =1+1", "＝1+1", "007", "9007199254740993"];
+    const unchanged = ['a,"b"\r\nc;d', "é😀日本", '{"a":-1}', "a=b", "42", "0.5", "'", ""];
+    const inner = { "a;=1+1;": "a;'=1+1;", "a\r\n@b": "a\r\n'@b", 'a;"=1': "a;'\"=1" };
+    const texts = [...guarded, ...unchanged, ...Object.keys(inner)];
+    await produce(cluster, "sheet", texts.map(text => ({ key: text, value: text, headers: [{ name: "=h", value: "x;=1" }] })));
+    await show(page, "topics/sheet");
+
+    const file = await download(page, { Format: "CSV" });
+    assert.equal(file.name, "sheet.csv");
+    assert.ok(file.text.startsWith("\ufeffpartition,"));
+    const rows = csvRows(file);
+    const expected = [...guarded.map(text => `'${text}`), ...unchanged, ...Object.values(inner)];
+    assert.deepEqual(rows.map(({ key, value }) => [key, value]), expected.map(text => [text, text]));
+
+    const { timestamp } = JSON.parse((await consume(cluster, "sheet")).split("\n")[1]);
+    assert.deepEqual(rows[1], {
+        partition: "0", offset: "1", timestamp: new Date(timestamp).toISOString(), key: "'+1", value: "'+1",
+        headers: `[{"name":"=h","value":"x;'=1"}]`, key_format: "text", value_format: "text",
+    });
+});
+
+test("says in CSV what is binary, null or too long for a cell", async (page, cluster) => {
+    await produce(cluster, "cells", [...AWKWARD, { key: "\u0000\u0001", value: `${"x".repeat(32766)}😀,=1+1` }]);
+    await show(page, "topics/cells");
+    const file = await download(page, { Format: "CSV" });
+    const rows = csvRows(file);
+    assert.deepEqual(rows.map(({ key, key_format, value, value_format }) => [key, key_format, value.length, value_format]), [
+        [BINARY.base64, "base64", 32767, "base64 (cut)"], ["", "text", 0, "null"], ["", "null", 0, "text"], ["AAE=", "base64", 32766, "text (cut)"],
+    ]);
+    assert.deepEqual(JSON.parse(rows[0].headers), JSON.parse((await consume(cluster, "cells")).split("\n")[0]).headers);
+
+    assert.equal(file.name, "cells-partial.csv");
+    await see(page.getByRole("dialog"), "Cut 2 records at the 32,767 characters");
+});
+
+test("opens a record by a click on its row or by the keyboard, but not by selecting its text", async (page, cluster) => {
+    await produce(cluster, "rows", [{ value: "some words to select" }]);
+    await show(page, "topics/rows");
+    const [cell, expander] = [page.locator("td.value"), page.locator("button.expand")];
+    const isOpen = () => page.url().includes("open=0-0");
+
+    await cell.click();
+    await page.locator(".record").getByText("Timestamp").click();
+    assert.ok(isOpen());
+    await page.locator("td time").click();
+    await page.locator(".record").waitFor({ state: "detached" });
+
+    const { x, y, height } = await cell.boundingBox();
+    await page.mouse.move(x + 14, y + height / 2);
+    await page.mouse.down();
+    await page.mouse.move(x + 300, y + height / 2, { steps: 4 });
+    await page.mouse.up();
+    assert.match(await page.evaluate(() => getSelection().toString()), /words to select/);
+    assert.ok(!isOpen());
+
+    await expander.click();
+    await page.locator(".record").waitFor();
+    await page.keyboard.press("Enter");
+    await page.locator(".record").waitFor({ state: "detached" });
+    await page.keyboard.press("Space");
+    await page.locator(".record").waitFor();
 });
 
 test("republishes records byte for byte", async (page, cluster) => {

@@ -1,8 +1,7 @@
 // The schema registry in the console: decoded records, producing by a schema, and the pages of subjects.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { flaws } from "./accessibility.js";
-import { click, fill, show, submit } from "./browser.js";
+import { click, download, fill, show, submit } from "./browser.js";
 import { Cluster } from "./cluster.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";
 import { addRefunds } from "./shop.js";
@@ -39,10 +38,9 @@ test("shows records decoded and exact, and keeps their bytes", async (page, clus
     await submit(page, "Republish");
     assert.deepEqual((await records(cluster, "copies"))[0].value, first.value);
 
-    await click(page, "Download");
-    const [download] = await Promise.all([page.waitForEvent("download"), submit(page, "Download")]);
+    const file = await download(page);
     const [line] = (await cluster.cairn(["consume", "refunds", "--until-end", "-o", "json"])).split("\n");
-    assert.equal(readFileSync(await download.path(), "utf8"), `${line}\n`);
+    assert.equal(file.text, `${line}\n`);
 
     await page.getByLabel("Match").selectOption("Stored");
     await see(page, "No message matches");
@@ -54,6 +52,38 @@ test("shows records decoded and exact, and keeps their bytes", async (page, clus
     await see(page, "With schema id 3");
     await row(page, "refunds-value").waitFor();
     assert.equal(await row(page, "shop.Money").count(), 0);
+});
+
+test("downloads records decoded, and says which did not decode", async (page, cluster) => {
+    await cluster.cairn(["topic", "create", "mixed"]);
+    const [{ value }] = await records(cluster, "refunds");
+    await cluster.api("POST", "/v1/topics/mixed/records", { records: [{ key: value, value }, { value: "plain" }, { value: { base64: "AAAAJw8=" } }] });
+    await show(page, "topics/mixed/messages");
+    await page.getByLabel("Match").waitFor();
+
+    const lines = await download(page, { Format: "JSON lines, decoded" });
+    assert.deepEqual(lines, { name: "mixed.jsonl", text: await cluster.cairn(["consume", "mixed", "--decode", "--until-end", "-o", "json"]) });
+    await see(page.getByRole("dialog"), /Could not decode 1 record.*offset 2 of partition 0: .*Schema 9999 not found/);
+    await click(page, "Close");
+
+    const rows = (await download(page, { Format: "CSV, decoded" })).text.split("\r\n");
+    assert.match(rows[1], /(,"\{""orderId"":9007199254740993,.*""Lisbon""\}"){2},,decoded,decoded$/);
+    assert.match(rows[2], /,,"plain",,null,text$/);
+    assert.match(rows[3], /,,"AAAAJw8=",,null,base64$/);
+    await click(page, "Close");
+
+    await show(page, "topics/mixed/messages?contains=Lisbon");
+    assert.match((await download(page, { Format: "CSV" })).text, /^.*\r\n.*,base64,base64\r\n$/);
+    await assert.rejects(cluster.api("GET", "/v1/topics/mixed/records/export?decodeLine=true"), /400.*needs schemas=true/);
+});
+
+test("follows a link in a record's row", async page => {
+    await show(page, "topics/refunds/messages");
+    await row(page, "Lisbon").getByRole("link").click();
+    await see(page, "With schema id 3");
+    await page.goBack();
+    await row(page, "Lisbon").waitFor();
+    assert.doesNotMatch(page.url(), /open=/);
 });
 
 test("produces by a subject, and says why a record does not encode or decode", async (page, cluster) => {

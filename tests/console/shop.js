@@ -129,6 +129,12 @@ async function produceBySchema(page) {
     await click(page, "Produce");
 }
 
+async function downloadDecoded(page) {
+    await page.getByLabel("Match").waitFor();
+    await click(page, "Download");
+    await fill(page, { Format: "CSV, decoded" });
+}
+
 async function previewReset(page) {
     await click(page, "Reset offsets");
     await fill(page, { "Reset to": "Shift by", "Records": "-100" });
@@ -166,6 +172,7 @@ export const VIEWS = {
     "subject-compare": ["schemas/refunds-value/compare"],
     "subject-check": ["schemas/refunds-value/check", checkSchema],
     "decoded-record": ["topics/refunds/messages", openRecord],
+    "download-decoded": ["topics/refunds/messages", downloadDecoded],
     "produce-by-schema": ["topics/refunds/messages", produceBySchema],
     "failovers": ["failovers"],
     "doctor": ["doctor"],

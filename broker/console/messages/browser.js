@@ -105,8 +105,11 @@ function sendBackButton({ params, records }) {
     return records.some(isDeadLetter) && button(`Send ${whole(records.length)} back`, () => sendBack(params.topic, records), "small");
 }
 
-/** @param {Search} search */
-function progress(search) {
+/**
+ * @param {Search} search
+ * @param {boolean} hasSchemas
+ */
+function progress(search, hasSchemas) {
     const { running, records, scannedRecords, remainingRecords, cursor } = search;
     const toggle = () => running ? search.stop() : search.run();
     if (search.live) {
@@ -121,7 +124,7 @@ function progress(search) {
         isFiltered() && cursor !== undefined && [meter(total ? scannedRecords / total : 1), muted(scanned)],
         h("div.actions", null,
             sendBackButton(search),
-            records.length > 0 && button("Download", () => downloadRecords(searchParams(search.params.topic)), "small"),
+            records.length > 0 && button("Download", () => downloadRecords(searchParams(search.params.topic), hasSchemas), "small"),
             cursor !== null && (isFiltered() || !records.length) && button(running ? "Cancel" : "Continue", toggle, "small")));
 }
 
@@ -165,12 +168,13 @@ function recordTable(topic, search) {
     const open = search.kept = param("open");
     const decodes = search.records.some(record => record.decoded ?? record.decodeError);
     const onProduced = () => search.live || searchAgain();
+    const toggle = (/** @type {Api.Record} */ record) => setParams({ open: recordId(record) === open ? null : recordId(record) });
     /** @type {(record: Api.Record) => import("../lib/dom.js").View} */
     const expander = record => h("button.quiet.expand", {
         type: "button",
         "aria-expanded": recordId(record) === open,
         "aria-label": `Offset ${whole(record.offset)} of partition ${record.partition}`,
-        onclick: () => setParams({ open: recordId(record) === open ? null : recordId(record) }),
+        onclick: () => toggle(record),
     }, icon("chevron"), whole(record.offset));
     return table({
         label: "Messages",
@@ -178,6 +182,7 @@ function recordTable(topic, search) {
         key: recordId,
         none: noRecords(topic, search),
         detail: record => recordId(record) === open && recordDetail(topic, record, onProduced),
+        onRowClick: toggle,
         columns: [
             { title: "Offset", cell: expander },
             { title: "Partition", kind: "number wide", cell: record => record.partition },
@@ -211,7 +216,7 @@ export function messageBrowser(topic, partitionCount) {
 
     return h("section.card", { key: "messages" },
         searchForm(partitionCount, schemas.isUsed),
-        progress(search),
+        progress(search, schemas.isUsed),
         errorNotice(search.error),
         search.unavailable.length > 0 && notice("warn", `Partition ${search.unavailable.join(", ")} could not be searched. Its leader may be down.`),
         recordTable(topic, search),

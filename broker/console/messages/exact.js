@@ -12,7 +12,7 @@ const CHUNK_BYTES = 8192;
 export const TOO_LARGE = "RECORD_TOO_LARGE";
 
 /** @param {string} text */
-function base64Of(text) {
+export function base64Of(text) {
     const data = new TextEncoder().encode(text);
     let binary = "";
     for (let at = 0; at < data.length; at += CHUNK_BYTES) {

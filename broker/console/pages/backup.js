@@ -37,6 +37,19 @@ function excludedCard({ excluded, excludedCount }) {
     }));
 }
 
+/**
+ * Some partition or checkpoint always holds the point back, so the reason is shown only if something is wrong.
+ * @param {Api.Backup} backup
+ * @param {[string, import("../ui/widgets.js").Tone]} state
+ */
+function stateNotice({ reason, remedy, problem, unreachable }, [title, tone]) {
+    const heading = h("strong", null, `${title}: `);
+    if (tone !== "good") {
+        return notice(tone, heading, `${reason}.`, remedy && ` What to do: ${remedy}.`);
+    }
+    return problem || unreachable.length ? notice("info", heading, `${reason}.`) : notice("good", heading, "the backup is up to date.");
+}
+
 /** @param {Api.Backup} backup */
 function backupView(backup) {
     if (backup.state === "off") {
@@ -44,9 +57,8 @@ function backupView(backup) {
             "remote.log.storage.system.enable=true\nremote.log.storage.url=s3://BUCKET/PREFIX\nremote.backup.enable=true"));
     }
 
-    const [title, tone] = STATES[backup.state];
     return [
-        notice(tone, h("strong", null, `${title}: `), `${backup.reason}.`, backup.remedy && ` What to do: ${backup.remedy}.`),
+        stateNotice(backup, STATES[backup.state]),
         backup.problem && notice("warn", h("strong", null, "Error: "), backup.problem),
         stats(
             { label: "Age of the restorable point", value: duration(backup.ageMs), note: backup.pointMs !== null && dateTime(backup.pointMs) },

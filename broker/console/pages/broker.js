@@ -1,11 +1,11 @@
 // One broker: its traffic, listeners, log directories, requests and configs.
 import { beginMaintenance, cancelRemoval, endMaintenance, removeBroker } from "../actions/balancer.js";
 import { call } from "../lib/api.js";
+import { hostAndPort } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, bytes, duration, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
-import { hostAndPort } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { trafficCharts } from "../ui/traffic.js";
 import { badge, button, card, loaded, pageHead, stats, tabs } from "../ui/widgets.js";

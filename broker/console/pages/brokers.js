@@ -1,8 +1,9 @@
 // The list of brokers, and the metadata quorum.
+import { bestListener, hostAndPort } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, duration, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { brokerLink, hostAndPort } from "../ui/kafka.js";
+import { brokerLink } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { badge, card, link, loaded, meter, pageHead, status } from "../ui/widgets.js";
 
@@ -21,6 +22,12 @@ export function diskUse(logDirs) {
     return used < 0 ? UNKNOWN : [`${Math.round(100 * used)}%`, meter(used, used > 0.9 ? "bad" : "")];
 }
 
+/** @param {Api.Broker} broker */
+function clientAddress({ listeners }) {
+    const listener = bestListener(listeners, location.hostname);
+    return listener && h("span.mono", null, hostAndPort(listener));
+}
+
 /** @param {Api.Broker[]} brokers */
 function brokerTable(brokers) {
     return table({
@@ -31,7 +38,7 @@ function brokerTable(brokers) {
             { title: "Broker", cell: broker => [brokerLink(broker.id), " ", broker.activeController && badge("Controller", "accent")] },
             { title: "State", cell: broker => h("span.chips", null,
                 brokerState(broker), broker.removing && badge("Being removed", "warn"), broker.inMaintenance && badge("In maintenance", "warn")) },
-            { title: "Address", kind: "wide", cell: broker => h("span.mono", null, broker.listeners.slice(0, 1).map(hostAndPort)) },
+            { title: "Address", kind: "wide", cell: broker => clientAddress(broker) },
             brokers.some(broker => broker.rack) && { title: "Rack", kind: "wide", cell: broker => broker.rack },
             { title: "Leaders", kind: "number", cell: broker => whole(broker.leaders) },
             { title: "Replicas", kind: "number wide", cell: broker => [broker.outOfSync ? badge(`${whole(broker.outOfSync)} out of sync`, "warn") : null, " ", whole(broker.replicas)] },

@@ -1,11 +1,18 @@
 // Topics without admin.access=full, from /v1/cluster and /v1/topic.
+import { commandLine, parseListener } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { bytes, plural, whole } from "../lib/format.js";
 import { session } from "../lib/session.js";
 import { watch } from "../lib/watch.js";
-import { commandLine, replicaBadge, replicaLegend, topicHealth, topicLink } from "../ui/kafka.js";
+import { replicaBadge, replicaLegend, topicHealth, topicLink } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { badge, empty, loaded, muted, pageHead, status } from "../ui/widgets.js";
+
+/** @param {{alive: boolean, listeners: string[]}[]} brokers */
+function createCommand(brokers) {
+    const listeners = brokers.filter(broker => broker.alive).flatMap(broker => broker.listeners).map(parseListener);
+    return commandLine(["topic", "create", "orders"], listeners, location.hostname);
+}
 
 export function readOnlyTopicsPage() {
     const cluster = watch("GET /v1/cluster");
@@ -19,7 +26,7 @@ export function readOnlyTopicsPage() {
                 label: "Topics",
                 rows: topics.filter(topic => matchesFilter(topic.name)),
                 key: topic => topic.name,
-                none: noMatch() ?? empty("No topics", "Create one from a shell:", commandLine(["topic", "create", "orders"], brokers[0]?.listeners[0]?.split("://")[1])),
+                none: noMatch() ?? empty("No topics", "Create one from a shell:", createCommand(brokers)),
                 columns: [
                     { title: "Name", kind: "name", cell: topic => [topicLink(topic.name), " ", topic.internal && badge("Internal")] },
                     { title: "Replicas", cell: topicHealth },

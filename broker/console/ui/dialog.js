@@ -59,7 +59,11 @@ function confirm(dialog, result) {
         return;
     }
 
-    toast(typeof result === "string" ? result : result.summary);
+    if (typeof result === "string") {
+        toast(result);
+    } else {
+        toast(result.summary, result.tone);
+    }
     if (current === dialog) {
         closeDialog();
     }

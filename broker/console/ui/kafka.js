@@ -1,6 +1,7 @@
 // How Kafka's things look wherever they appear: replicas, states, health, events.
+import { commandLine } from "../lib/address.js";
 import { h } from "../lib/dom.js";
-import { dateTime, plural, recentTime, shellQuoted, whole } from "../lib/format.js";
+import { dateTime, plural, recentTime, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { badge, empty, link, notice, status } from "./widgets.js";
 
@@ -51,8 +52,8 @@ export function groupState(state) {
     return status(state, state === "Stable" ? "good" : ["Empty", "Dead"].includes(state) ? "" : "warn");
 }
 
-/** @param {{controller: number | null, brokers: number, brokersUp: number, offline: number, underReplicated: number, underMinIsr?: number}} cluster */
-export function healthNotice({ controller, brokers, brokersUp, offline, underReplicated, underMinIsr = 0 }) {
+/** @param {{controller: number | null, brokers: number, brokersUp: number, offline: number, underReplicated: number, underMinIsr?: number, unreachable?: number[]}} cluster */
+export function healthNotice({ controller, brokers, brokersUp, offline, underReplicated, underMinIsr = 0, unreachable = [] }) {
     const severe = [
         controller === null && "no active controller",
         offline > 0 && `${plural(offline, "partition")} offline`,
@@ -63,7 +64,7 @@ export function healthNotice({ controller, brokers, brokersUp, offline, underRep
         underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated`,
     ].filter(Boolean);
     if (!severe.length && !mild.length) {
-        return notice("good", h("strong", null, "Healthy: "), `${brokersUp} of ${plural(brokers, "broker")} up, all replicas in sync.`);
+        return !unreachable.length && notice("good", h("strong", null, "Healthy: "), `${brokersUp} of ${plural(brokers, "broker")} up, all replicas in sync.`);
     }
     return notice(severe.length ? "bad" : "warn", h("strong", null, severe.length ? "Unavailable: " : "Degraded: "),
         `${[...severe, ...mild].join(", ")}.`);
@@ -91,23 +92,10 @@ export function rebalanceList(rebalances) {
 }
 
 /**
- * @param {string[]} words The arguments of `cairn`.
- * @param {string | undefined} address Of a broker.
- */
-export function commandLine(words, address) {
-    return ["cairn", ...words, ...(address ? ["--bootstrap-server", address] : [])].map(shellQuoted).join(" ");
-}
-
-/**
  * A command line for this cluster.
  * @param {...string} words
  */
 export function cairnCommand(...words) {
-    const listener = watch("GET /v1/brokers").data?.brokers.find(broker => broker.state === "up")?.listeners[0];
-    return commandLine(words, listener && hostAndPort(listener));
-}
-
-/** @param {{host: string, port: number}} listener */
-export function hostAndPort({ host, port }) {
-    return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+    const brokers = watch("GET /v1/brokers").data?.brokers ?? [];
+    return commandLine(words, brokers.filter(broker => broker.state === "up").flatMap(broker => broker.listeners), location.hostname);
 }

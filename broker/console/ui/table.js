@@ -23,6 +23,7 @@ import { button, empty, muted } from "./widgets.js";
  * @property {(row: T) => string | number} key
  * @property {(Column<T> | false)[]} columns
  * @property {(row: T) => View} [detail] A row below the row, if it returns one.
+ * @property {(row: T) => void} [onRowClick] A button in the row must do the same, for the keyboard.
  * @property {boolean} [stacked] On a phone, its cells wrap instead of forming columns.
  * @property {View} [none] Shown when there is no row.
  */
@@ -46,18 +47,29 @@ function heading({ title, kind, sort, oneWay }) {
 }
 
 /**
+ * A click is not meant for the row if it hits a link or a control, or if it selects text.
+ * @param {MouseEvent} event
+ */
+function isForRow({ target, currentTarget, detail }) {
+    const selection = getSelection();
+    const selects = detail > 1 || (selection?.isCollapsed === false && selection.containsNode(/** @type {Node} */ (currentTarget), true));
+    return !selects && !/** @type {Element} */ (target).closest("a, button, input, select, label");
+}
+
+/**
  * @template T
  * @param {Table<T>} spec
  */
-export function table({ label, rows, key, columns, detail, none, stacked }) {
+export function table({ label, rows, key, columns, detail, onRowClick, none, stacked }) {
     if (!rows.length) {
         return none ?? empty("Nothing to show");
     }
     const shown = columns.filter(column => column !== false);
     const body = rows.flatMap(row => {
         const below = detail?.(row);
+        const onclick = onRowClick && ((/** @type {MouseEvent} */ event) => void (isForRow(event) && onRowClick(row)));
         return [
-            h("tr", { key: `row ${key(row)}`, class: below && "open" },
+            h(onclick ? "tr.clickable" : "tr", { key: `row ${key(row)}`, class: below && "open", onclick },
                 shown.map(column => h("td", { class: column.kind, "data-title": stacked && column.title }, column.cell(row)))),
             below && h("tr.detail", { key: `detail ${key(row)}` }, h("td", { colspan: shown.length }, below)),
         ];

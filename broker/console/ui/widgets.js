@@ -9,11 +9,17 @@ import { icon } from "./icons.js";
 
 const TOAST_MS = 5000;
 let toastText = "";
+/** @type {Tone} */
+let toastTone = "good";
 let toastTimer = 0;
 
-/** @param {string} text Confirms an action. */
-export function toast(text) {
+/**
+ * @param {string} text Confirms an action.
+ * @param {Tone} tone
+ */
+export function toast(text, tone = "good") {
     toastText = text;
+    toastTone = tone;
     clearTimeout(toastTimer);
     toastTimer = window.setTimeout(() => {
         toastText = "";
@@ -23,7 +29,7 @@ export function toast(text) {
 }
 
 export function toastView() {
-    return h("div.toasts", { role: "status" }, toastText && h("div.toast", null, icon("good"), toastText));
+    return h("div.toasts", { role: "status" }, toastText && h("div.toast", null, icon(toastTone), toastText));
 }
 
 /**
