@@ -82,7 +82,6 @@ def test_it_has_records_and_groups_at_once_and_stops_with_the_cluster(demo):
         assert configs["cleanup.policy"] == "compact" or 0 < int(configs["retention.bytes"]) <= 4 << 20
 
     demo.await_traffic()
-    wait_for(lambda: demo.total("demo-analytics", "lag") >= 6 * 80, "the lag to grow")
     refused = run("dev", "--stop", "--demo", "--dir", demo.directory)
     assert refused.returncode == 2 and "leave out --demo" in refused.stderr and demo.is_running()
     assert demo.dev("--stop") == "Stopped 1 node.\n" and not demo.is_running()
@@ -119,7 +118,7 @@ def test_it_runs_without_a_schema_registry(demo):
     assert "leaves out demo-shipments" in (demo.directory / "demo/log").read_text()
 
 
-def test_its_start_does_not_flatten_the_charts(demo):
+def test_its_start_does_not_flatten_the_charts_and_the_lag_grows(demo):
     def busy_samples():
         with urllib.request.urlopen("http://%s:9644/v1/overview" % demo.host, timeout=GUARD_S) as response:
             return [sample for sample in json.load(response)["history"] if sample["recordsInPerSec"]]
@@ -130,6 +129,9 @@ def test_its_start_does_not_flatten_the_charts(demo):
     for series in "recordsInPerSec", "bytesInPerSec", "bytesOutPerSec":
         values = [sample[series] for sample in samples]
         assert max(values) < 5 * statistics.median(values), values
+
+    for lag in range(80, 6 * 80 + 1, 80):
+        wait_for(lambda lag=lag: demo.total("demo-analytics", "lag") >= lag, "the lag to grow to %d" % lag)
 
 
 def test_another_start_replaces_the_demo_and_continues_its_orders(demo):
