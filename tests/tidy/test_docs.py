@@ -1,4 +1,4 @@
-"""The README stays short and lists every page, links resolve, and no page holds a date."""
+"""The README stays short, the indexes list every page, links resolve, and no page holds a date."""
 import pathlib
 import re
 import sys
@@ -10,6 +10,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "docs"))
 import pages  # noqa: E402
 
 README = (pages.ROOT / "README.md").read_text()
+DOCS = pages.ROOT / "docs"
+FOLDERS = sorted(one for one in DOCS.iterdir() if one.is_dir())
+RELEASES = {"3484347": "commit 3484347", "95c57730": "1.0.0", "c1f2a86b": "1.1.0"}
 MONTHS = "January|February|March|April|May|June|July|August|September|October|November|December"
 DATE = re.compile(r"\b20\d\d-\d\d-\d\d|\b(?:%s) (?:\d\d?, )?20\d\d\b" % MONTHS)
 
@@ -20,10 +23,32 @@ def test_readme_has_at_most_120_lines():
     assert len(README.splitlines()) <= 120
 
 
-def test_readme_table_lists_every_page():
-    listed = re.findall(r"\]\(docs/(.*?)\)", README.partition("\n## Documentation\n")[2])
-    docs = pages.ROOT / "docs"
-    assert sorted(listed) == sorted(str(page.relative_to(docs)) for page in docs.rglob("*.md"))
+def linked_from(folder, text):
+    """The pages of the manual that `text` links to."""
+    targets = [(folder / link).resolve() for link in pages.links(text)]
+    return sorted(target for target in targets if target.is_relative_to(DOCS))
+
+
+@pytest.mark.parametrize("index", [pages.ROOT / "README.md", DOCS / "README.md"], ids=["README", "docs"])
+def test_an_index_has_one_row_for_each_folder_with_all_its_pages(index):
+    table = index.read_text().rpartition("\n## Documentation\n")[2]
+    rows = [linked_from(index.parent, row) for row in re.findall(r"^\| \[.*", table, re.M)]
+
+    assert sorted(rows) == [sorted(folder.rglob("*.md")) for folder in FOLDERS]
+    assert [page.name for page in DOCS.glob("*.md")] == ["README.md"]
+
+
+@pytest.mark.parametrize("folder", FOLDERS, ids=lambda folder: folder.name)
+def test_the_index_of_a_folder_lists_its_pages(folder):
+    index = folder / "README.md"
+    assert set(linked_from(folder, index.read_text())) == {DOCS / "README.md", *folder.rglob("*.md")} - {index}
+
+
+def test_the_releases_that_are_tested_are_those_with_upgrade_steps():
+    tested = re.search(r"set -- (.*)", (pages.ROOT / "tests/upgrade.sh").read_text())[1].split()
+    steps = [heading for heading in pages.headings((DOCS / "operate/upgrading.md").read_text()) if heading.startswith("From ")]
+
+    assert steps == [f"From {RELEASES[commit]}" for commit in reversed(tested)]
 
 
 def test_readme_figures_are_those_of_the_benchmarks_page():
