@@ -3,9 +3,8 @@
 
 #include "broker/cli/registry_client.h"
 #include "broker/client/terminal.h"
+#include "broker/operations/record_line.h"
 #include "broker/schema/schema_id.h"
-#include "common/printable.h"
-#include "common/utf8.h"
 
 #include <stdio.h>
 
@@ -104,48 +103,12 @@ void decoder_warn(struct decoder *decoder, const char *topic, int32_t partition,
                     partition, (long long)offset, both[i]->name, TERMINAL_ARG(text_of(&both[i]->result.why)));
 }
 
-/* Unprintable characters can only be inside its strings, where an escape means the same. */
-static void put_printable_json(struct buf *out, struct str json)
-{
-    for (int32_t at = 0; at < json.size;) {
-        struct str rest = {json.data + at, json.size - at};
-        int32_t size = printable_size(rest);
-        if (size > 0) {
-            buf_put(out, rest.data, (size_t)size);
-        } else {
-            size = utf8_size(rest);
-            buf_printf(out, "\\u%04x", size > 0 ? utf8_code(rest) : 0xfffdU);
-        }
-        at += size > 0 ? size : 1;
-    }
-}
-
-static void put_members(const struct decoded *decoded, struct buf *out)
-{
-    if (decoded->outcome == SCHEMA_ABSENT)
-        return;
-    if (decoded->result.id >= 0)
-        buf_printf(out, ",\"%s_schema_id\":%d", decoded->name, decoded->result.id);
-    if (decoded->result.message.size) {
-        buf_printf(out, ",\"%s_message\":", decoded->name);
-        printable_put_json(out, text_of(&decoded->result.message));
-    }
-
-    if (decoded->outcome == SCHEMA_DONE) {
-        buf_printf(out, ",\"%s_decoded\":", decoded->name);
-        put_printable_json(out, text_of(&decoded->result.data));
-    } else {
-        buf_printf(out, ",\"%s_decode_error\":", decoded->name);
-        printable_put_json(out, text_of(&decoded->result.why));
-    }
-}
-
 void decoder_extend_line(const struct decoder *decoder, struct buf *out)
 {
     verify(out->size >= 2 && memcmp(out->data + out->size - 2, "}\n", 2) == 0);
-    out->size -= 2;
+    out->size--;
 
-    put_members(&decoder->key, out);
-    put_members(&decoder->value, out);
-    buf_put(out, "}\n", 2);
+    record_line_add_decoded(out, decoder->key.name, decoder->key.outcome, &decoder->key.result);
+    record_line_add_decoded(out, decoder->value.name, decoder->value.outcome, &decoder->value.result);
+    buf_put_u8(out, '\n');
 }
