@@ -343,6 +343,9 @@ static void explain_demo(const struct dev *dev)
            dev->host, dev->port);
     printf("  %s group describe " DEMO_LAGGING_GROUP " --bootstrap-server %s:%d\n", program_invocation_name,
            dev->host, dev->port);
+    printf(DEMO_SHIPMENTS " has Avro records, if the schema registry is on:\n"
+                          "  %s consume " DEMO_SHIPMENTS " --decode --bootstrap-server %s:%d\n",
+           program_invocation_name, dev->host, dev->port);
 }
 
 static void explain(const struct dev *dev, bool was_there)
