@@ -6,6 +6,7 @@
 #include "broker/http/registry/listener.h"
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"
+#include "broker/server/container.h"
 #include "broker/server/exit.h"
 #include "broker/server/hosts.h"
 #include "broker/server/http_certificates.h"
@@ -474,6 +475,7 @@ int cli_server(int argc, char **argv)
     private_files_restrict(&process.node->log_dirs);
     private_files_log_warnings(&process.node->runtime, argc > 0 && *argv[0] != '-' ? argv[0] : NULL);
     settings_log_warnings(&process.node->runtime.logger);
+    container_log_warnings(&process.node->log_dirs, settings_has_own_listeners());
     access_log_warnings(process.node->admin, &admin_listeners);
     if (registry_listeners.count > 0)
         process.registry =

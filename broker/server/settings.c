@@ -20,6 +20,7 @@
 extern char **environ;
 
 static struct config_sources sources = {.world = &lookup_world}; /* Its warnings wait for the log. */
+static bool has_own_listeners;
 
 struct layers {
     bool in_image;         /* The file is the image's own. */
@@ -209,8 +210,14 @@ enum err read_settings(struct config *config, int argc, char **argv, struct buf 
         shell_kerberos_use_config(jaas_kerberos_config(&sources));
     if (!err && layers.in_image && !draft_last(&layers.given, STR("admin.listeners")))
         err = check_default_admin_listener(config, why);
+    has_own_listeners = draft_last(&layers.given, STR("listeners")) != NULL;
     layers_free(&layers);
     return err;
+}
+
+bool settings_has_own_listeners(void)
+{
+    return has_own_listeners;
 }
 
 void settings_log_warnings(const struct logger *logger)

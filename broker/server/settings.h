@@ -13,6 +13,8 @@
 enum err read_settings(struct config *config, int argc, char **argv, struct buf *why);
 /* Logs what read_settings() ignored or had to decide. */
 void settings_log_warnings(const struct logger *logger);
+/* Whether read_settings() found `listeners` anywhere but among the image's defaults. */
+bool settings_has_own_listeners(void);
 
 /* The configs of a node that is running with the file `path` and with this process's variables. */
 NODISCARD enum err settings_of_running_node(struct config *config, const char *path, struct buf *why);
