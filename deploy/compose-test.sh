@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 records=${RECORDS:-200000}
-brokers=localhost:19092,localhost:29092,localhost:39092
+brokers=127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092
 work=$(mktemp -d)
 engine=
 

@@ -1,22 +1,19 @@
-# Three nodes, each a broker and a controller, at localhost:19092, localhost:29092 and localhost:39092:
+# Three nodes, each a broker and a controller, at 127.0.0.1:19092, 127.0.0.1:29092 and 127.0.0.1:39092:
 #
-#   docker-compose -f deploy/docker-compose.yml up
+#   docker compose -f deploy/docker-compose.yml up -d     (on Debian 12: docker-compose)
 #
 # Containers in the same network find them at cairn1:9092, cairn2:9092 and cairn3:9092.
 #
-# The consoles are at http://localhost:9644, 9645 and 9646. They have no login and can read records and delete
-# topics. Their ports are published on 127.0.0.1 only, but every user of this machine and every container in
-# this network can reach them. Docker Engine before 28.0 also lets machines on the local network reach a
-# container's own address. The Kafka ports are published on all addresses, and have no login either.
+# The consoles are at http://localhost:9644, 9645 and 9646. The schema registry is at http://localhost:8081, 8082
+# and 8083, and for containers at http://cairn1:8081 and so on.
 #
-# The schema registry is at http://localhost:8081, 8082 and 8083, and for containers at http://cairn1:8081 and so
-# on. It can be reached like the consoles, and has no login.
+# No port has a login, so all are published on 127.0.0.1 only. Every user of this machine and every container in
+# this network can read records and delete topics. Docker Engine before 28.0 also lets machines on the local
+# network reach a container's own address.
 
 x-node: &node
   image: cairn
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never # The name is that of the local build, not of an image in a registry.
   restart: unless-stopped
 
 x-settings: &settings
@@ -36,32 +33,35 @@ x-settings: &settings
 services:
   cairn1:
     <<: *node
-    ports: ["19092:19092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081"]
+    build: # Only here, so that the image is built once.
+      context: ..
+      dockerfile: deploy/Dockerfile
+    ports: ["127.0.0.1:19092:19092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081"]
     volumes: ["data1:/var/lib/cairn", "marker1:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn1:9092,EXTERNAL://localhost:19092
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn1:9092,EXTERNAL://127.0.0.1:19092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9644
 
   cairn2:
     <<: *node
-    ports: ["29092:19092", "127.0.0.1:9645:9644", "127.0.0.1:8082:8081"]
+    ports: ["127.0.0.1:29092:19092", "127.0.0.1:9645:9644", "127.0.0.1:8082:8081"]
     volumes: ["data2:/var/lib/cairn", "marker2:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn2:9092,EXTERNAL://localhost:29092
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn2:9092,EXTERNAL://127.0.0.1:29092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9645
 
   cairn3:
     <<: *node
-    ports: ["39092:19092", "127.0.0.1:9646:9644", "127.0.0.1:8083:8081"]
+    ports: ["127.0.0.1:39092:19092", "127.0.0.1:9646:9644", "127.0.0.1:8083:8081"]
     volumes: ["data3:/var/lib/cairn", "marker3:/var/lib/cairn-marker"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn3:9092,EXTERNAL://localhost:39092
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn3:9092,EXTERNAL://127.0.0.1:39092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9646
 
 volumes:

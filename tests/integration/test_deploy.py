@@ -112,6 +112,7 @@ def test_the_compose_file_makes_a_cluster_of_three():
     hosts = dict(zip(services, (node.host for node in cluster.nodes.values())))
 
     def place(value, host):
+        value = value.replace("//127.0.0.1:", "//localhost:")
         for name, address in hosts.items():
             value = value.replace(name, address)
         return value.replace("://:", "://%s:" % host).replace("localhost", host)

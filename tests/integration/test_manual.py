@@ -91,14 +91,14 @@ def recipe(target):
 
 def check_compose_command(block):
     """It names the file that `make compose-test` runs, and that file publishes the README's ports."""
-    path = re.fullmatch(r"docker compose -f (\S+) up -d\n", block.text)[1]
+    path = re.fullmatch(r"docker compose -f (\S+) up -d +# on Debian 12: docker-compose\n", block.text)[1]
     assert "--file %s " % path in (pages.ROOT / "deploy/compose-test.sh").read_text()
 
     first = yaml.safe_load((pages.ROOT / path).read_text())["services"]["cairn1"]
     assert "build" in first, "the README does not run `make image`"
 
     readme = (pages.ROOT / "README.md").read_text()
-    named = {re.search(r"`localhost:(\d+)`", readme)[1], *re.findall(r"http://127\.0\.0\.1:(\d+)", readme)}
+    named = {re.search(r"`127\.0\.0\.1:(\d+)`", readme)[1], *re.findall(r"http://127\.0\.0\.1:(\d+)", readme)}
     assert named == {mapping.split(":")[-2] for mapping in first["ports"]}
 
 

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 
 ROOT = pathlib.Path(__file__).parents[2]
 
@@ -18,6 +19,14 @@ def run(*command, **options):
 
 def test_docker_compose_accepts_the_file():
     assert "cairn3:" in run("docker-compose", "--file", "deploy/docker-compose.yml", "config")
+
+
+def test_compose_builds_once_pulls_nothing_and_publishes_on_loopback():
+    services = yaml.safe_load((ROOT / "deploy/docker-compose.yml").read_text())["services"].values()
+    assert ["build" in service for service in services] == [True, False, False]
+    assert {(service["image"], service["pull_policy"]) for service in services} == {("cairn", "never")}
+    assert {port.rsplit(":", 2)[0] for service in services for port in service["ports"]} == {"127.0.0.1"}
+    assert all("EXTERNAL://127.0.0.1:" in service["environment"]["KAFKA_ADVERTISED_LISTENERS"] for service in services)
 
 
 def test_install_keeps_settings_that_were_changed(tmp_path):
