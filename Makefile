@@ -5,7 +5,9 @@ CC := gcc
 # Compiles the schema compiler, which runs during the build. Set it when CC is a cross compiler.
 BUILD_CC = $(CC)
 
-CFLAGS_release := -O2 -g -D_FORTIFY_SOURCE=2
+# broker/build_time.mk lowers LEVEL off the data path. -g1 gives stack traces their lines; EXTRA=-g adds variables.
+LEVEL := O2
+CFLAGS_release = -$(LEVEL) -g1 -D_FORTIFY_SOURCE=2
 CFLAGS_debug := -O0 -g -DCHECK_SLOW
 CFLAGS_asan := -Og -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 CFLAGS_tsan := -Og -g -fsanitize=thread
@@ -24,7 +26,8 @@ endif
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes \
 	$(if $(filter 1,$(WERROR)),-Werror)
 # char is unsigned on arm64 by default; the tests run with a signed one.
-CFLAGS := -std=gnu11 -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
+CFLAGS = -std=gnu11 -pipe -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) \
+	$(CFLAGS_$(MODE)) $(EXTRA)
 CPPFLAGS := -I. -I$(B)/gen -MMD -MP
 LDFLAGS := -pthread -Wl,-z,relro,-z,now $(LDFLAGS_$(MODE))
 comma := ,
@@ -60,6 +63,10 @@ ifneq ($(filter asan tsan,$(MODE)),)
 $(foreach dir,common protocol storage tests/sim,$(B)/$(dir)/%.o): CFLAGS += -O1
 endif
 
+include broker/build_time.mk
+
+# Without this, make tries its built-in rules on each of a thousand .d files.
+.SUFFIXES:
 .DELETE_ON_ERROR:
 .PHONY: all
 all: build/cairn ## Build build/MODE/cairn (MODE=release, debug, asan, tsan, cov or fuzz; CC=gcc; WERROR=1 makes warnings errors)
@@ -93,12 +100,17 @@ $(B)/gen/%.pb-c.c: proto/%.proto | $(B)/checked
 	@mkdir -p $(@D)
 	protoc-c --c_out=$(@D) --proto_path=proto $<
 
+# deploy/progress.sh counts these lines.
+COUNT_FILE = $(if $(PROGRESS_LINE),@echo $(PROGRESS_LINE))
+
 $(B)/gen/%.o: $(B)/gen/%.c
 	$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(COUNT_FILE)
 
 $(B)/%.o: %.c | $(GENERATED)
 	@mkdir -p $(@D)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(CC) $(CPPFLAGS) $(CFLAGS) $(USE_PRECOMPILED) -c -o $@ $<
+	$(COUNT_FILE)
 
 # ---- trying it out ----
 
@@ -110,7 +122,7 @@ deps: ## Install the missing Debian packages for building and testing
 
 cluster: ## Start a three-broker cluster on this machine (PORT=9092) and print how to connect
 	@deploy/deps.sh build
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@deploy/progress.sh $(MAKE) all
 	@build/cairn dev --detach --dir build/cluster --port $(PORT)
 	@echo "Stop it:         make stop"
 
@@ -120,7 +132,7 @@ stop: ## Stop the cluster that `make cluster` started
 .PHONY: drill
 drill: ## Inject faults into clusters under load and count lost records (TIMES=3 W=kill,cut; W=help lists the faults; W=attack: hostile clients; W=soak SECONDS=3600: soak test; W=line: plain TCP with packet loss; W=hangs: failover times and false elections; W=operator SEED= SECONDS=: operating procedures with kills)
 	@deploy/deps.sh drill
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@deploy/progress.sh $(MAKE) all
 	@/usr/bin/python3 tests/drill/$(or $(filter attack soak line hangs,$(W)),$(if $(filter operator,$(W)),operator_)drill).py
 
 # ---- running it for real ----
@@ -131,7 +143,7 @@ INSTALL_SH = DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" SYSCONFDIR="$(SYSCONFDIR)" 
 
 .PHONY: install uninstall
 install: ## Install the binary, the kafka-* commands, the man page, completions, a systemd unit and a config (PREFIX=/usr/local SYSCONFDIR=/etc DESTDIR=)
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@deploy/progress.sh $(MAKE) all
 	@mkdir -p $(B)/stripped && install -s $(B)/cairn $(B)/stripped/cairn
 	@BINARY=$(B)/stripped/cairn $(INSTALL_SH)
 
@@ -167,27 +179,27 @@ $(B)/sim: $(SIM_O) $(B)/libcairn.a
 
 .PHONY: sim swarm faults bugs hashes
 sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
+	@deploy/progress.sh $(MAKE) $(B)/sim
 	@$(B)/sim $(SEED) $(V)
 
 bugs: ## Inject known bugs one at a time and check that the simulator finds each (BUGS="BUG_ACK_TOO_EARLY")
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
+	@deploy/progress.sh $(MAKE) $(B)/sim
 	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
 
 COMPILERS := clang-O2 clang-O0 gcc-O0
 hashes: ## Check that simulations are identical with gcc and clang, with and without optimization (COUNT=50)
 	@deploy/deps.sh gates
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
-	@for one in $(COMPILERS); do $(MAKE) --no-print-directory -s -j$$(nproc) B=build/$$one CC=$${one%-*} \
+	@deploy/progress.sh $(MAKE) $(B)/sim
+	@for one in $(COMPILERS); do deploy/progress.sh $(MAKE) B=build/$$one CC=$${one%-*} \
 		CFLAGS_$(MODE)=-$${one#*-} build/$$one/sim || exit; done
 	@tests/sim/hashes.sh $(or $(COUNT),50) $(B)/sim $(COMPILERS:%=build/%/sim)
 
 swarm: ## Simulate clusters from random seeds on every core (SECONDS=60), or from the first seeds (COUNT=500)
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
+	@deploy/progress.sh $(MAKE) $(B)/sim
 	@$(B)/sim $(if $(COUNT),--first $(COUNT),--swarm $(SECONDS))
 
 faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of each (0: at every operation)
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
+	@deploy/progress.sh $(MAKE) $(B)/sim
 	@$(B)/sim --scenarios $(or $(COUNT),20)
 
 # FILES="tests/unit/isr_test.c" compiles and links only those tests.
@@ -233,7 +245,7 @@ $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 .PHONY: fuzz
 fuzz: ## Fuzz a parser (T=message SECONDS=60 KEEP=1; T=all: each in turn); without T, list the targets
 	@deploy/deps.sh fuzz
-	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=fuzz build/fuzz/fuzz
+	@deploy/progress.sh $(MAKE) MODE=fuzz build/fuzz/fuzz
 	@KEEP=$(KEEP) tests/fuzz/run.sh build/fuzz $(SECONDS) $(T)
 
 SUITES_OF_FILES = $(strip $(if $(filter %.c,$(FILES)),unit) $(if $(filter-out %.c,$(FILES)),integration))
@@ -243,7 +255,7 @@ TESTED_PROGRAMS = $(filter unit fuzz sim,$(TESTED:faults=sim)) $(if $(filter-out
 .PHONY: test unit tests-built
 test: ## Install missing packages, build, and run the quick tests; or whole SUITES="unit fuzz sim faults integration", or whole FILES="..."
 	@deploy/deps.sh
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(sort $(TESTED_PROGRAMS:%=$(B)/%))
+	@deploy/progress.sh $(MAKE) $(sort $(TESTED_PROGRAMS:%=$(B)/%))
 	@PART=$(or $(PART),$(if $(SUITES)$(FILES),all,quick)) FILES="$(filter-out %.c,$(FILES))" tests/run.sh $(MODE) $(TESTED)
 
 unit: ## Run one unit test (T=SUITE/NAME) or the tests of one unit suite (T=SUITE)
@@ -259,12 +271,12 @@ $(B)/store_contract: $(B)/tests/unit/store_contract_test.o $(filter $(B)/broker/
 
 test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)
 	@deploy/deps.sh stores
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all $(B)/store_contract build/interop/classes/done
+	@deploy/progress.sh $(MAKE) all $(B)/store_contract build/interop/classes/done
 	@CAIRN=build/cairn STORE_CONTRACT=$(B)/store_contract /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
 
 test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)
 	@deploy/deps.sh
-	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@deploy/progress.sh $(MAKE) all
 	@CAIRN=build/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short $(or $(FILES),tests/release)
 
 SCHEMATHESIS := build/schemathesis/bin/st
@@ -275,7 +287,7 @@ $(SCHEMATHESIS): tests/schemathesis/requirements.txt
 .PHONY: schemathesis
 schemathesis: ## Send generated requests to every route of the HTTP API and check the responses (SECONDS=600)
 	@deploy/deps.sh lint
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(SCHEMATHESIS)
+	@deploy/progress.sh $(MAKE) $(if $(CAIRN),,build/release/cairn) $(SCHEMATHESIS)
 	@/usr/bin/python3 -B tests/schemathesis/run.py build/schemathesis $(if $(filter file,$(origin SECONDS)),600,$(SECONDS))
 
 tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
@@ -316,8 +328,13 @@ build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 .PHONY: instructions
 instructions: ## Count CPU instructions per request type and compare with the baseline (KEEP=1 updates the baseline)
 	@deploy/deps.sh gates
-	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/instructions
+	@deploy/progress.sh $(MAKE) build/release/instructions
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
+
+.PHONY: build-time
+build-time: ## Build this tree and a commit from nothing, side by side, and compare their CPU time (BASE=c1f2a86b)
+	@deploy/deps.sh build
+	@python3 -B tests/bench/build_time.py $(BASE)
 
 BENCH_TOOLS_apps := build/release/clients build/bench/classes/App.class
 BENCH_TOOLS_latency := build/release/clients build/release/baseline
@@ -330,7 +347,7 @@ BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator
 .PHONY: bench
 bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append, heal or backup; ROWS=help)
 	@deploy/deps.sh bench
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
+	@deploy/progress.sh $(MAKE) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py
 
 include tests/interop/build.mk
@@ -340,7 +357,7 @@ include tests/sim/mutants.mk
 .PHONY: cov
 cov: ## Measure line coverage and check the minimum for parsers (SUITES="unit integration")
 	@find build/cov -name '*.gcda' -delete 2>/dev/null || true
-	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=cov tests-built
+	@deploy/progress.sh $(MAKE) MODE=cov tests-built
 	@tests/run.sh cov $(or $(SUITES),unit integration)
 	@tests/cov.py build/cov
 
@@ -355,7 +372,7 @@ FORMAT = $(or $(shell command -v clang-format-14),clang-format)
 .PHONY: gates tidy purity headers clang format format-check
 gates: ## Run tidy, purity, headers, clang and format-check, and the tests of those checks
 	@deploy/deps.sh gates
-	@$(MAKE) --no-print-directory -s -j$$(nproc) WERROR=1 $(B)/libcairn.a
+	@deploy/progress.sh $(MAKE) WERROR=1 $(B)/libcairn.a
 	@WERROR=1 tests/run.sh $(MODE) gates
 
 tidy: ## Check include layers, file and function lengths, banned functions and unfinished code
@@ -393,7 +410,7 @@ format: ## Format the sources (clang-format 14)
 
 .PHONY: compile_commands.json
 compile_commands.json: | $(GENERATED) ## Write the compilation database for clangd and editors
-	@$(MAKE) --no-print-directory --dry-run --always-make $(patsubst %.c,$(B)/%.o,$(filter %.c,$(SOURCES))) | \
+	@$(MAKE) --no-print-directory --dry-run --always-make PRECOMPILE= $(patsubst %.c,$(B)/%.o,$(filter %.c,$(SOURCES))) | \
 		tests/compile_commands.py >$@
 
 .PHONY: clean help

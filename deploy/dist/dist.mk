@@ -29,5 +29,5 @@ dist: ## Build the tarball, the .deb, the .rpm and checksums in build/dist (ARCH
 	@case "$(CROSS)" in '' | arm64) ;; *) echo "Cannot build for ARCH=$(ARCH): only arm64 can be cross-built." >&2; exit 1 ;; esac
 	@deploy/deps.sh dist$(CROSS:%=-%)
 	@deploy/dist/libraries.sh $(DIST_ARCH) $(LIBRARIES)
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CROSS),$(CROSS_FLAGS),all) $(DIST_B)/cairn-static
+	@deploy/progress.sh $(MAKE) $(if $(CROSS),$(CROSS_FLAGS),all) $(DIST_B)/cairn-static
 	@TOOL_PREFIX=$(TOOL_PREFIX) deploy/dist/pack.sh $(DIST_ARCH) $(DIST_B) $(LIBRARIES)

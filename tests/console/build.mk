@@ -12,11 +12,11 @@ lint-console: ## Check the web console with tsc and eslint
 
 test-console: ## Test the web console in headless Chromium (FILES="..." selects files)
 	@deploy/deps.sh console
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/cairn $(CONSOLE_TOOLS)
+	@deploy/progress.sh $(MAKE) $(B)/cairn $(CONSOLE_TOOLS)
 	@CAIRN=$(B)/cairn node --test --test-concurrency=2 --test-reporter=./tests/console/reporter.js \
 		$(or $(FILES),$$(ls tests/console/*.test.js | tests/slice.sh))
 
 screenshots: ## Take screenshots of the web console into build/screenshots, and the README's picture
 	@deploy/deps.sh screenshots
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/cairn $(CONSOLE_TOOLS)
+	@deploy/progress.sh $(MAKE) $(B)/cairn $(CONSOLE_TOOLS)
 	@CAIRN=$(B)/cairn node tests/console/screenshots.js

@@ -120,7 +120,7 @@ interop-built: $(if $(LONG),$(I)/registry/bin/registry)
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
 	@if $(S)/fetch.sh; then \
-		$(MAKE) --no-print-directory -s -j$$(nproc) interop-built && /usr/bin/python3 $(S)/differences.py && \
+		deploy/progress.sh $(MAKE) interop-built && /usr/bin/python3 $(S)/differences.py && \
 			tests/run.sh $(MODE) interop; \
 	elif [ $$? -eq 75 ]; then \
 		echo "0 passed, 0 failed, 1 skipped"; \

@@ -1,7 +1,7 @@
 # Measures what the simulator and the unit tests notice. Included by the Makefile at the top level.
 .PHONY: mutants
 mutants: ## Mutate the core, and report what neither seeds nor unit tests notice (COUNT=10 SEED=1 SEEDS=150 ONLY="ID...")
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim $(B)/unit
+	@deploy/progress.sh $(MAKE) $(B)/sim $(B)/unit
 	@BUILD=$(B) COMPILE="$(CC) $(CPPFLAGS) $(CFLAGS)" LIBS="$(LIBS) -Wl,--as-needed -lcriterion" \
 		LINK_SIM="$(SIM_LINK) $(SIM_O)" LINK_UNIT="$(CC) $(LDFLAGS) $(PLAYED:%=-Wl,--wrap=%) $(UNIT_O)" \
 		/usr/bin/python3 -B tests/sim/mutants.py

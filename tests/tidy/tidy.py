@@ -84,7 +84,8 @@ MAY_SEE = {
     "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share", "tier"),
     "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
-FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
+# Tests see everything; the schema compiler and the precompiled header belong to the build.
+FREE = ("tests/", "protocol/gen/", "broker/precompiled.h")
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
 CRYPTO = {"common/crypto.c", "common/md5.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
 OUTER = broker("main", "shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.

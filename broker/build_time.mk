@@ -1,0 +1,58 @@
+# What shortens a build with MODE=release; `make build-time` measures it. Included by the Makefile at the top level.
+
+# ---- optimization ----
+
+# The objects in a folder whose paths there begin with one of some words: $(call objects,FOLDER,WORDS)
+objects = $(filter $(foreach word,$(2),$(B)/$(1)/$(word)%),$(CORE_O) $(OUTER_O))
+
+# What Produce, Fetch, replication, groups and transactions run keeps -O2, which `make instructions` checks. That is
+# all that is in neither list below, and these files of the listed folders, which see each request or batch.
+O2_OBJECTS := $(call objects,broker,server/server. schema/schema_id. schema/record_names. registry/state_ids.) \
+	$(call objects,broker/mirror,copy source) $(call objects,broker/tier,ahead. cache. fetch. search. tiers.)
+
+# Off the data path, but the work grows with the cluster or with a user's input.
+O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
+	$(call objects,broker,api/security/ balancer/ client/ controller/ http/metrics/ net/http quorum/ sasl/ schema/) \
+	$(call objects,broker/metadata,balancing. dynamic_configs. meta_codec. mirror_settings. rules) \
+	$(call objects,broker/replica,aside findings. home. strays.) \
+	$(call objects,broker/shell,http_parser. s3_http. store) \
+	$(call objects,storage,aside_ backup_ tier_cut. tier_expire. tier_lost. tier_survey. tier_verify.))
+
+# Commands, administration, what runs at startup or mostly waits for a remote service, and generated tables.
+Og_OBJECTS := $(filter-out $(O2_OBJECTS) $(O1_OBJECTS),$(GENERATED:%.c=%.o) \
+	$(call objects,broker,api/admin/ cli/ config/ diagnosis/ http/ lifecycle/ main/ mirror/ operations/ registry/ \
+		server/ telemetry/ tier/) \
+	$(call objects,broker/cluster,identity. kafka_metadata. listener_plan.) \
+	$(call objects,broker/shell,azure_ java_ kerberos keystore oauth_ s3_ tls_context. tls_keys. tls_protocols.) \
+	$(call objects,common,java_ providers. store_config.))
+
+$(O1_OBJECTS): private LEVEL := O1
+$(Og_OBJECTS): private LEVEL := Og
+
+# ---- the precompiled header ----
+
+# Only gcc itself gets one: it reads the plain header if the flags have changed, where clang fails, and ccache would
+# store nothing. The other modes go without, so they notice a missing #include. `make PRECOMPILE=` does too.
+COMPILER := $(notdir $(realpath $(shell command -v $(firstword $(CC)))))
+PRECOMPILE := $(and $(filter release,$(MODE)),$(findstring gcc,$(COMPILER)))
+
+ifneq ($(PRECOMPILE),)
+# A file that selects features of the C library has to do so before any header.
+OWN_FEATURES := $(shell grep -l '^.define _[A-Z]*_SOURCE' $(CORE) $(OUTER))
+PRECOMPILED_FOR := $(filter-out $(OWN_FEATURES:%.c=$(B)/%.o),$(filter $(B)/broker/%,$(CORE_O) $(OUTER_O)))
+PRECOMPILED := $(patsubst %,$(B)/precompiled/%.h,O2 O1 Og)
+
+# With -fpch-deps an object depends on the headers inside the precompiled one.
+$(PRECOMPILED_FOR): private USE_PRECOMPILED = -fpch-deps -include $(B)/precompiled/$(LEVEL).h
+$(PRECOMPILED_FOR): | $(PRECOMPILED:%=%.gch)
+
+$(PRECOMPILED): | $(B)/checked
+	@mkdir -p $(@D)
+	@echo '#include "broker/precompiled.h"' >$@
+
+$(PRECOMPILED:%=%.gch): private LEVEL = $(notdir $*)
+$(PRECOMPILED:%=%.gch): %.h.gch: %.h | $(GENERATED)
+	$(CC) $(CPPFLAGS) $(CFLAGS) -MF $@.d -x c-header -o $@ $<
+
+-include $(PRECOMPILED:%=%.gch.d)
+endif
