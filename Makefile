@@ -26,8 +26,7 @@ endif
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes \
 	$(if $(filter 1,$(WERROR)),-Werror)
 # char is unsigned on arm64 by default; the tests run with a signed one.
-CFLAGS = -std=gnu11 -pipe -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) \
-	$(CFLAGS_$(MODE)) $(EXTRA)
+CFLAGS = -std=gnu11 -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
 CPPFLAGS := -I. -I$(B)/gen -MMD -MP
 LDFLAGS := -pthread -Wl,-z,relro,-z,now $(LDFLAGS_$(MODE))
 comma := ,

@@ -7,12 +7,12 @@ objects = $(filter $(foreach word,$(2),$(B)/$(1)/$(word)%),$(CORE_O) $(OUTER_O))
 
 # What Produce, Fetch, replication, groups and transactions run keeps -O2, which `make instructions` checks. That is
 # all that is in neither list below, and these files of the listed folders, which see each request or batch.
-O2_OBJECTS := $(call objects,broker,server/server. schema/schema_id. schema/record_names. registry/state_ids.) \
+O2_OBJECTS := $(call objects,broker,server/server. schema/record_names. registry/state_ids.) \
 	$(call objects,broker/mirror,copy source) $(call objects,broker/tier,ahead. cache. fetch. search. tiers.)
 
 # Off the data path, but the work grows with the cluster or with a user's input.
 O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
-	$(call objects,broker,api/security/ balancer/ client/ controller/ http/metrics/ net/http quorum/ sasl/ schema/) \
+	$(call objects,broker,api/security/ balancer/ client/ controller/ http/metrics/ net/http sasl/ schema/) \
 	$(call objects,broker/metadata,balancing. dynamic_configs. meta_codec. mirror_settings. rules) \
 	$(call objects,broker/replica,aside findings. home. strays.) \
 	$(call objects,broker/shell,http_parser. s3_http. store) \

@@ -65,7 +65,8 @@ def command_for(source, *words):
 @pytest.mark.parametrize("source, words, level", [
     *((source, [], "-O2") for source in ("common/buf", "storage/plog", "broker/api/data/produce", "broker/net/conn",
                                          "broker/replication/fetcher", "broker/group/classic", "broker/txn/txn",
-                                         "broker/shell/sockets", "broker/server/server", "broker/schema/schema_id")),
+                                         "broker/shell/sockets", "broker/server/server", "broker/tier/fetch",
+                                         "broker/quorum/quorum")),
     ("broker/controller/topics", [], "-O1"),
     ("broker/cli/args", [], "-Og"),
     ("broker/cli/args", ["EXTRA=-O3"], "-O3"),
@@ -74,6 +75,11 @@ def command_for(source, *words):
 ])
 def test_optimization(source, words, level):
     assert re.findall(r" (-O\w)", command_for(source, *words))[-1] == level
+
+
+def test_each_word_of_the_lists_names_an_object():
+    check = "$(foreach word,$(2),$(if $(filter $(B)/$(1)/$(word)%,$(CORE_O) $(OUTER_O)),,$(error $(1)/$(word))))"
+    succeed("B=build/none", "help", f"objects={check}")
 
 
 def test_only_gcc_without_a_cache_reads_the_precompiled_header():
