@@ -8,13 +8,13 @@ import { show } from "./browser.js";
 import { GUARD_MS } from "./cluster.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";
 
-const COMPOSE = "INTERNAL://cairn1:9092 EXTERNAL://localhost:19092";
+const COMPOSE = "INTERNAL://cairn1:9092 EXTERNAL://127.0.0.1:19092";
 const POD = "cairn-0.cairn-headless.shop.svc.cluster.local";
 const ADDRESSES = [
-    [COMPOSE, "localhost", "localhost:19092"],
-    [COMPOSE, "127.0.0.1", "localhost:19092"],
-    [COMPOSE, "[::1]", "localhost:19092"],
-    [COMPOSE, "192.0.2.7", "localhost:19092"],
+    [COMPOSE, "localhost", "127.0.0.1:19092"],
+    [COMPOSE, "127.0.0.1", "127.0.0.1:19092"],
+    [COMPOSE, "[::1]", "127.0.0.1:19092"],
+    [COMPOSE, "192.0.2.7", "127.0.0.1:19092"],
     [COMPOSE, "cairn1", "cairn1:9092"],
     ["PLAINTEXT://localhost:9092", "127.0.0.1", "localhost:9092"],
     ["BROKER://172.17.0.2:9093 PLAINTEXT://localhost:32771", "localhost", "localhost:32771"],
