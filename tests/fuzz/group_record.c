@@ -34,7 +34,7 @@ void fuzz_group_record(const uint8_t *data, size_t size)
                                                           .value_size = value_size};
     struct buf shown_text = {0}, exported_text = {0};
     records_json_put(&shown_text, 0, &record, true);
-    records_export_put(&exported_text, STR("t"), 0, &record);
+    records_export_put(&exported_text, STR("t"), 0, &record, NULL);
 
     json_t *shown = parse(&shown_text), *exported = parse(&exported_text);
     const json_t *decoded = json_object_get(shown, "decoded");
