@@ -265,6 +265,8 @@ def backup(run):
 def restore_command(node, *options):
     """A store may have several generations. The one with the newest checkpoint is that of the present cluster."""
     newest = max(node.cluster.store.glob("*/*/checkpoints/*"), key=lambda path: path.stat().st_mtime)
+    if any(one not in node.cluster.voters for one in node.cluster.nodes):
+        options = ("--brokers", ",".join(str(one.id) for one in node.cluster.nodes), *options)
     return [CAIRN, "restore", node.config, "--from", newest.parent.parent.name, "-o", "json",
             "--override", "controller.quorum.voters=" + node.cluster.voter_list(), *options]
 
