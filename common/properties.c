@@ -3,6 +3,7 @@
 
 #include "common/check.h"
 #include "common/encoding.h"
+#include "common/spaces.h"
 #include "common/utf8.h"
 
 #include <ctype.h>
@@ -44,7 +45,9 @@ void properties_deinit(struct properties *reader)
 
 static const char *skip_blanks(const char *at)
 {
-    return at + strspn(at, " \t\f");
+    for (size_t size = 1; size; at += size)
+        size = strspn(at, " \t\f") + unicode_space_size(at + strspn(at, " \t\f"));
+    return at;
 }
 
 /* The next line of the file, without its leading blanks and its CR, LF or CRLF. */
@@ -128,7 +131,7 @@ static const char *read_escape(const char *at, struct buf *out)
 static struct str read_part(const char **at, const char *stops, struct buf *out)
 {
     out->size = 0;
-    while (**at && !strchr(stops, **at)) {
+    while (**at && !strchr(stops, **at) && !(*stops && unicode_space_size(*at))) {
         if (**at == '\\')
             *at = read_escape(*at, out);
         else
@@ -136,6 +139,16 @@ static struct str read_part(const char **at, const char *stops, struct buf *out)
     }
     buf_put_u8(out, 0);
     return (struct str){(const char *)out->data, (int32_t)out->size - 1};
+}
+
+/* A node may have created a directory with such a space in its name, and has to find it again. */
+static void drop_pasted_spaces(struct properties *reader, struct str name, const char *value)
+{
+    struct str text = str_of(value);
+    int32_t size = size_without_spaces(text);
+    bool is_directory = text_ends_with(name.data, ".dir") || text_ends_with(name.data, ".dirs");
+    if (!is_directory && size < properties_trim(text).size && (size == 0 || value[size - 1] != '\\'))
+        reader->joined.data[value - (const char *)reader->joined.data + size] = 0;
 }
 
 bool properties_next(struct properties *reader, struct property *property)
@@ -149,6 +162,7 @@ bool properties_next(struct properties *reader, struct property *property)
     at = skip_blanks(at);
     if (*at == '=' || *at == ':')
         at = skip_blanks(at + 1);
+    drop_pasted_spaces(reader, property->name, at);
     property->value = read_part(&at, "", &reader->value);
     return true;
 }

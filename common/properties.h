@@ -1,11 +1,12 @@
 /*
  * properties.h - the syntax of Java properties files, in the encodings that editors save them in.
  *
- * The rules are those of java.util.Properties.load(), with three additions that Java's own files never need:
+ * The rules are those of java.util.Properties.load(), with four additions that Java's own files never need:
  *
  *   - UTF-16 and UTF-32 are decoded, and a byte order mark before a key is skipped.
  *   - Valid UTF-8 is read as UTF-8. Every other byte is ISO 8859-1, as all bytes are in Java.
  *   - A \u without four hex digits is the letter u (C:\users); Java rejects the file.
+ *   - The spaces of spaces.h are blanks around a key and a value, but for the end of a directory's name.
  *
  * Keys and values are returned as UTF-8. PURE.
  */

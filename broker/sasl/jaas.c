@@ -1,23 +1,11 @@
 /* jaas.c - see jaas.h. */
 #include "broker/sasl/jaas.h"
 
+#include "common/spaces.h"
 #include "common/utf8.h"
 
 #include <ctype.h>
 #include <strings.h>
-
-/* Text from a web page or a word processor has spaces of other kinds, some without width. 0: it is none. */
-static size_t unicode_space_size(const char *at)
-{
-    struct str text = {at, (int32_t)strnlen(at, 4)};
-    if (text.size < 2 || utf8_size(text) < 2)
-        return 0;
-
-    uint32_t code = utf8_code(text);
-    bool is_space = code == 0xa0 || (code >= 0x2000 && code <= 0x200d) || code == 0x202f || code == 0x205f ||
-                    code == 0x2060 || code == 0x3000 || code == 0xfeff;
-    return is_space ? (size_t)utf8_size(text) : 0;
-}
 
 /* U+2018 to U+201F. */
 static bool is_typographic_quote(const char *at)

@@ -154,3 +154,17 @@ def test_a_jaas_line_from_a_web_page_works_or_names_the_character(clusters, tmp_
         assert log_in(f'username="a"{space}password="b\u00a0c";{space}', space).returncode == 0
     assert log_in('username="a" password="b c";').returncode == 1
     assert "typographic quotation mark" in log_in("username=\u201ca\u201d password=\u201cb\u201d;").stderr
+
+
+def test_no_break_spaces_around_keys_and_values_are_blanks(clusters):
+    cluster = clusters(1, start=False)
+    node, plain = cluster.nodes[1], cluster.nodes[1].command
+
+    def command(properties):
+        with open(properties, "a") as file:
+            file.write("num.partitions\u00a07\n\u00a0broker.rack\u00a0=\u00a0a\u00a0b\u00a0 \n")
+        return plain(properties)
+
+    node.command = command
+    cluster.start()
+    assert {row["value"] for row in cluster.ask("config", "get", "num.partitions", "broker.rack", "--broker", 1)} == {"7", "a\u00a0b"}
