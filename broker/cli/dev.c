@@ -194,6 +194,16 @@ static bool has_all_voters(const struct dev *dev)
     return false;
 }
 
+static bool has_usable_name(const struct dev *dev)
+{
+    if (!strchr(dev->dir, ','))
+        return true;
+
+    fprintf(stderr, "cairn: --dir %s has a comma, which would split log.dirs. Choose another directory.\n",
+            dev->dir);
+    return false;
+}
+
 /* `path` ends with a slash. Its parents are created too. */
 static bool make_directory(char *path)
 {
@@ -395,15 +405,17 @@ static sigset_t stop_signals(void)
     return signals;
 }
 
-static int supervise(const struct dev *dev)
+/* A cluster that was running before belongs to another terminal, or to none. */
+static int supervise(const struct dev *dev, bool was_there)
 {
     sigset_t wanted = stop_signals();
+    int received;
     struct dev_cluster own = dev_cluster_in(dev->dir);
     if (!arg_json(dev->args))
         printf("\nPress Ctrl-C to stop the cluster.\n");
     fflush(stdout);
 
-    while (sigtimedwait(&wanted, NULL, &(struct timespec){.tv_sec = 1}) < 0) {
+    while ((received = sigtimedwait(&wanted, NULL, &(struct timespec){.tv_sec = 1})) < 0) {
         while (waitpid(-1, NULL, WNOHANG) > 0)
             continue;
         if (!dev_cluster_refresh(&own)) {
@@ -413,7 +425,7 @@ static int supervise(const struct dev *dev)
     }
 
     dev_cluster_refresh(&own);
-    return dev_stop(dev->args, &own, false);
+    return received == SIGHUP && was_there ? 0 : dev_stop(dev->args, &own, false);
 }
 
 /* A directory with nodes says which cluster stops. Who describes another one has forgotten to name it. */
@@ -469,7 +481,7 @@ int cli_dev(const struct args *args)
         return stop_asked(&dev);
     if (dev.port == 0)
         dev.port = dev_ports_reserve(dev.host, dev.nodes);
-    if (dev.port == 0 || !has_all_voters(&dev))
+    if (dev.port == 0 || !has_all_voters(&dev) || !has_usable_name(&dev))
         return 1;
     if (is_new(&dev, 1) || local_is_plaintext(dev.dir, 1))
         unsetenv("CAIRN_CONFIG"); /* It is meant for another cluster. */
@@ -501,5 +513,5 @@ int cli_dev(const struct args *args)
         print_nodes(&dev);
     else
         explain(&dev, alive == dev.nodes);
-    return arg_flag(args, "--detach") ? 0 : supervise(&dev);
+    return arg_flag(args, "--detach") ? 0 : supervise(&dev, alive == dev.nodes);
 }

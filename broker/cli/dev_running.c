@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +43,15 @@ static bool has_data_override(const char *words, const char *dir, int id)
     return false;
 }
 
+/* A path with a comma is not made absolute for a node (local.h), so it counts from where that runs. */
+static void make_absolute(pid_t pid, char dir[LOCAL_PATH])
+{
+    char path[PROC_PATH + LOCAL_PATH], full[PATH_MAX];
+    snprintf(path, sizeof path, "/proc/%d/cwd/%s", (int)pid, dir);
+    if (dir[0] != '/' && realpath(path, full) && strlen(full) < LOCAL_PATH)
+        memcpy(dir, full, strlen(full) + 1);
+}
+
 int dev_node_of_process(pid_t pid, char dir[LOCAL_PATH])
 {
     char words[COMMAND_LINE_MAX];
@@ -55,8 +65,10 @@ int dev_node_of_process(pid_t pid, char dir[LOCAL_PATH])
 
     int id = file[size + 1] - '0';
     snprintf(dir, LOCAL_PATH, "%.*s", size, file);
-    bool is_node =
-        id >= 1 && id <= LOCAL_NODES_MAX && (has_data_override(words, dir, id) || local_pid(dir, id) == pid);
+    bool has_override = has_data_override(words, dir, id);
+    make_absolute(pid, dir);
+
+    bool is_node = id >= 1 && id <= LOCAL_NODES_MAX && (has_override || local_pid(dir, id) == pid);
     return is_node ? id : 0;
 }
 
@@ -116,7 +128,8 @@ struct dev_cluster dev_cluster_in(const char *dir)
 /* Testing a lock could keep a node that is just starting from taking it, so the processes are looked at. */
 bool dev_cluster_refresh(struct dev_cluster *cluster)
 {
-    char dir[LOCAL_PATH], home[LOCAL_PATH], own_home[LOCAL_PATH];
+    char dir[LOCAL_PATH], own_dir[PATH_MAX];
+    bool exists = realpath(cluster->dir, own_dir) != NULL;
     dev_clusters running = dev_clusters_running();
     bool is_running = false;
 
@@ -124,11 +137,8 @@ bool dev_cluster_refresh(struct dev_cluster *cluster)
         if (cluster->pids[id] && dev_node_of_process(cluster->pids[id], dir) != id)
             cluster->pids[id] = 0;
 
-        local_full_path(cluster->dir, id, "", own_home);
-        for (size_t i = 0; i < running.count && !cluster->pids[id]; i++) {
-            local_path(running.items[i].dir, id, "", home);
-            cluster->pids[id] = strcmp(home, own_home) == 0 ? running.items[i].pids[id] : 0;
-        }
+        for (size_t i = 0; exists && i < running.count && !cluster->pids[id]; i++)
+            cluster->pids[id] = strcmp(running.items[i].dir, own_dir) == 0 ? running.items[i].pids[id] : 0;
         is_running |= cluster->pids[id] > 0;
     }
 

@@ -153,10 +153,13 @@ static bool find_nodes(struct drill *drill, struct buf *servers)
     }
     if (drill->node_count >= WORKLOAD_REPLICAS)
         return true;
+    char last[LOCAL_PATH];
+    local_path(drill->dir, WORKLOAD_REPLICAS, "server.properties", last);
+    bool has_enough = access(last, F_OK) == 0;
     fprintf(stderr,
             "cairn: a drill needs %d nodes, but the cluster in %s has %d running. Start them: cairn dev "
-            "--dir %s --detach\n",
-            WORKLOAD_REPLICAS, drill->dir, drill->node_count, drill->dir);
+            "--dir %s --detach%s\n",
+            WORKLOAD_REPLICAS, drill->dir, drill->node_count, drill->dir, has_enough ? "" : " --nodes 3");
     return false;
 }
 

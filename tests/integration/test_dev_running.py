@@ -39,6 +39,24 @@ def test_closing_the_terminal_stops_the_cluster(tmp_path, address):
     assert process.wait(GUARD_S) == 0 and not nodes_at(address)
 
 
+def test_another_terminal_leaves_a_running_cluster_alone_when_it_closes(tmp_path, address):
+    start(tmp_path, address)
+    process = foreground(tmp_path, address, ["env", "--default-signal=HUP"])
+    process.send_signal(signal.SIGHUP)
+    assert process.wait(GUARD_S) == 0 and nodes_at(address)
+    process.stdout.close()
+
+
+def test_a_comma_is_refused_in_the_directory_and_works_above_it(tmp_path, address):
+    project = tmp_path / "a, b"
+    project.mkdir()
+    assert "has a comma" in run("dev", "--detach", "--host", address, "--dir", project).stderr
+    assert run("dev", "--detach", "--nodes", 1, "--host", address, cwd=project).returncode == 0
+
+    assert f"--stop --dir '{project}/cairn-dev'" in run("dev", "--status", "--host", address, cwd=tmp_path).stdout
+    assert run("dev", "--stop", "--dir", project / "cairn-dev").stdout == "Stopped 1 node.\n"
+
+
 def test_under_nohup_it_runs_until_it_is_stopped_from_elsewhere(tmp_path, address):
     process = foreground(tmp_path / "one", address, ["nohup"])
     process.send_signal(signal.SIGHUP)
