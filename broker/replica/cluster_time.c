@@ -69,7 +69,7 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
         return stamp_ms;
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
-    bool is_disputed = stamp_ms - CLOCK_TOLERANCE_MS > agreed_ms;
+    bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
     return is_disputed && agreed_ms + CLOCK_TOLERANCE_MS >= reached_ms ? agreed_ms : stamp_ms;
 }
 

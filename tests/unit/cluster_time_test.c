@@ -4,7 +4,6 @@
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
-#include <stdlib.h>
 
 #define TRUE_MS INT64_C(1800000000000)
 #define YEAR_MS INT64_C(31536000000)
@@ -74,7 +73,9 @@ Test(cluster_time, a_clock_that_is_wrong_in_one_direction_does_not_move_the_cut)
             struct clock_reading own = {now, now + (self == 0 ? wrong_ms : offset_of(&prng, self))};
             int64_t cut_ms = cluster_time_for_cut(&time, own, now + TRUE_MS) - now;
             if (cluster_time_is_known(&time))
-                cr_assert_leq(llabs(cut_ms - TRUE_MS), SKEW_MS + CLOCK_TOLERANCE_MS, "seed %d", (int)seed);
+                cr_assert(cut_ms >= TRUE_MS - SKEW_MS - CLOCK_TOLERANCE_MS &&
+                              cut_ms <= TRUE_MS + SKEW_MS + CLOCK_IGNORED_MS,
+                          "seed %d", (int)seed);
         }
     }
 }
