@@ -431,6 +431,7 @@ def test_a_snapshot_and_the_empty_log_behind_it_come_back(clusters, ending):
     wait_for(lambda: len(metadata_files(node, "log")) == len(metadata_files(node, "checkpoint")) == 1, "a snapshot")
     tidy_up(cluster, ending)
     wait_for(lambda: metadata_files(node, ending), "it to be back")
+    wait_for(lambda: all(os.path.exists(path[:-5] + "log") for path in metadata_files(node, "index")), "the rest of its segment to go")
     node.kill()
     assert topics_of(cluster.start()) == {"t"}
 
