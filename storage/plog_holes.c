@@ -4,9 +4,7 @@
 static enum err insert_stump(struct plog *log, size_t number, int64_t base)
 {
     struct segment *segment = segment_new(log->disk, log->dir, base);
-    log_event(log->logger, LOG_ERROR, "storage",
-              "log segments are missing and are treated as corrupt. If no replica has them, use "
-              "kafka-delete-records to let consumers continue after them",
+    log_event(log->logger, LOG_ERROR, "storage", "log segments are missing with all their files",
               "dir=%s offset=%lld end=%lld", log->dir, (long long)base,
               (long long)log->segments.items[number]->base);
 
@@ -18,12 +16,20 @@ static enum err insert_stump(struct plog *log, size_t number, int64_t base)
     return plog_write_safely(log->disk, segment->path, "", 1);
 }
 
+static bool has_deleted_segment(const struct plog *log)
+{
+    for (size_t i = 0; i < log->garbage.count; i++)
+        if (strstr(strrchr(log->garbage.items[i], '/'), ".log."))
+            return true;
+    return false;
+}
+
 /* -1: nothing shows that it began before its first segment. A promoted log lists the offset before that. */
 static int64_t former_start(const struct plog *log, const struct plog_how *how)
 {
     int64_t base = log->segments.items[0]->base;
     bool has_checkpoint = how->committed_end > how->start_offset;
-    bool may_be_deleting = !how->clean && log->garbage.count > 0;
+    bool may_be_deleting = !how->clean && has_deleted_segment(log);
     if (!has_checkpoint || may_be_deleting || log->epochs.list.count == 0)
         return -1;
 
@@ -70,4 +76,13 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
 
     int64_t start = former_start(log, how);
     return err || start < 0 ? err : insert_stump(log, 0, start);
+}
+
+bool plog_give_up_missing_start(struct plog *log)
+{
+    if (log->segments.count < 2 || log->segments.items[0]->size != 1)
+        return false;
+
+    plog_cut_start(log, log->segments.items[1]->base);
+    return true;
 }

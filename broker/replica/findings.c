@@ -10,6 +10,7 @@
 #include "broker/replica/aside.h"
 #include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
+#include "storage/plog_holes.h"
 
 #include <stdio.h>
 
@@ -330,6 +331,18 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     return finding.err;
 }
 
+static void give_up_missing_start(struct partition *partition)
+{
+    if (!plog_give_up_missing_start(partition->log))
+        return;
+
+    partition_touch(partition);
+    log_event(partition->replicas->logger, LOG_WARN, "replica",
+              "the first segments of a partition's only replica were removed; its log begins after them",
+              "topic=%s partition=%d start=%lld", partition->topic, partition->index,
+              (long long)partition->log->start_offset);
+}
+
 void replicas_drop_strays(struct replicas *replicas)
 {
     struct partition *partition;
@@ -342,6 +355,8 @@ void replicas_drop_strays(struct replicas *replicas)
                       "the only replica of a partition is corrupt and stays offline. To continue with the "
                       "records before the corruption, run kafka-leader-election --election-type unclean",
                       "topic=%s partition=%d", partition->topic, partition->index);
+        if (partition->log && partition->state.replicas.count == 1)
+            give_up_missing_start(partition);
         struct log_dir *dir = replicas_wanted_dir(replicas, partition->topic, partition->index);
         if (dir && partition->log)
             partition_start_move(partition, dir);

@@ -71,13 +71,13 @@ def test_a_lost_checkpoint_does_not_make_deleted_segments_count_as_removed(clust
 
 
 @pytest.mark.parametrize("is_put_back", [False, True])
-def test_a_sole_replica_reports_them_until_they_are_put_back_or_given_up(clusters, tmp_path, is_put_back):
+def test_a_sole_replica_reports_a_hole_until_its_segments_are_put_back_or_given_up(clusters, tmp_path, is_put_back):
     cluster = clusters(1, **SETTINGS)
     node = cluster.nodes[1]
-    fill(cluster, "1")
+    fill(cluster, "1", "cleanup.policy=compact,delete")
     assert node.stop() == 0
-    first_left = int(segments(node)[1].stem)
-    files = remove_segment(node, 0)
+    first_left = int(segments(node)[2].stem)
+    files = remove_segment(node, 1)
 
     for _ in range(2):
         node.kill()
