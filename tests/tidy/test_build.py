@@ -54,7 +54,7 @@ def test_a_failure_keeps_its_message_and_status(progress):
 
 
 def test_no_target_builds_in_silence():
-    for path in ROOT / "Makefile", *ROOT.glob("[bdt]*/**/*.mk"):
+    for path in ROOT / "Makefile", *(path for top in ("broker", "deploy", "tests") for path in (ROOT / top).rglob("*.mk")):
         assert not re.search(r"\$\(MAKE\).* -j", path.read_text()), f"{path}: build through deploy/progress.sh"
 
 
