@@ -41,6 +41,31 @@ static void remove_work(struct job *job)
         removal->err = OK;
 }
 
+/* Frees a segment's space, and leaves an empty file as the proof of its deletion (plog_holes.h). */
+static void empty_work(struct job *job)
+{
+    struct removal *removal = (struct removal *)(void *)job;
+    struct disk *disk = removal->replicas->env->disk;
+    struct file *file = NULL;
+    removal->err = plog_write_file(disk, removal->path, "", 0, NULL);
+    if (!removal->err)
+        return;
+
+    removal->err = disk->ops->remove(disk, removal->path);
+    if (!removal->err && disk->ops->open(disk, removal->path, FILE_CREATE, &file) == OK)
+        file_unref(file);
+}
+
+static void empty_done(struct job *job)
+{
+    enum { AGAIN_MS = 1000 };
+    struct removal *removal = (struct removal *)(void *)job;
+    if (!removal->err || err_may_pass(removal->err))
+        replicas_remove_later(removal->replicas, removal->path, AGAIN_MS);
+    mem_free(removal->path);
+    mem_free(removal);
+}
+
 /* What cannot be removed for another reason than want of a descriptor is tried again at the next start. */
 static void remove_done(struct job *job)
 {
@@ -92,22 +117,24 @@ static const void *removal_lane(const struct replicas *replicas, const char *pat
 }
 
 /* After a crash, only the checkpoint tells a deleted segment from one that was removed by hand. */
-static bool needs_checkpoint(const struct replicas *replicas, int64_t now)
+static bool needs_checkpoint(const struct replicas *replicas, const struct garbage *garbage, int64_t now)
 {
-    for (size_t i = 0; i < replicas->garbage.count; i++) {
-        const struct garbage *garbage = &replicas->garbage.items[i];
-        if (garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
-            strstr(strrchr(garbage->path, '/'), ".log."))
-            return true;
-    }
-    return false;
+    return garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
+           strstr(strrchr(garbage->path, '/'), ".log.");
+}
+
+static bool checkpoint_if_needed(struct replicas *replicas, int64_t now)
+{
+    for (size_t i = 0; i < replicas->garbage.count; i++)
+        if (needs_checkpoint(replicas, &replicas->garbage.items[i], now))
+            return replicas_checkpoint(replicas, true) == OK;
+    return true;
 }
 
 void replicas_remove_garbage(struct replicas *replicas, int64_t now)
 {
     size_t kept = 0;
-    if (needs_checkpoint(replicas, now)) /* If that fails, the disk may need the space all the more. */
-        replicas_checkpoint(replicas, true);
+    bool has_checkpoint = checkpoint_if_needed(replicas, now);
     for (size_t i = 0; i < replicas->garbage.count; i++) {
         struct garbage *garbage = &replicas->garbage.items[i];
         if (garbage->due_ms > now) {
@@ -118,6 +145,8 @@ void replicas_remove_garbage(struct replicas *replicas, int64_t now)
         /* With a topic a thousand of them come at once. */
         removal->job = (struct job){
             .work = remove_work, .done = remove_done, .lane = removal_lane(replicas, garbage->path)};
+        if (!has_checkpoint && needs_checkpoint(replicas, garbage, now))
+            removal->job = (struct job){.work = empty_work, .done = empty_done, .lane = removal->job.lane};
         removal->replicas = replicas;
         removal->path = garbage->path;
         replicas->env->ops->submit(replicas->env, &removal->job);
