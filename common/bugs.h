@@ -51,7 +51,7 @@ enum bug {
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
     BUG_ROLLBACK_TRUSTED,     /* X1 with wrong-volumes: an older copy keeps its number. */
-    BUG_OLD_METADATA_VOTES,   /* X1 with wrong-volumes: a voter trusts an older copy of its metadata log. */
+    BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
     BUG_BLANK_LEADS,          /* X1 with wrong-volumes: a blank replica is elected without a command. */
     BUG_COMMITTED_ERASED,     /* X1 with unclean-elections: a truncation sets nothing aside. */
     BUG_CLONE_ADMITTED,       /* X1 with cloned-node: the last process to fetch has the id. */

@@ -2,7 +2,7 @@
  * old_metadata.c - a voter's metadata volume is rolled back; see mistakes.h.
  *
  * One voter is down while the two others commit. Then those crash, and one of them gets its older volume. It
- * and the lagging voter are a majority, and must not elect a leader before the third one is back.
+ * and the lagging voter are a majority, and must not elect a leader before the third one is back (R5).
  */
 #include "tests/sim/broker.h"
 #include "tests/sim/mistakes.h"
@@ -58,13 +58,6 @@ static bool commit_more(struct world *world, const struct voter_roles *roles, in
     return has_more && quorum && quorum->raft.durable.epoch == epoch;
 }
 
-static void check_no_leader(struct world *world, const struct machine *machine)
-{
-    if (quorum_of(machine) && quorum_of(machine)->raft.role == RAFT_LEADER)
-        world_fail(world, "X1", "after a rollback %s leads the quorum without committed metadata",
-                   machine->host);
-}
-
 static void roll_back(struct world *world, const struct voter_roles *roles, struct inode *copy)
 {
     mistakes_take_down(roles->current, false);
@@ -74,11 +67,7 @@ static void roll_back(struct world *world, const struct voter_roles *roles, stru
 
     mistakes_start(roles->rolled_back);
     mistakes_start(roles->lagging);
-    for (int64_t until_us = world->now_us + ELECTING_US; world->now_us < until_us;) {
-        world_run(world, world->now_us + STEP_US);
-        check_no_leader(world, roles->rolled_back);
-        check_no_leader(world, roles->lagging);
-    }
+    world_run(world, world->now_us + ELECTING_US);
     mistakes_start(roles->current);
 }
 
