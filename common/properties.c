@@ -50,6 +50,17 @@ static const char *skip_blanks(const char *at)
     return at;
 }
 
+/* Editors show U+2028 and U+2029 as line breaks, so what follows one in a comment is a line of its own. */
+static bool end_comment(struct properties *reader, const char *at, const char *end)
+{
+    for (; end - at >= 3; at++)
+        if (memcmp(at, "\xe2\x80\xa8", 3) == 0 || memcmp(at, "\xe2\x80\xa9", 3) == 0) {
+            reader->pos = (size_t)(at + 3 - (const char *)reader->text.data);
+            return true;
+        }
+    return false;
+}
+
 /* The next line of the file, without its leading blanks and its CR, LF or CRLF. */
 static struct str take_line(struct properties *reader)
 {
@@ -59,6 +70,8 @@ static struct str take_line(struct properties *reader)
     start = encoding_skip_mark((struct str){start, (int32_t)(reader->text.size - reader->pos)}).data;
     start = skip_blanks(start);
     const char *end = start + strcspn(start, "\r\n");
+    if (!reader->joined.size && *start == '#' && end_comment(reader, start, end))
+        return (struct str){start, 1};
     reader->pos = (size_t)(end - text) + (*end != '\0') + (end[0] == '\r' && end[1] == '\n');
     reader->line += *end != '\0';
     verify(reader->pos < reader->text.size);
@@ -141,6 +154,38 @@ static struct str read_part(const char **at, const char *stops, struct buf *out)
     return (struct str){(const char *)out->data, (int32_t)out->size - 1};
 }
 
+/* With a no-break space as its separator, the first equals sign of that line is one of the value's. */
+static bool has_jaas_value(const char *line, const char *end)
+{
+    const char *module = strstr(line, "LoginModule");
+    return module && module < end;
+}
+
+/*
+ * A key that an equals sign follows loses the spaces and typographic quotes in it, and a full-width equals
+ * sign is a plain one. Otherwise a config for security would be an unknown one, and ignored.
+ */
+static void clean_key(char *line)
+{
+    static const char wide_equals[] = "\xef\xbc\x9d";
+    char *end = line + strcspn(line, "=: \t\f\\\""), *wide = strstr(line, wide_equals);
+    if (wide && wide < end) {
+        memcpy(wide, "=  ", sizeof wide_equals - 1);
+        end = wide;
+    }
+    if (*skip_blanks(end) != '=' || has_jaas_value(line, end))
+        return;
+
+    char *kept = line;
+    for (char *at = line; at < end;) {
+        size_t size = is_typographic_quote(at) ? 3 : unicode_space_size(at);
+        if (!size)
+            *kept++ = *at;
+        at += size ? size : 1;
+    }
+    memset(kept, ' ', (size_t)(end - kept));
+}
+
 /* A node may have created a directory with such a space in its name, and has to find it again. */
 static void drop_pasted_spaces(struct properties *reader, struct str name, const char *value)
 {
@@ -157,6 +202,7 @@ bool properties_next(struct properties *reader, struct property *property)
     if (!property->line)
         return false;
     buf_put_u8(&reader->joined, 0);
+    clean_key((char *)reader->joined.data);
     const char *at = (const char *)reader->joined.data;
     property->name = properties_trim(read_part(&at, "=: \t\f", &reader->name));
     at = skip_blanks(at);

@@ -15,6 +15,11 @@ size_t unicode_space_size(const char *at)
     return is_space ? (size_t)utf8_size(text) : 0;
 }
 
+bool is_typographic_quote(const char *at)
+{
+    return strncmp(at, "\xe2\x80", 2) == 0 && (uint8_t)at[2] >= 0x98 && (uint8_t)at[2] <= 0x9f;
+}
+
 int32_t size_without_spaces(struct str text)
 {
     int32_t kept = 0;

@@ -7,12 +7,6 @@
 #include <ctype.h>
 #include <strings.h>
 
-/* U+2018 to U+201F. */
-static bool is_typographic_quote(const char *at)
-{
-    return strncmp(at, "\xe2\x80", 2) == 0 && (uint8_t)at[2] >= 0x98 && (uint8_t)at[2] <= 0x9f;
-}
-
 const char *jaas_skip(const char *at)
 {
     for (;;) {

@@ -163,8 +163,10 @@ def test_no_break_spaces_around_keys_and_values_are_blanks(clusters):
     def command(properties):
         with open(properties, "a") as file:
             file.write("num.partitions\u00a07\n\u00a0broker.rack\u00a0=\u00a0a\u00a0b\u00a0 \n")
+            file.write("log.\u200b\u201cretention\u201d.ms=8000\n# Sizes\u2028log.retention.bytes\uff1d9000\n")
         return plain(properties)
 
     node.command = command
     cluster.start()
-    assert {row["value"] for row in cluster.ask("config", "get", "num.partitions", "broker.rack", "--broker", 1)} == {"7", "a\u00a0b"}
+    rows = cluster.ask("config", "get", "num.partitions", "broker.rack", "log.retention.ms", "log.retention.bytes", "--broker", 1)
+    assert {row["value"] for row in rows} == {"7", "a\u00a0b", "8000", "9000"}
