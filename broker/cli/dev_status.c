@@ -163,6 +163,16 @@ static void print_cluster(const struct dev_cluster *cluster)
     buf_free(&servers);
 }
 
+static void print_none(void)
+{
+    dev_clusters running = dev_clusters_running();
+    if (running.count > 0)
+        printf("No such cluster is running. `cairn dev --status` without options shows the others.\n");
+    else
+        printf("No cluster is running. Start one with `cairn dev`.\n");
+    vec_free(&running);
+}
+
 static bool takes_options(const struct args *args)
 {
     static const char *const flags[] = {"--stop", "--detach", "--demo", "--tiered"};
@@ -195,7 +205,7 @@ int dev_status(const struct args *args)
     }
 
     if (!table.json && found.count == 0)
-        printf("No cluster is running. Start one with `cairn dev`.\n");
+        print_none();
     table_print_if_json(&table);
     int status = found.count == 0;
     vec_free(&found);

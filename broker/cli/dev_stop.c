@@ -33,6 +33,8 @@ void dev_end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
         ends[id] = (struct pollfd){pids[id] > 0 ? (int)syscall(SYS_pidfd_open, pids[id], 0) : -1, POLLIN, 0};
         if (pids[id] > 0 && kill(pids[id], signal) == 0 && ends[id].fd < 0)
             pids[id] = 0; /* This kernel cannot tell more. */
+        if (pids[id] > 0)
+            kill(pids[id], SIGCONT); /* A drill that was killed may have left it paused. */
         left += ends[id].fd >= 0;
     }
     while (left && (wait = end_ms - now_ms()) > 0 && poll(ends, countof(ends), (int)wait) > 0)

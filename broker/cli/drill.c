@@ -143,6 +143,13 @@ static bool run(struct drill *drill, const struct args *args)
 
 static bool find_nodes(struct drill *drill, struct buf *servers)
 {
+    if (strchr(drill->dir, ',')) {
+        fprintf(stderr,
+                "cairn: --dir %s has a comma, which would split log.dirs. Run the drill from the directory "
+                "above the cluster's.\n",
+                drill->dir);
+        return false;
+    }
     for (int id = 1; id <= LOCAL_NODES_MAX; id++) {
         if (!local_pid(drill->dir, id))
             continue;

@@ -171,6 +171,8 @@ bool workload_start(struct workload *workload, struct client *client)
              (long long)env_wall(&client->shell.env));
     routes_init(&workload->routes, client);
     signal(SIGINT, on_signal);
+    if (signal(SIGHUP, on_signal) == SIG_IGN)
+        signal(SIGHUP, SIG_IGN);
     signal(SIGTERM, on_signal);
     if (!create_topic(workload))
         return false;

@@ -333,6 +333,8 @@ struct routed_topic *routes_find(struct routes *routes, const char *name, bool c
             routes_grow(topic);
         return topic;
     }
+    if (routes->awaits_topics && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)
+        return NULL;
     client_complain("topic", str_of(name), topic->error ? topic->error : KE_LEADER_NOT_AVAILABLE, STR_NULL);
     exit(1);
 }

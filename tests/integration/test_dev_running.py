@@ -53,6 +53,7 @@ def test_a_comma_is_refused_in_the_directory_and_works_above_it(tmp_path, addres
     assert "has a comma" in run("dev", "--detach", "--host", address, "--dir", project).stderr
     assert run("dev", "--detach", "--nodes", 1, "--host", address, cwd=project).returncode == 0
 
+    assert "has a comma" in run("drill", "pause", "--dir", project / "cairn-dev").stderr
     assert f"--stop --dir '{project}/cairn-dev'" in run("dev", "--status", "--host", address, cwd=tmp_path).stdout
     assert run("dev", "--stop", "--dir", project / "cairn-dev").stdout == "Stopped 1 node.\n"
 
