@@ -2,6 +2,7 @@
 #include "tests/sim/mistakes.h"
 
 #include "broker/http/node_health.h"
+#include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
@@ -14,12 +15,24 @@ enum { STEP_US = 100000, TIMEOUT_US = 120000000, SETTLED_US = 1000000 };
 
 /* ---- a wrong clock ---- */
 
-/* Nobody can outvote the clock of the only node. */
+static bool knows_several_nodes(const struct world *world)
+{
+    int count = 0;
+    for (int id = 1; id <= world->plan.nodes; id++)
+        count += node_has_report(brokers_image(world), id);
+    return count > 1;
+}
+
+/* Nothing can outvote the clock of the only node, also not one that has yet to register. */
 static void on_wrong_clock(struct timer *timer)
 {
     struct world *world = container_of(timer, struct truth, wrong_clock)->world;
     if (world->plan.nodes == 1)
         return;
+    if (!knows_several_nodes(world)) {
+        timer_set(&world->events, timer, world->now_us + SETTLED_US);
+        return;
+    }
 
     struct machine *machine = &world->machines[1 + world_draw(world, (uint64_t)world->plan.nodes)];
     bool boots = world_draw(world, 2) && faults_may_kill(world);
