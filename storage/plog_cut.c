@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
+#include "storage/plog_holes.h"
 #include "storage/plog_tiered.h"
 
 #include <stdio.h>
@@ -21,7 +22,7 @@ static bool exists(struct disk *disk, const char *path)
 static size_t name_deleted(struct plog *log, const char *path, char to[DELETED_PATH_MAX])
 {
     size_t size = text_join(to, DELETED_PATH_MAX, str_of(path), ".deleted");
-    for (int number = 1; text_ends_with(path, ".log") && exists(log->disk, to); number++)
+    for (int number = 1; plog_shows_deletion(to) && exists(log->disk, to); number++)
         size = (size_t)snprintf(to, DELETED_PATH_MAX, "%s.%d.deleted", path, number);
     return size;
 }

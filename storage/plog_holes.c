@@ -16,10 +16,22 @@ static enum err insert_stump(struct plog *log, size_t number, int64_t base)
     return plog_write_safely(log->disk, segment->path, "", 1);
 }
 
+bool plog_shows_deletion(const char *garbage)
+{
+    const char *name = strrchr(garbage, '/');
+    return strstr(name, ".log.") || strstr(name, ".timeindex.");
+}
+
+/* Recovery would take a file of one byte for a torn write, and drop all segments after it. */
+static bool is_flushed_before(const struct plog_how *how, int64_t base)
+{
+    return how->clean || base <= how->recovery_point;
+}
+
 static bool has_deleted_segment(const struct plog *log)
 {
     for (size_t i = 0; i < log->garbage.count; i++)
-        if (strstr(strrchr(log->garbage.items[i], '/'), ".log."))
+        if (plog_shows_deletion(log->garbage.items[i]))
             return true;
     return false;
 }
@@ -30,7 +42,7 @@ static int64_t former_start(const struct plog *log, const struct plog_how *how)
     int64_t base = log->segments.items[0]->base;
     bool has_checkpoint = how->committed_end > how->start_offset;
     bool may_be_deleting = !how->clean && has_deleted_segment(log);
-    if (!has_checkpoint || may_be_deleting || log->epochs.list.count == 0)
+    if (!has_checkpoint || may_be_deleting || !is_flushed_before(how, base) || log->epochs.list.count == 0)
         return -1;
 
     int64_t listed = log->epochs.list.items[0].offset;
@@ -67,7 +79,7 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
     enum err err = OK;
     for (size_t number = log->segments.count - 1; !err && number > 0; number--) {
         int64_t base = log->segments.items[number]->base;
-        bool is_flushed = how->clean || base <= how->recovery_point;
+        bool is_flushed = is_flushed_before(how, base);
         int64_t end =
             is_flushed && base > log->gaps_end && base > how->start_offset ? early_end(log, number - 1) : -1;
         if (end >= 0)

@@ -17,6 +17,8 @@
 
 /* While the log is opened, once it has its segments, its gaps and its list of epochs. */
 NODISCARD enum err plog_mark_holes(struct plog *log, const struct plog_how *how);
+/* Whether this renamed file of a log is one by which the next start sees that a segment was being deleted. */
+bool plog_shows_deletion(const char *garbage);
 /* For a sole replica, whose first segments an operator may remove to free space. false: none are missing. */
 bool plog_give_up_missing_start(struct plog *log);
 

@@ -1,6 +1,7 @@
 /* garbage.c - renamed segments and replica directories are removed on background threads; see replicas.h. */
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "storage/plog_holes.h"
 
 #include <stdio.h>
 
@@ -39,31 +40,6 @@ static void remove_work(struct job *job)
     vec_free(&names.list);
     if (!disk->ops->remove(disk, removal->path))
         removal->err = OK;
-}
-
-/* Frees a segment's space, and leaves an empty file as the proof of its deletion (plog_holes.h). */
-static void empty_work(struct job *job)
-{
-    struct removal *removal = (struct removal *)(void *)job;
-    struct disk *disk = removal->replicas->env->disk;
-    struct file *file = NULL;
-    removal->err = plog_write_file(disk, removal->path, "", 0, NULL);
-    if (!removal->err)
-        return;
-
-    removal->err = disk->ops->remove(disk, removal->path);
-    if (!removal->err && disk->ops->open(disk, removal->path, FILE_CREATE, &file) == OK)
-        file_unref(file);
-}
-
-static void empty_done(struct job *job)
-{
-    enum { AGAIN_MS = 1000 };
-    struct removal *removal = (struct removal *)(void *)job;
-    if (!removal->err || err_may_pass(removal->err))
-        replicas_remove_later(removal->replicas, removal->path, AGAIN_MS);
-    mem_free(removal->path);
-    mem_free(removal);
 }
 
 /* What cannot be removed for another reason than want of a descriptor is tried again at the next start. */
@@ -120,7 +96,7 @@ static const void *removal_lane(const struct replicas *replicas, const char *pat
 static bool needs_checkpoint(const struct replicas *replicas, const struct garbage *garbage, int64_t now)
 {
     return garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
-           strstr(strrchr(garbage->path, '/'), ".log.");
+           plog_shows_deletion(garbage->path);
 }
 
 static bool checkpoint_if_needed(struct replicas *replicas, int64_t now)
@@ -137,7 +113,10 @@ void replicas_remove_garbage(struct replicas *replicas, int64_t now)
     bool has_checkpoint = checkpoint_if_needed(replicas, now);
     for (size_t i = 0; i < replicas->garbage.count; i++) {
         struct garbage *garbage = &replicas->garbage.items[i];
-        if (garbage->due_ms > now) {
+        /* A full disk gets the space of the records, and the small time index stays as the proof. */
+        bool is_proof = !has_checkpoint && needs_checkpoint(replicas, garbage, now) &&
+                        strstr(strrchr(garbage->path, '/'), ".timeindex.");
+        if (garbage->due_ms > now || is_proof) {
             replicas->garbage.items[kept++] = *garbage;
             continue;
         }
@@ -145,8 +124,6 @@ void replicas_remove_garbage(struct replicas *replicas, int64_t now)
         /* With a topic a thousand of them come at once. */
         removal->job = (struct job){
             .work = remove_work, .done = remove_done, .lane = removal_lane(replicas, garbage->path)};
-        if (!has_checkpoint && needs_checkpoint(replicas, garbage, now))
-            removal->job = (struct job){.work = empty_work, .done = empty_done, .lane = removal->job.lane};
         removal->replicas = replicas;
         removal->path = garbage->path;
         replicas->env->ops->submit(replicas->env, &removal->job);

@@ -1,6 +1,7 @@
 """Segments that an operator removes from one stopped broker pass neither for retention nor for compaction."""
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -42,6 +43,8 @@ def test_they_are_copied_back_from_another_replica(clusters, index, policy, is_k
     node = cluster.nodes[1]
     fill(cluster, "1:2:3", "cleanup.policy=" + policy)
     if is_killed:
+        points = pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint")
+        wait_for(lambda: points.exists() and re.search(r"^t 0 [1-9]", points.read_text(), re.M), "the first segment's flush")
         node.kill()
     else:
         assert node.stop() == 0
@@ -53,6 +56,19 @@ def test_they_are_copied_back_from_another_replica(clusters, index, policy, is_k
 
     wait_for(lambda: all(map(has_all, cluster.nodes.values())), "every replica to have every record")
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES
+
+
+def test_the_segments_after_them_stay_if_nothing_is_known_to_be_flushed(clusters):
+    cluster = clusters(1, **SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    node.kill()
+    pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint").unlink(missing_ok=True)
+    first_left = int(segments(node)[1].stem)
+
+    remove_segment(node, 0)
+    start(node)
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[first_left:]
 
 
 def test_a_lost_checkpoint_does_not_make_deleted_segments_count_as_removed(clusters):
