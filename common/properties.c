@@ -189,7 +189,7 @@ static void clean_key(char *line)
 /* A node may have created a directory with such a space in its name, and has to find it again. */
 static void drop_pasted_spaces(struct properties *reader, struct str name, const char *value)
 {
-    struct str text = str_of(value);
+    struct str text = {value, (int32_t)strlen(value)};
     int32_t size = size_without_spaces(text);
     bool is_directory = text_ends_with(name.data, ".dir") || text_ends_with(name.data, ".dirs");
     if (!is_directory && size < properties_trim(text).size && (size == 0 || value[size - 1] != '\\'))
