@@ -168,6 +168,8 @@ void copy_set_problem(struct mirror_copy *copy, const char *text); /* NULL: none
 void copy_take_source_end(struct mirror_copy *copy, int64_t end);
 void copy_want_epoch(struct mirror_copy *copy, int32_t source_epoch); /* One above it, unless it has. */
 void copy_want_cut(struct mirror_copy *copy, enum copy_cut cut, int64_t offset);
+/* The source has lost the records from `offset` on. The copy truncates if it may, and stops otherwise. */
+void copy_on_diverged(struct mirror_copy *copy, int64_t offset);
 void lane_wake(struct lane *lane, int64_t at_ms);
 void lane_fail_round(struct lane *lane); /* A call has failed: its copies go to LOCATE. */
 void lane_end_call(struct lane *lane);   /* At the end of each callback. */

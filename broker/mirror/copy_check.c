@@ -42,7 +42,7 @@ static bool store_depends_on(const struct partition *partition, int64_t offset)
     return depends;
 }
 
-static void on_diverged(struct mirror_copy *copy, int64_t offset)
+void copy_on_diverged(struct mirror_copy *copy, int64_t offset)
 {
     const struct plog *log = copy->partition->log;
     /* Without a later epoch there was no election, so it is not known to be the same topic. */
@@ -105,11 +105,11 @@ static void judge(struct mirror_copy *copy)
             copy_retry(copy, "the source's leader has epoch %d, but records of epoch %d are here already",
                        copy->source_epoch, last_epoch);
     } else if (common < log->end_offset) {
-        on_diverged(copy, common);
+        copy_on_diverged(copy, common);
     } else if (copy->source_start > log->end_offset) {
         copy_want_cut(copy, CUT_TO_START, copy->source_start);
     } else if (out_of_range && copy->source_end < log->end_offset && is_empty && last_epoch < 0) {
-        on_diverged(copy, copy->source_start);
+        copy_on_diverged(copy, copy->source_start);
     } else if (out_of_range && copy->source_end < log->end_offset) {
         copy_fail(copy,
                   "the source's log ends at %lld, before this one (%lld): it was truncated, or the topic was "

@@ -26,6 +26,23 @@ int64_t copy_fetch_offset(const struct mirror_copy *copy)
 
 /* ---- responses ---- */
 
+/*
+ * The source lists no epoch before its log start offset. If that is inside a batch, only the batch shows that
+ * its epoch began earlier, and that the records which this log has there are lost.
+ */
+static void take_other_log(struct mirror_copy *copy, const struct source_batches *batches)
+{
+    const struct plog *log = copy->partition->log;
+    if (copy->source_start >= log->end_offset && batches->base_offset >= 0 &&
+        batches->epoch > epochs_last(&log->epochs))
+        copy_on_diverged(copy, batches->base_offset);
+    else
+        copy_fail(copy,
+                  "the source's batch at offset %lld does not continue this log: the topic was truncated or "
+                  "created again there. Promote it with --force, or delete it here",
+                  (long long)log->end_offset);
+}
+
 /* false: it does not go on fetching. */
 static bool take_stop(struct mirror_copy *copy, const struct source_batches *batches)
 {
@@ -42,12 +59,7 @@ static bool take_stop(struct mirror_copy *copy, const struct source_batches *bat
             "Delete them there and resume the mirror, or copy this topic with MirrorMaker",
             end);
         break;
-    case SOURCE_OTHER_LOG:
-        copy_fail(copy,
-                  "the source's batch at offset %lld does not continue this log: the topic was truncated or "
-                  "created again there. Promote it with --force, or delete it here",
-                  end);
-        break;
+    case SOURCE_OTHER_LOG: take_other_log(copy, batches); break;
     }
     return false;
 }

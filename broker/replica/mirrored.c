@@ -257,6 +257,7 @@ static bool next_batch(const struct partition *partition, struct source_batches 
         batch_stamp(batches->data + at, batch->base_offset, batch->leader_epoch);
     }
     batches->epoch = batch->leader_epoch;
+    batches->base_offset = batch->base_offset;
     batches->stop = judge(partition, batch, end);
     return batches->stop == SOURCE_TAKEN;
 }

@@ -69,7 +69,8 @@ struct source_batches {
     int64_t limit; /* The source's high watermark, or less. */
     /* The result: */
     enum source_stop stop;
-    int32_t epoch; /* Of SOURCE_NEW_EPOCH. */
+    int32_t epoch;       /* Of the batch of SOURCE_NEW_EPOCH or SOURCE_OTHER_LOG. */
+    int64_t base_offset; /* Of the same batch. */
     enum err err;
     size_t taken_size;
 };

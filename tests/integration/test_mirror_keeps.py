@@ -113,6 +113,19 @@ def test_only_configs_that_the_source_confirms_compact(case, target):
     assert case.verify() == ("equal", "")
 
 
+def test_a_truncation_is_noticed_when_the_source_begins_inside_a_batch_of_the_new_epoch(case, target):
+    case.copy([batch([b"kept"], 0, 0), batch([b"lost"], 1, 0)])
+    log = Log([batch([b"deleted", b"new"], 1, 1)], epoch=1, start=2)
+    log.end_of_epoch = lambda epoch: {"leader_epoch": epoch, "end_offset": log.end if epoch else log.start}
+    case.source.logs[case.topic] = log
+    assert "it has lost offsets 1 to 1" in case.mirror.wait_for_state(case.topic, "FAILED")["problem"]
+    assert offsets(target, case.topic) == (0, 2)
+
+    case.mirror.run("alter", "--config", "mirror.unclean.leader.election.enable=true")
+    case.mirror.run("resume")
+    wait_for(lambda: offsets(target, case.topic) == (2, 3), "the new record")
+
+
 def test_a_truncation_does_not_leave_a_compacted_key_without_its_value(case, target):
     kept = plain(0, b"same", timestamp=1000)
     case.copy([kept, plain(1, b"same", timestamp=2000)], {**EAGER, "min.compaction.lag.ms": str(10 ** 14)})
