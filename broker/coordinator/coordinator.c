@@ -253,6 +253,13 @@ static void encode(const struct wire_message *type, int16_t version, const void 
     wire_encode(type, version, data, out, NULL);
 }
 
+/* A restore compares an offset's record with its cut. The offset expires by the time in its value. */
+static int64_t record_time(const struct shard *shard, const struct wire_message *key_type)
+{
+    const struct replicas *replicas = shard->coordinators->replicas;
+    return key_type == &offset_commit_key_message ? replicas_cut_time(replicas) : replicas_stamp(replicas);
+}
+
 int64_t coordinator_put(struct shard *shard, const struct wire_message *key_type, const void *key,
                         const struct wire_message *value_type, int16_t version, const void *value)
 {
@@ -262,7 +269,7 @@ int64_t coordinator_put(struct shard *shard, const struct wire_message *key_type
     if (value)
         encode(value_type, version, value, &value_bytes);
     batch_add(&shard->batch,
-              &(struct record_data){.timestamp = replicas_stamp(shard->coordinators->replicas),
+              &(struct record_data){.timestamp = record_time(shard, key_type),
                                     .key = {key_bytes.data, (int32_t)key_bytes.size},
                                     .value = {value_bytes.data, value ? (int32_t)value_bytes.size : -1}});
     buf_free(&key_bytes);
