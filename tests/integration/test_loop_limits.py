@@ -165,14 +165,20 @@ def test_the_connections_of_a_follower_count_as_one(clusters, limit, beyond):
                  "assignments": [{"partition_index": index, "broker_ids": [1, 2]} for index in range(count)]}
         wait_for(lambda: not call(other, "create_topics", 4, topics=[topic], timeout_ms=GUARD_S * 1000)["topics"][0]["error_code"], name)
 
+    def admitted():
+        """The other brokers' checks of the leader's address take a connection for a moment."""
+        peer = Peer(leader).asks()
+        return peer.is_answered() and peer
+
     def is_replicated(name, count):
         client.socket.sendall(produce_frame(name, [(index, batch_of(b"x", 0)) for index in range(count)], -1))
         with client.socket.makefile("rb") as stream:
             return not any(error for _, error, _ in produced(stream.read(struct.unpack(">i", stream.read(4))[0]), name))
 
-    wait_for(lambda: len(call(other, "metadata", 1, topics=[])["brokers"]) == len(cluster.nodes), "all brokers")
+    # Metadata also lists a broker that is still fenced, which would not lead a new partition.
+    wait_for(lambda: all("has been unfenced" in node.log() for node in cluster.nodes.values()), "all brokers")
     create("first", 1)
-    client, second = Peer(leader), Peer(leader)
+    client, second = (wait_for(admitted, "a client's connection") for _ in range(2))
     wait_for(lambda: is_replicated("first", 1), "the follower's first connection")
     assert second.asks().is_answered()
     create("wide", LOOPS)  # The other loops connect when the limit is reached.
