@@ -296,6 +296,7 @@ enum err plog_roll(struct plog *log)
     plog_tally(log, last);
     vec_push(&log->dirty, file_ref(file));
     vec_push(&log->segments, next);
+    segment_range_save(log, segment_range_of(log, 0, log->segments.count));
     log->names_unsynced = true;
     log->tail_count = 0;
     log->midway_pos = 0;

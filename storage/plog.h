@@ -19,6 +19,7 @@
 #include "common/logger.h"
 #include "storage/producers.h"
 #include "storage/segment.h"
+#include "storage/segment_range.h"
 
 struct plog_config {
     int64_t segment_bytes, segment_ms;
@@ -103,6 +104,9 @@ struct plog {
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */
     VEC(struct empty_run) empty_runs;
+    struct segment_range range; /* What the file of segment_range.h says. */
+    bool keeps_range;           /* It creates that file. */
+    bool lacks_segments;        /* It was opened with fewer segments than that file said. */
 };
 
 struct plog_how {
@@ -114,6 +118,7 @@ struct plog_how {
     int64_t start_offset;   /* From the checkpoint; 0: the first segment's. */
     int64_t committed_end;  /* From the checkpoint; 0: it is not known. */
     bool clean;             /* The node ended in order: nothing needs to be checked. */
+    bool keeps_range;       /* It is a replica, which gets the file of segment_range.h. */
 };
 
 /* ERR_CORRUPT: damage below the recovery point. ERR_IO, ERR_FULL: the directory cannot be used. */

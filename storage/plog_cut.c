@@ -2,35 +2,12 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
-#include "storage/plog_holes.h"
 #include "storage/plog_tiered.h"
-
-#include <stdio.h>
-
-enum { DELETED_PATH_MAX = SEGMENT_PATH_MAX + sizeof ".2147483647.deleted" };
-
-static bool exists(struct disk *disk, const char *path)
-{
-    struct file *file = NULL;
-    enum err err = disk->ops->open(disk, path, FILE_READ_ONLY, &file);
-    if (!err)
-        file_unref(file);
-    return !err;
-}
-
-/* The pending removal of an earlier segment with this name would take this one too early (plog_holes.h). */
-static size_t name_deleted(struct plog *log, const char *path, char to[DELETED_PATH_MAX])
-{
-    size_t size = text_join(to, DELETED_PATH_MAX, str_of(path), ".deleted");
-    for (int number = 1; plog_shows_deletion(to) && exists(log->disk, to); number++)
-        size = (size_t)snprintf(to, DELETED_PATH_MAX, "%s.%d.deleted", path, number);
-    return size;
-}
 
 enum err plog_set_aside(struct plog *log, const char *path)
 {
-    char to[DELETED_PATH_MAX];
-    size_t size = name_deleted(log, path, to);
+    char to[SEGMENT_PATH_MAX + 16];
+    size_t size = text_join(to, sizeof to, str_of(path), ".deleted");
     enum err err = log->disk->ops->rename(log->disk, path, to);
     if (!err)
         vec_push(&log->garbage, mem_copy_text(to, size));
@@ -61,6 +38,8 @@ enum err plog_drop_from(struct plog *log, size_t number)
 {
     enum err err = OK;
     log->cuts++;
+    if (number < log->segments.count)
+        segment_range_save(log, segment_range_of(log, 0, number));
     while (log->segments.count > number && !err) { /* The last one first: no crash leaves a hole. */
         struct segment *segment = vec_last(&log->segments);
         log->segments.count--;
@@ -263,6 +242,7 @@ void plog_cut_start(struct plog *log, int64_t offset)
     size_t before = log->segments.count;
     if (log->epochs_unsaved && before > 1 && log->segments.items[1]->base <= log->start_offset)
         plog_save_epochs(log); /* The first records of an epoch may be among those that go. */
+    segment_range_save(log, segment_range_of(log, plog_segment_at(log, log->start_offset), before));
     while (log->segments.count > 1 && log->segments.items[1]->base <= log->start_offset) {
         struct segment *segment = log->segments.items[0];
         vec_remove(&log->segments, 0);

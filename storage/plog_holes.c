@@ -1,6 +1,9 @@
 /* plog_holes.c - see plog_holes.h. */
 #include "storage/plog_holes.h"
 
+/* No batch begins with this byte, so a torn write does not pass for such a file. */
+static const uint8_t stump_byte = UINT8_MAX;
+
 static enum err insert_stump(struct plog *log, size_t number, int64_t base)
 {
     struct segment *segment = segment_new(log->disk, log->dir, base);
@@ -13,42 +16,35 @@ static enum err insert_stump(struct plog *log, size_t number, int64_t base)
             (log->segments.count - 1 - number) * sizeof(struct segment *));
     log->segments.items[number] = segment;
     segment->size = 1;
-    return plog_write_safely(log->disk, segment->path, "", 1);
+    return plog_write_safely(log->disk, segment->path, &stump_byte, 1);
 }
 
-bool plog_shows_deletion(const char *garbage)
+bool plog_is_hole(struct plog *log, size_t number)
 {
-    const char *name = strrchr(garbage, '/');
-    return strstr(name, ".log.") || strstr(name, ".timeindex.");
+    struct segment *segment = log->segments.items[number];
+    struct file *file;
+    uint8_t byte = 0;
+    size_t size;
+    if (segment->size != 1 || number + 1 == log->segments.count)
+        return false;
+
+    return segment_file(segment, false, &file) || file->ops->read(file, 0, &byte, 1, &size) ||
+           byte == stump_byte;
 }
 
-/* Recovery would take a file of one byte for a torn write, and drop all segments after it. */
-static bool is_flushed_before(const struct plog_how *how, int64_t base)
-{
-    return how->clean || base <= how->recovery_point;
-}
-
-static bool has_deleted_segment(const struct plog *log)
-{
-    for (size_t i = 0; i < log->garbage.count; i++)
-        if (plog_shows_deletion(log->garbage.items[i]))
-            return true;
-    return false;
-}
-
-/* -1: nothing shows that it began before its first segment. A promoted log lists the offset before that. */
+/* -1: nothing shows that it began before its first segment. */
 static int64_t former_start(const struct plog *log, const struct plog_how *how)
 {
     int64_t base = log->segments.items[0]->base;
-    bool has_checkpoint = how->committed_end > how->start_offset;
-    bool may_be_deleting = !how->clean && has_deleted_segment(log);
-    if (!has_checkpoint || may_be_deleting || !is_flushed_before(how, base) || log->epochs.list.count == 0)
-        return -1;
+    int64_t listed = log->epochs.list.count ? log->epochs.list.items[0].offset : -1;
+    int64_t start = listed > how->start_offset ? listed : how->start_offset;
+    if (log->range.first > start)
+        start = log->range.first;
 
-    int64_t listed = log->epochs.list.items[0].offset;
-    if (how->start_offset >= base || listed >= base - 1)
-        return -1;
-    return listed > how->start_offset ? listed : how->start_offset;
+    /* A promoted log lists the offset before its first segment. */
+    bool has_checkpoint = how->clean && how->committed_end > how->start_offset;
+    bool is_known = log->range.count || (has_checkpoint && listed >= 0 && listed < base - 1);
+    return is_known && start < base ? start : -1;
 }
 
 /* The digest only says where to look, since it may be out of date. A copy keeps no descriptor open. */
@@ -79,7 +75,7 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
     enum err err = OK;
     for (size_t number = log->segments.count - 1; !err && number > 0; number--) {
         int64_t base = log->segments.items[number]->base;
-        bool is_flushed = is_flushed_before(how, base);
+        bool is_flushed = how->clean || base <= how->recovery_point;
         int64_t end =
             is_flushed && base > log->gaps_end && base > how->start_offset ? early_end(log, number - 1) : -1;
         if (end >= 0)
@@ -92,9 +88,38 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
 
 bool plog_give_up_missing_start(struct plog *log)
 {
-    if (log->segments.count < 2 || log->segments.items[0]->size != 1)
+    if (!plog_is_hole(log, 0))
         return false;
 
     plog_cut_start(log, log->segments.items[1]->base);
+    return true;
+}
+
+static void report_missing(const struct plog *log, int64_t after)
+{
+    log_event(
+        log->logger, LOG_ERROR, "storage",
+        "log segments were removed, so the log is treated as corrupt and left unchanged. Put them back, "
+        "unless another replica has them",
+        "dir=%s after_segment=%lld", log->dir, (long long)after);
+}
+
+/* After a clean shutdown the recovery point tells, which an earlier release keeps up to date too. */
+bool plog_lacks_last_segment(const struct plog *log, const struct plog_how *how)
+{
+    int64_t last = log->segments.count ? vec_last(&log->segments)->base : -1;
+    if (how->clean || !log->range.count || last >= log->range.last)
+        return false;
+
+    report_missing(log, last);
+    return true;
+}
+
+bool plog_lacks_segment_after(const struct plog *log, size_t number)
+{
+    if (!log->lacks_segments || number + 1 == log->segments.count)
+        return false;
+
+    report_missing(log, log->segments.items[number]->base);
     return true;
 }

@@ -6,9 +6,10 @@
  * place of what is missing. That is corruption like any other: it is not served, and another replica repairs
  * it.
  *
- * The log began earlier if its checkpoint says so, and the list of epochs, which Kafka keeps more exactly,
- * does not contradict that. The owner has to sync the checkpoint before it removes the files of a deleted
- * segment. A hole is where a flushed segment ends before the next one begins, and Kafka has not left a gap.
+ * The log began earlier if segment_range.h says so, or else the checkpoint of a clean shutdown. The list of
+ * epochs, which Kafka and earlier releases keep too, must not contradict that. A hole is where a flushed
+ * segment ends before the next one begins, and Kafka has not left a gap. Above the recovery point it is not
+ * known which records a hole had, so such a log does not open.
  */
 #ifndef STORAGE_PLOG_HOLES_H
 #define STORAGE_PLOG_HOLES_H
@@ -17,8 +18,12 @@
 
 /* While the log is opened, once it has its segments, its gaps and its list of epochs. */
 NODISCARD enum err plog_mark_holes(struct plog *log, const struct plog_how *how);
-/* Whether this renamed file of a log is one by which the next start sees that a segment was being deleted. */
-bool plog_shows_deletion(const char *garbage);
+bool plog_is_hole(struct plog *log, size_t number); /* Whether that segment is such a file. */
+
+/* These two log what they find. The second is for a segment that does not reach the next one. */
+bool plog_lacks_last_segment(const struct plog *log, const struct plog_how *how);
+bool plog_lacks_segment_after(const struct plog *log, size_t number);
+
 /* For a sole replica, whose first segments an operator may remove to free space. false: none are missing. */
 bool plog_give_up_missing_start(struct plog *log);
 

@@ -46,6 +46,7 @@ static void sort_name(void *context, const char *name)
     const char *ending = base < 0 ? "" : strchr(name, '.');
     listing->has_digests |= strcmp(ending, ".digest") == 0;
     listing->has_gaps_file |= strcmp(name, plog_gaps_name) == 0;
+    segment_range_take(log, name);
     if (strcmp(ending, ".log") == 0)
         vec_push(&listing->bases, base);
     else if (strcmp(ending, ".index") == 0)
@@ -145,9 +146,10 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
             segment->file = NULL;
         }
     }
+    log->lacks_segments = (int64_t)listing.bases.count < log->range.count;
     vec_free(&listing.bases);
     vec_free(&listing.indexed);
-    if (!err && has_lost_all_segments(log, how))
+    if (!err && (has_lost_all_segments(log, how) || plog_lacks_last_segment(log, how)))
         err = ERR_CORRUPT;
     if (!err && log->segments.count == 0) {
         struct segment *segment = segment_new(log->disk, log->dir, how->start_offset);
@@ -250,6 +252,8 @@ static enum err recover_segment(struct plog *log, size_t number, const struct ep
                       (long long)recovery_point);
             return ERR_CORRUPT;
         }
+        if (plog_lacks_segment_after(log, number))
+            return ERR_CORRUPT;
         log_event(log->logger, LOG_WARN, "storage", "truncating an incomplete write at the end of the log",
                   "dir=%s offset=%lld bytes=%lld", log->dir, (long long)next, (long long)(size - end));
         struct file *file;
@@ -315,6 +319,8 @@ static enum err recover(struct plog *log, const struct epochs *listed, int64_t r
 {
     *from = INT64_MAX;
     for (size_t i = 0; i < log->segments.count; i++) {
+        if (*from == INT64_MAX && plog_is_hole(log, i))
+            continue;
         if (i + 1 < log->segments.count && log->segments.items[i + 1]->base <= recovery_point) {
             enum err err = log->segments.items[i + 1]->base == recovery_point ? close_gap(log, i) : OK;
             if (err)
@@ -558,6 +564,7 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     log->logger = how->logger;
     log->dir = mem_copy_text(how->dir, strlen(how->dir));
     log->config = *how->config;
+    log->keeps_range = how->keeps_range;
     log->cut_since_flush = INT64_MAX;
     /* Perhaps: nothing tells whether the last process got to a flush. */
     log->is_new = log->epochs_unsynced = !how->clean;
@@ -568,6 +575,7 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
         plog_close(log);
         return err;
     }
+    segment_range_save(log, segment_range_of(log, 0, log->segments.count));
     log->may_be_truncated = !how->clean && log->end_offset > 0;
     log->saved_end = how->clean ? log->end_offset : -1;
     plog_check(log);

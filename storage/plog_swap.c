@@ -49,6 +49,9 @@ enum err plog_swap(struct plog *log, size_t first, size_t count, struct segment 
         plog_save_epochs(log);
     /* Not only when all is compacted: it may never come to that. */
     plog_keep_snapshots(log, log->segments.items[first + count]->base, log->end_offset);
+    struct segment_range range = segment_range_of(log, 0, log->segments.count);
+    range.count -= (int64_t)count - 1;
+    segment_range_save(log, range);
     enum err err = rename_files(log, next, ".cleaned", ".swap");
     for (size_t i = first; i < first + count; i++) {
         if (err)

@@ -1,7 +1,6 @@
 /* garbage.c - renamed segments and replica directories are removed on background threads; see replicas.h. */
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
-#include "storage/plog_holes.h"
 
 #include <stdio.h>
 
@@ -68,8 +67,7 @@ static void on_posted(struct job *job)
 
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms)
 {
-    int64_t now = env_now(replicas->env);
-    struct garbage garbage = {mem_copy_text(path, strlen(path)), now + span_of(delay_ms), now};
+    struct garbage garbage = {mem_copy_text(path, strlen(path)), env_now(replicas->env) + span_of(delay_ms)};
     if (!loops_on_data_loop(replicas->loops)) {
         vec_push(&replicas->garbage, garbage);
         return;
@@ -92,31 +90,12 @@ static const void *removal_lane(const struct replicas *replicas, const char *pat
     return &replicas->garbage;
 }
 
-/* After a crash, only the checkpoint tells a deleted segment from one that was removed by hand. */
-static bool needs_checkpoint(const struct replicas *replicas, const struct garbage *garbage, int64_t now)
-{
-    return garbage->due_ms <= now && garbage->renamed_ms >= replicas->starts_synced_ms &&
-           plog_shows_deletion(garbage->path);
-}
-
-static bool checkpoint_if_needed(struct replicas *replicas, int64_t now)
-{
-    for (size_t i = 0; i < replicas->garbage.count; i++)
-        if (needs_checkpoint(replicas, &replicas->garbage.items[i], now))
-            return replicas_checkpoint(replicas, true) == OK;
-    return true;
-}
-
 void replicas_remove_garbage(struct replicas *replicas, int64_t now)
 {
     size_t kept = 0;
-    bool has_checkpoint = checkpoint_if_needed(replicas, now);
     for (size_t i = 0; i < replicas->garbage.count; i++) {
         struct garbage *garbage = &replicas->garbage.items[i];
-        /* A full disk gets the space of the records, and the small time index stays as the proof. */
-        bool is_proof = !has_checkpoint && needs_checkpoint(replicas, garbage, now) &&
-                        strstr(strrchr(garbage->path, '/'), ".timeindex.");
-        if (garbage->due_ms > now || is_proof) {
+        if (garbage->due_ms > now) {
             replicas->garbage.items[kept++] = *garbage;
             continue;
         }

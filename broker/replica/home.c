@@ -68,7 +68,8 @@ struct plog *replica_open_new_log(struct disk *disk, const char *path)
 {
     static const struct logger silent;
     struct plog *log;
-    struct plog_how how = {.disk = disk, .logger = &silent, .dir = path, .config = &initial_config};
+    struct plog_how how = {
+        .disk = disk, .logger = &silent, .dir = path, .config = &initial_config, .keeps_range = true};
     return plog_open(&how, &log) ? NULL : log;
 }
 
@@ -84,7 +85,8 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
                            .config = &initial_config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
-                           .clean = clean};
+                           .clean = clean,
+                           .keeps_range = true};
     if (log_dir_offset(dir, CHECKPOINT_START, name, -1) >=
         0) /* Otherwise all records may have been deleted. */
         how.committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0);
@@ -334,7 +336,8 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
                            .dir = path,
                            .config = &partition->log->config,
                            .start_offset = partition->log->start_offset,
-                           .clean = true};
+                           .clean = true,
+                           .keeps_range = true};
     err = dir->disk->ops->rename(dir->disk, ready, path);
     if (!err)
         err = dir->disk->ops->sync_dir(dir->disk, dir->path);

@@ -110,12 +110,14 @@ bool partition_renew(struct partition *partition, const struct meta_partition *b
 /* As with any cut, the checkpoint comes down first. */
 void partition_salvage(struct partition *partition)
 {
-    char name[PARTITION_NAME];
+    char name[PARTITION_NAME], path[SEGMENT_PATH_MAX];
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(path, sizeof path, "%s/%s", partition->dir->path, name);
     map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
     map_remove_str(&partition->dir->offsets[CHECKPOINT_WATERMARK], str_of(name));
     replicas_checkpoint(partition->replicas, true);
-    if (partition->dir->points_unsaved || partition->dir->failed || partition_open_log(partition))
+    if (partition->dir->points_unsaved || partition->dir->failed ||
+        segment_range_remove(partition->dir->disk, path) || partition_open_log(partition))
         return;
     log_event(partition->replicas->logger, LOG_WARN, "replica",
               "recovered a corrupt log up to the corruption; continuing from that offset",

@@ -21,7 +21,7 @@
 
 struct garbage { /* A renamed file or directory that waits for its removal. */
     char *path;
-    int64_t due_ms, renamed_ms;
+    int64_t due_ms;
 };
 
 struct scrubber { /* Reads one log at a time. */
@@ -104,12 +104,11 @@ struct replicas {
     VEC(struct freed_replica) freed; /* See moving.h. */
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
-    int64_t starts_synced_ms; /* The log start offsets of that moment are on the disk. */
-    uint64_t checkpoints;     /* How often recovery points were written here and now. */
-    int64_t complain_ms;      /* Not before is it told again that records cannot be written... */
-    int64_t slow_ms;          /* ...and that a disk does not answer. */
-    struct map gone;          /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
-    struct map missing;       /* "NAME-N" -> the directory that had it before this start; until `settled`. */
+    uint64_t checkpoints; /* How often recovery points were written here and now. */
+    int64_t complain_ms;  /* Not before is it told again that records cannot be written... */
+    int64_t slow_ms;      /* ...and that a disk does not answer. */
+    struct map gone;      /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
+    struct map missing;   /* "NAME-N" -> the directory that had it before this start; until `settled`. */
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;

@@ -191,8 +191,6 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync)
             first = err;
     }
     replicas->checkpoint_due |= first != OK;
-    if (sync && !first)
-        replicas->starts_synced_ms = env_now(replicas->env);
     return first;
 }
 
@@ -237,7 +235,6 @@ struct preparing {  /* Recovery points of a directory. */
     struct replicas *replicas;
     struct log_dir *dir;
     uint64_t checkpoints; /* When it began: later ones may be lower, and count. */
-    int64_t starts_ms;    /* The log start offsets that it syncs are from then, or later. */
     struct buf text;
     enum err err;
 };
@@ -255,8 +252,6 @@ static void prepare_done(struct job *job)
     done->dir->preparing = false;
     if (!done->err && !done->dir->failed && done->checkpoints == replicas->checkpoints)
         done->err = log_dir_adopt_checkpoint(done->dir, CHECKPOINT_RECOVERY);
-    if (!done->err && !done->dir->starts_unsaved && done->starts_ms > replicas->starts_synced_ms)
-        replicas->starts_synced_ms = done->starts_ms;
     replicas_note_failure(replicas, done->dir, done->err);
     buf_free(&done->text);
     mem_free(done);
@@ -275,7 +270,6 @@ static void prepare_recovery_points(struct replicas *replicas)
         preparing->replicas = replicas;
         preparing->dir = dir;
         preparing->checkpoints = replicas->checkpoints;
-        preparing->starts_ms = replicas->checkpoint_ms;
         take_entries(replicas, dir, CHECKPOINT_RECOVERY, &entries);
         checkpoint_text_put(entries.items, entries.count, &preparing->text);
         dir->preparing = true;

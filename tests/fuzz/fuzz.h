@@ -49,6 +49,7 @@ void fuzz_encoding(const uint8_t *data, size_t size);
 void fuzz_json_line(const uint8_t *data, size_t size);
 /* aside.c */
 void fuzz_aside_manifest(const uint8_t *data, size_t size);
+void fuzz_segment_range(const uint8_t *data, size_t size);
 void fuzz_committed_batch(const uint8_t *data, size_t size);
 /* throttle_list.c */
 void fuzz_throttle_list(const uint8_t *data, size_t size);

@@ -73,6 +73,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"json", fuzz_json},   /* Files for Kafka's commands. */
 
     {"aside_manifest", fuzz_aside_manifest},
+    {"segment_range", fuzz_segment_range},
     {"committed_batch", fuzz_committed_batch},
     {"throttle_list", fuzz_throttle_list}, /* What `cairn rebalance` keeps in a topic's throttled replicas. */
 

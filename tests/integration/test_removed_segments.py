@@ -29,12 +29,18 @@ def remove_segment(node, index):
     return {path: (path.read_bytes(), path.unlink())[0] for path in list(segment.parent.glob(segment.stem + ".*"))}
 
 
-def has_all(node):
+def delete_before(cluster, directory, offset):
+    plan = directory / "delete.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": offset}]}))
+    cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+
+
+def has_all(node, first=0):
     try:
         stored = b"".join(path.read_bytes() for path in segments(node))
     except FileNotFoundError:
         return False
-    return all(value.encode() in stored for value in VALUES)
+    return all(value.encode() in stored for value in VALUES[first:])
 
 
 @pytest.mark.parametrize("index, policy, is_killed", [(0, "delete", False), (0, "delete", True), (0, "compact", False), (1, "compact", False)])
@@ -56,6 +62,54 @@ def test_they_are_copied_back_from_another_replica(clusters, index, policy, is_k
 
     wait_for(lambda: all(map(has_all, cluster.nodes.values())), "every replica to have every record")
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES
+
+
+def forget_checkpoints(node):
+    """As if it had crashed before it wrote any."""
+    for path in pathlib.Path(node.disks[0]).glob("*-offset-checkpoint"):
+        path.unlink()
+
+
+@pytest.mark.parametrize("index", [0, 1, -1])
+def test_they_are_copied_back_after_a_crash_amid_deletions(clusters, tmp_path, index):
+    cluster = clusters(**SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1:2:3")
+    first = int(segments(node)[1].stem)
+    delete_before(cluster, tmp_path, first)
+    node.kill()
+    assert list(segments(node)[0].parent.glob("*.log.deleted"))
+
+    forget_checkpoints(node)
+    remove_segment(node, index)
+    start(node)
+    wait_for(lambda: cluster.run("topic", "elect-leaders") and cluster.leader("t") is node, "node 1 to lead")
+    wait_for(lambda: all(has_all(one, first) for one in cluster.nodes.values()), "every replica to have every record")
+    assert cluster.cairn("consume", "t", "--until-end").split() == VALUES[first:]
+
+
+@pytest.mark.parametrize("index, is_put_back", [(1, True), (-1, True), (-1, False)])
+def test_a_sole_replica_does_not_take_them_for_a_power_failure(clusters, index, is_put_back):
+    cluster = clusters(1, **SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    node.kill()
+    forget_checkpoints(node)
+    first_lost = int(segments(node)[index].stem)
+    files = remove_segment(node, index)
+
+    for starts in 1, 2:
+        start(node)
+        assert node.log().count("log segments were removed") >= starts and cluster.run("doctor").returncode == 1
+        assert node.stop() == 0
+
+    for path in files if is_put_back else ():
+        path.write_bytes(files[path])
+    start(node)
+    if not is_put_back:
+        cluster.accept_loss("t")
+    assert cluster.leader("t")
+    assert cluster.cairn("consume", "t", "--until-end").split() == (VALUES if is_put_back else VALUES[:first_lost])
 
 
 def test_the_segments_after_them_stay_if_nothing_is_known_to_be_flushed(clusters):
@@ -106,8 +160,6 @@ def test_a_sole_replica_reports_a_hole_until_its_segments_are_put_back_or_given_
             path.write_bytes(content)
         start(node)
     else:
-        plan = tmp_path / "delete.json"
-        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": first_left}]}))
-        cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+        delete_before(cluster, tmp_path, first_left)
     wait_for(lambda: cluster.run("doctor").returncode == 0, "a healthy cluster")
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES[0 if is_put_back else first_left:]

@@ -168,7 +168,8 @@ static void open_log(struct follower_log *self, bool clean)
                                  .dir = "/data/truncated-0",
                                  .config = &self->config,
                                  .recovery_point = self->checkpoint,
-                                 .clean = clean};
+                                 .clean = clean,
+                                 .keeps_range = true};
     expect(self, plog_open(&how, &self->log), "open");
     if (self->high_watermark > self->log->end_offset)
         self->high_watermark = self->log->end_offset;

@@ -29,7 +29,7 @@ bool export_log_needs(const char *name)
     return is_segment_file(name, "") || is_segment_file(name, ".swap") || is_segment_file(name, ".cleaned") ||
            (segment_name_offset(name) >= 0 && strstr(name, ".digest") && !text_ends_with(name, ".deleted")) ||
            strcmp(name, "leader-epoch-checkpoint") == 0 || strcmp(name, plog_tally_name) == 0 ||
-           strcmp(name, plog_gaps_name) == 0;
+           strcmp(name, plog_gaps_name) == 0 || segment_range_parse(name).count > 0;
 }
 
 /* Closes the files that wait for a sync. A log may have more of them than a process may open. */
