@@ -33,6 +33,23 @@ static const char *meaning_of(const struct admin *admin, const struct clock_off 
            "own clock.";
 }
 
+/* With no other clock to compare with, only the operator can tell a wrong clock from a long downtime. */
+static void describe_jump(const struct admin *admin, struct arena *arena,
+                          struct describe_node_response *response)
+{
+    const struct replicas *replicas = admin->replicas;
+    if (replicas->time.source != TIME_OWN || !replicas_doubt_wall(replicas))
+        return;
+
+    struct str difference = describe_difference(arena, replicas_stamp(replicas) - replicas_wall(replicas));
+    node_health_add_finding(
+        arena, response,
+        arena_printf(arena, "the clock of node %d is %.*s the time that it last knew", admin->runtime->id,
+                     STR_ARG(difference)),
+        STR("Retention ignores the difference for 24 hours, and then deletes by this clock."),
+        STR("set the clock if it is wrong. If the node was down that long, this finding ends by itself"));
+}
+
 void clock_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
@@ -49,4 +66,6 @@ void clock_health_describe(const struct admin *admin, struct arena *arena,
 
         node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
     }
+
+    describe_jump(admin, arena, response);
 }

@@ -140,6 +140,7 @@ def test_the_only_node_waits_a_day_before_it_believes_a_clock_that_is_ahead_at_i
         name = f"short-{node.process.pid}"
         cluster.create(name, retention_bytes=0, segment_ms=1)
         wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
+        assert ("ahead of the time that it last knew" in cluster.run("doctor").stdout) == (days == 30)
         return cluster.cairn("consume", "kept", "--until-end")
 
     assert [kept_after_boot(days) for days in (30, 30, 0, 30, 32)] == ["one\n"] * 4 + [""]
