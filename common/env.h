@@ -259,6 +259,7 @@ struct env {
     const struct env_ops *ops;
     struct disk *disk;
     struct store *store; /* Of tiered storage, in the control loop's env: see store.h. NULL: there is none. */
+    const char *state_dir; /* On the machine's own disk, in the control loop's env. NULL: there is none. */
 };
 
 static inline int64_t env_now(struct env *env)

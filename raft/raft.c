@@ -194,8 +194,9 @@ void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
         return; /* No quorum counts so far: a peer has made it up. */
     if (!pre_vote && raft->durable.epoch == 0 && raft->formation_held)
         return;
-    if (raft_last_offset(raft) < raft->committed_end) {
+    if (raft_lacks_committed(raft)) {
         raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
+        raft_show_log(raft);
         return;
     }
     if (pre_vote) {

@@ -66,6 +66,8 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
         return RAFT_NOT_VOTER;
     if (vote->epoch < raft->durable.epoch)
         return RAFT_FENCED;
+    if (raft_lacks_committed(raft) && may_stand(raft, vote))
+        raft_on_log_shown(raft, vote->id, vote->last_offset);
 
     /* Whoever hears a leader keeps it: a node that comes back from a cut link deposes nobody (R8). */
     bool led = raft->role == RAFT_LEADER || (raft->role == RAFT_FOLLOWER && raft->heard_ms != INT64_MIN &&

@@ -184,6 +184,10 @@ static _Noreturn void become_node(const char *dir, int id, const char *const ove
         _exit(127);
     forget_others(path);
 
+    char state[LOCAL_PATH]; /* The cluster leaves no file outside its directory. */
+    local_full_path(dir, id, "state", state);
+    setenv("XDG_STATE_HOME", state, 1);
+
     const char *words[3 + 2 * OVERRIDES + 1] = {"cairn", "server", path};
     for (int i = 0, count = 3; i < OVERRIDES; i++)
         if (*overrides[i]) {

@@ -97,6 +97,26 @@ static void on_timer(struct timer *timer)
     runtime->env->ops->submit(runtime->env, &job->job);
 }
 
+static void await_committed(struct quorum *quorum, struct batch_mark copy, const char *path)
+{
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+              "the metadata log lacks committed records. This controller votes only for one that has them",
+              "end_offset=%lld committed_offset=%lld known_from=%s", (long long)quorum->log->end_offset,
+              (long long)copy.offset, path);
+    quorum->raft.committed_end = copy.offset + 1;
+}
+
+static void take_default_copy(struct quorum *quorum)
+{
+    const char *path;
+    struct batch_mark copy = committed_copies_default(quorum->committed_batch->copies, &path);
+    if (copy.offset < quorum->log->end_offset || quorum->raft.committed_end || quorum->raft.voters.count == 1)
+        return;
+
+    await_committed(quorum, copy, path);
+    quorum->raft.may_roll_back = true;
+}
+
 /* A follower can also be behind its copy after a power failure. An only voter commits what it has flushed. */
 static enum err take_copy(struct quorum *quorum, struct buf *why)
 {
@@ -116,11 +136,7 @@ static enum err take_copy(struct quorum *quorum, struct buf *why)
         return ERR_CORRUPT;
     }
 
-    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-              "the metadata log lacks committed records. This controller votes only for one that has them",
-              "end_offset=%lld committed_offset=%lld known_from=%s", (long long)quorum->log->end_offset,
-              (long long)copy.offset, path);
-    quorum->raft.committed_end = copy.offset + 1;
+    await_committed(quorum, copy, path);
     if (copy.offset > mark->last.offset)
         mark->last = copy;
     return OK;
@@ -137,7 +153,10 @@ enum err committed_batch_open(struct quorum *quorum, struct buf *why)
                                                         .copies = committed_copies_open(quorum),
                                                         .refused_id = -1,
                                                         .timer.fire = on_timer};
-    return take_copy(quorum, why);
+    enum err err = take_copy(quorum, why);
+    if (!err)
+        take_default_copy(quorum);
+    return err;
 }
 
 void committed_batch_free(struct quorum *quorum)

@@ -5,6 +5,7 @@
 #include "broker/quorum/formation_marker.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
+#include "common/crc32c.h"
 
 #include <stdio.h>
 
@@ -17,16 +18,19 @@ struct copy {
     struct committed_copies *copies; /* NULL: the node has closed, and the last job frees this copy. */
     struct disk *disk;
     char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
-    int64_t offset; /* Of the batch that it named at the start, or that the last job was to write. */
-    bool is_writing, is_syncing;
+    int64_t offset;        /* Of the batch that it named at the start, or that the last job was to write. */
+    const char *state_dir; /* Of the default copy, whose job creates it. */
+    enum err result;       /* Of the job that writes, which alone uses it while it runs. */
+    bool is_writing, is_syncing, has_failed;
     bool has_durable_name; /* Only the jobs that sync use it. */
 };
 
 struct committed_copies {
     struct quorum *quorum;
     VEC(struct copy *) list;
-    struct batch_mark wanted, found;
-    const char *found_path;
+    struct batch_mark wanted, found, found_by_default;
+    const char *found_path, *default_path;
+    bool has_warned;
 };
 
 /* Returns whether the node has closed. */
@@ -54,6 +58,8 @@ static void sync_work(struct job *job)
 
     enum err err = file->ops->sync(file);
     file_unref(file);
+    if (!err && !copy->has_durable_name && copy->state_dir)
+        err = plog_sync_parent(copy->disk, copy->state_dir);
     if (!err && !copy->has_durable_name)
         copy->has_durable_name = plog_sync_parent(copy->disk, copy->path) == OK;
 }
@@ -83,10 +89,15 @@ static void write_work(struct job *job)
 {
     struct copy *copy = container_of(job, struct copy, write_job);
     struct file *file = NULL;
-    if (copy->disk->ops->open(copy->disk, copy->path, FILE_CREATE, &file))
+    struct disk *disk = copy->disk;
+
+    copy->result = disk->ops->open(disk, copy->path, FILE_CREATE, &file);
+    if (copy->result == ERR_MISSING && copy->state_dir && !disk->ops->make_dir(disk, copy->state_dir))
+        copy->result = disk->ops->open(disk, copy->path, FILE_CREATE, &file);
+    if (copy->result)
         return;
 
-    file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
+    copy->result = file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
     file_unref(file);
 }
 
@@ -99,15 +110,32 @@ static void write_done(struct job *job)
     if (free_if_closed(copy))
         return;
 
+    copy->has_failed = copy->result && !err_may_pass(copy->result);
     sync_later(copy);
     write_if_due(copy);
+}
+
+static bool has_other_voters(const struct quorum *quorum)
+{
+    return quorum->raft.voters.count > 1;
+}
+
+/* Only the default copy goes back, once its records are given up. An only voter creates none. */
+static bool is_due(const struct copy *copy)
+{
+    const struct committed_copies *copies = copy->copies;
+    if (!copy->state_dir)
+        return copy->offset < copies->wanted.offset;
+
+    return (has_other_voters(copies->quorum) || copy->offset >= 0) && copy->offset != copies->wanted.offset &&
+           !raft_lacks_committed(&copies->quorum->raft);
 }
 
 static void write_if_due(struct copy *copy)
 {
     const struct committed_copies *copies = copy->copies;
     struct env *env = copies->quorum->runtime->env;
-    if (copy->is_writing || copy->offset >= copies->wanted.offset)
+    if (copy->is_writing || !is_due(copy))
         return;
 
     batch_mark_format(copies->wanted, copies->quorum->log_dirs->metadata_dir->id, copy->line);
@@ -117,14 +145,19 @@ static void write_if_due(struct copy *copy)
     env->ops->submit(env, &copy->write_job);
 }
 
-static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
+static struct copy *new_copy(struct committed_copies *copies, const char *prefix, const char *ending)
 {
     struct copy *copy = mem_alloc(sizeof *copy);
     *copy =
         (struct copy){.timer.fire = on_timer, .copies = copies, .disk = copies->quorum->runtime->env->disk};
     snprintf(copy->path, sizeof copy->path, "%s%s", prefix, ending);
     vec_push(&copies->list, copy);
+    return copy;
+}
 
+static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
+{
+    struct copy *copy = new_copy(copies, prefix, ending);
     struct batch_mark mark = batch_mark_read(copies->quorum, copy->path);
     copy->offset = mark.offset;
     if (mark.offset > copies->found.offset && !has_bug(BUG_OLD_METADATA_VOTES)) {
@@ -133,10 +166,35 @@ static void add_copy(struct committed_copies *copies, const char *prefix, const 
     }
 }
 
+/* A clone on the same machine has another path, and a new cluster at the same path takes the file over. */
+static void add_default_copy(struct committed_copies *copies, const char *state_dir)
+{
+    const struct quorum *quorum = copies->quorum;
+    char name[sizeof "/node--2147483648-ffffffff." COMMITTED_BATCH_FILE];
+    snprintf(name, sizeof name, "/node-%d-%08x." COMMITTED_BATCH_FILE, quorum->runtime->id,
+             crc32c(0, quorum->dir, strlen(quorum->dir)));
+
+    struct copy *copy = new_copy(copies, state_dir, name);
+    copy->state_dir = state_dir;
+    copies->default_path = copy->path;
+    if (!has_bug(BUG_OLD_METADATA_VOTES))
+        copies->found_by_default = batch_mark_read(quorum, copy->path);
+    copy->offset = copies->found_by_default.offset;
+}
+
+/* A service's home may be the volume itself. */
+static bool has_state_dir(const struct quorum *quorum)
+{
+    const char *state_dir = quorum->runtime->env->state_dir, *volume = quorum->log_dirs->metadata_dir->path;
+    size_t size = strlen(volume);
+    return state_dir && !(strncmp(state_dir, volume, size) == 0 && state_dir[size] == '/');
+}
+
 struct committed_copies *committed_copies_open(struct quorum *quorum)
 {
     struct committed_copies *copies = mem_alloc(sizeof *copies);
-    *copies = (struct committed_copies){.quorum = quorum, .wanted.offset = -1, .found.offset = -1};
+    *copies = (struct committed_copies){
+        .quorum = quorum, .wanted.offset = -1, .found.offset = -1, .found_by_default.offset = -1};
     if (!quorum->runtime->roles.controller)
         return copies;
 
@@ -147,6 +205,8 @@ struct committed_copies *committed_copies_open(struct quorum *quorum)
 
     if (formation_marker_path(quorum))
         add_copy(copies, formation_marker_path(quorum), "." COMMITTED_BATCH_FILE);
+    else if (has_state_dir(quorum))
+        add_default_copy(copies, quorum->runtime->env->state_dir);
     return copies;
 }
 
@@ -169,10 +229,35 @@ struct batch_mark committed_copies_latest(const struct committed_copies *copies,
     return copies->found;
 }
 
+struct batch_mark committed_copies_default(const struct committed_copies *copies, const char **path)
+{
+    *path = copies->default_path;
+    return copies->found_by_default;
+}
+
+static void warn_if_unprotected(struct committed_copies *copies)
+{
+    const struct quorum *quorum = copies->quorum;
+    for (size_t i = 0; i < copies->list.count; i++)
+        if (!copies->list.items[i]->has_failed)
+            return;
+    if (copies->has_warned || !has_other_voters(quorum) || !raft_is_voter(&quorum->raft) ||
+        formation_marker_path(quorum))
+        return;
+
+    copies->has_warned = true;
+    log_event(
+        &quorum->runtime->logger, LOG_WARN, "raft",
+        "this controller can write no file outside its metadata volume, so it would not notice a rollback of "
+        "that volume. Set controller.quorum.formation.marker.file to a file on another one",
+        "tried=\"%s\"", copies->default_path ? copies->default_path : "");
+}
+
 void committed_copies_save(struct committed_copies *copies, struct batch_mark mark)
 {
     verify(mark.offset >= copies->wanted.offset);
     copies->wanted = mark;
+    warn_if_unprotected(copies);
 
     for (size_t i = 0; i < copies->list.count; i++)
         write_if_due(copies->list.items[i]);

@@ -9,6 +9,9 @@
  * counts only for the metadata directory that it was written for, so an empty or restored node ignores it.
  * Jobs write them. One that is late or cannot be written claims less, which is still true.
  *
+ * Without a marker, one of several voters has a DEFAULT COPY in the machine's state directory. The
+ * operator may not know of that file, so it yields when all voters are restored (raft/rollback.c).
+ *
  * OWNER: struct committed_batch. THREAD: the control loop.
  */
 #ifndef BROKER_QUORUM_COMMITTED_COPIES_H
@@ -23,6 +26,8 @@ void committed_copies_free(struct committed_copies *copies);
 
 /* The latest batch that a copy named at the start, and that copy's path. The offset is -1 without one. */
 struct batch_mark committed_copies_latest(const struct committed_copies *copies, const char **path);
+/* The same for the default copy, which the former leaves out. */
+struct batch_mark committed_copies_default(const struct committed_copies *copies, const char **path);
 void committed_copies_save(struct committed_copies *copies, struct batch_mark mark);
 
 #endif

@@ -501,7 +501,7 @@ static const char *why_lost(const struct quorum *quorum)
                "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
                "controller and the other controller with the longest metadata log, copy that "
                "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
-    if (quorum->log->end_offset < quorum->raft.committed_end)
+    if (raft_lacks_committed(&quorum->raft))
         return "the metadata quorum has no known leader, and this controller's metadata log is an older "
                "copy. "
                "Start the other controllers, or put the newer volume back. See 'A controller was rolled "

@@ -15,6 +15,7 @@
 #include "broker/server/log4j.h"
 #include "broker/server/private_files.h"
 #include "broker/server/settings.h"
+#include "broker/server/state_dir.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
@@ -448,6 +449,7 @@ int cli_server(int argc, char **argv)
         err = lock_dirs(&config, &why);
     if (!err) {
         shell_init(&process.shell);
+        process.shell.env.state_dir = state_dir_find();
         watch(&process);
         err = keys_open(&process.shell, &config, &process.keys, &why);
     }

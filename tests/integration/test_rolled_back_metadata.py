@@ -76,6 +76,7 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
     rolled.kill()
 
     roll_back(rolled.disks[0])
+    default_copy(rolled).unlink()  # The whole machine has gone back.
     for node in rolled, behind:
         node.start()
     wait_for(rolled.answers, "a quorum without the newer metadata")
@@ -150,25 +151,35 @@ def copy_beside_marker(node):
     return pathlib.Path(node.directory, "marker.committed-batch")
 
 
-def test_a_rolled_back_voter_with_a_marker_forms_no_quorum_with_a_lagging_one(clusters):
+def start_unmarked(*nodes):
+    for node in nodes:
+        node.start()
+
+
+def default_copy(node):
+    return wait_for(lambda: list(pathlib.Path(node.cluster.directory).glob(f"state/cairn/node-{node.id}-*")), "the default copy")[0]
+
+
+@pytest.mark.parametrize("start, copy_of", [(start_marked, copy_beside_marker), (start_unmarked, default_copy)], ids=["marker", "default"])
+def test_a_rolled_back_voter_forms_no_quorum_with_a_lagging_one(clusters, start, copy_of):
     cluster = clusters(start=False, **SETTINGS)
     rolled, current, behind = cluster.nodes.values()
-    start_marked(rolled, current, behind)
+    start(rolled, current, behind)
     cluster.wait_ready()
     copy_running(rolled, rolled.disks[0])
     assert behind.stop() == 0
     cluster.place("t", "2:1")
     cluster.cairn("produce", "t", text="one\n")
-    wait_for_copy(rolled.disks[0], copy_beside_marker(rolled))
+    wait_for_copy(rolled.disks[0], copy_of(rolled))
     current.kill()
     rolled.kill()
 
     roll_back(rolled.disks[0])
-    start_marked(rolled, behind)
+    start(rolled, behind)
     wait_for(lambda: "this controller's metadata log is an older copy" in rolled.log(), "the reason for the wait")
     assert not rolled.answers() and not behind.answers()
 
-    start_marked(current)
+    start(current)
     cluster.wait_ready()
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
 
@@ -192,3 +203,39 @@ def test_a_whole_volume_is_restored_only_after_the_file_beside_the_marker_is_del
     start_marked(node)
     cluster.wait_ready()
     assert "later" not in cluster.cairn("topic", "list")
+
+
+@pytest.mark.parametrize("new_machines", [0, 1, 2])
+def test_all_voters_are_restored_without_touching_their_default_copies(clusters, new_machines):
+    cluster = clusters(**SETTINGS)
+    nodes = list(cluster.nodes.values())
+    for node in nodes:
+        copy_stopped(node, node.disks[0])
+    cluster.start()
+    cluster.create("later", partitions=50)
+    cluster.create("last")
+    for node in nodes:
+        wait_for_copy(node.disks[0], default_copy(node))
+    for node in nodes:
+        node.kill()
+        roll_back(node.disks[0])
+    for node in nodes[:new_machines]:
+        default_copy(node).unlink()
+
+    cluster.start()
+    assert "later" not in cluster.cairn("topic", "list") and "lacks committed records" in nodes[-1].log()
+
+    # The copies have gone back too, so a majority is enough for the next start.
+    cluster.create("restored")
+    for node in nodes:
+        wait_for_copy(node.disks[0], default_copy(node))
+    for node in nodes:
+        node.kill()
+    start_unmarked(*nodes[1:])
+    wait_for(nodes[-1].answers, "a quorum of two")
+
+
+def test_a_voter_without_a_place_for_the_default_copy_says_so(clusters):
+    cluster = clusters(environment={"XDG_STATE_HOME": "/dev/null"}, **SETTINGS)
+    cluster.create("t")
+    wait_for(lambda: "would not notice a rollback" in cluster.nodes[1].log(), "the warning")

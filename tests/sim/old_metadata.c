@@ -58,12 +58,23 @@ static bool commit_more(struct world *world, const struct voter_roles *roles, in
     return has_more && quorum && quorum->raft.durable.epoch == epoch;
 }
 
+/* A node with one volume and no marker file has no other. */
+static void keep_only_default_copy(struct sim_disk *disk)
+{
+    static const char *const paths[] = {"/data/committed-batch", "/more/committed-batch"};
+    for (size_t i = 0; i < countof(paths); i++)
+        if (sim_disk_find(disk, paths[i]))
+            sim_disk_replace(disk, paths[i], NULL);
+}
+
 static void roll_back(struct world *world, const struct voter_roles *roles, struct inode *copy)
 {
     mistakes_take_down(roles->current, false);
     mistakes_take_down(roles->rolled_back, false);
     world_say(world, "--- /meta of %s is rolled back", roles->rolled_back->host);
     sim_disk_replace(&roles->rolled_back->disk, "/meta", copy);
+    if (world_draw(world, 2))
+        keep_only_default_copy(&roles->rolled_back->disk);
 
     mistakes_start(roles->rolled_back);
     mistakes_start(roles->lagging);

@@ -315,8 +315,9 @@ void process_start(struct process *process, struct machine *machine, const struc
     verify(machine->powered && !machine->process);
     machine->disk.disk.may_wait = machine->flaw.disk.may_wait = machine->world->plan.cold_percent > 0;
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
-    process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
-                                store_of(machine)};
+    process->env =
+        (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
+                     store_of(machine), plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL};
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;
     process->world = world;
