@@ -122,8 +122,11 @@ static void forget_wanted_dirs(struct world *world)
 {
     for (int id = 1; id <= world->plan.nodes; id++) {
         struct node *node = broker_node(&world->machines[id]);
-        if (node)
-            map_free(&node->replicas.wanted_dirs);
+        if (!node || !node->replicas.wanted_dirs.count)
+            continue;
+
+        excuses_note(EXCUSE_WANTED_DIR);
+        map_free(&node->replicas.wanted_dirs);
     }
 }
 

@@ -124,8 +124,10 @@ void clone_ending(struct world *world, get_well_function *get_well)
     struct machine *original = mistakes_any_broker(world);
 
     /* A clone of the only voter is a quorum by itself, which no node of the cluster ever contacts. */
-    if (world->machine_count == MACHINES_MAX || (world->plan.controllers == 1 && original->number == 1))
+    if (world->machine_count == MACHINES_MAX || (world->plan.controllers == 1 && original->number == 1)) {
+        excuses_note(EXCUSE_ONLY_VOTER);
         return;
+    }
 
     get_well(world);
     struct machine *machine = &world->machines[world->machine_count + 1];

@@ -202,7 +202,10 @@ static void ask_for_topic(struct mover *mover)
 static bool has_current_metadata(const struct world *world, int32_t id)
 {
     const struct node *node = broker_node(&world->machines[id]);
-    return node && node->view.image->next_offset >= brokers_image(world)->next_offset;
+    bool is_current = node && node->view.image->next_offset >= brokers_image(world)->next_offset;
+    if (!is_current)
+        excuses_note(EXCUSE_STALE_COORDINATOR);
+    return is_current;
 }
 
 static void on_next(struct timer *timer)

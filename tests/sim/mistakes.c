@@ -27,10 +27,10 @@ static bool knows_several_nodes(const struct world *world)
 static void on_wrong_clock(struct timer *timer)
 {
     struct world *world = container_of(timer, struct truth, wrong_clock)->world;
-    if (world->plan.nodes == 1)
-        return;
     if (!knows_several_nodes(world)) {
-        timer_set(&world->events, timer, world->now_us + SETTLED_US);
+        excuses_note(EXCUSE_ONLY_CLOCK);
+        if (world->plan.nodes > 1)
+            timer_set(&world->events, timer, world->now_us + SETTLED_US);
         return;
     }
 
@@ -110,8 +110,10 @@ void mistakes_settings(const struct machine *machine, struct buf *out)
         buf_printf(out, "metadata.log.dir=/meta\n");
 
     /* A later timestamp would roll the internal topics' segments, and the cleaner would run in any plan. */
-    if (plan_has(&machine->world->plan, WITH_WRONG_CLOCK) && !machine->world->plan.compact)
+    if (plan_has(&machine->world->plan, WITH_WRONG_CLOCK) && !machine->world->plan.compact) {
+        excuses_note(EXCUSE_TIMED_ROLL);
         buf_printf(out, "log.roll.ms=%lld\n", (long long)(2 * MONTH_MS));
+    }
     if (machine->world->truth->files)
         files_settings(machine, out);
 }

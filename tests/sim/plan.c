@@ -4,6 +4,7 @@
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/settings.h"
 #include "protocol/record_batch.h"
+#include "tests/sim/excuses.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -175,6 +176,8 @@ static void draw_files(struct plan *plan, struct prng of)
     if (plan->min_isr != 2 || prng_below(&of, 8))
         return;
     plan->uneven = !plan_has(plan, WITH_BALANCER); /* That gives nothing to a broker whose file differs. */
+    if (!plan->uneven)
+        excuses_note(EXCUSE_UNEVEN_FILES);
     plan->min_isr = 1;
 }
 

@@ -231,9 +231,11 @@ static void check_cut(const struct look *look, const struct sighting *was, const
     struct place place = look->history->place;
     const struct meta_partition *decided = decisions_partition(look->world, place);
     int64_t start = truth_start(look->world, place), first = is->end > was->start ? is->end : was->start;
-    if (deletions_start(look->world, place) >
-        start) /* The leader that has deleted them may have died since. */
+    /* The leader that has deleted them may have died since. */
+    if (deletions_start(look->world, place) > start) {
+        excuses_note(EXCUSE_DELETED_START);
         start = deletions_start(look->world, place);
+    }
     first = first > start ? first : start;
 
     /* A leader knows no epochs in a gap that begins its log, so a replica that cannot be elected drops its

@@ -293,7 +293,8 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
         do_mischief(world);
     check_told(world);
     late_end(world);
-    *result = (struct result){world->hash, world->now_us, world->machines[1].flaw.seen, "", world->exercised};
+    *result = (struct result){world->hash, world->now_us,    world->machines[1].flaw.seen,
+                              "",          world->exercised, excuses_take()};
     for (int i = 1; i <= world->machine_count; i++) {
         process_kill(&world->machines[i]);
         sim_disk_free(&world->machines[i].disk);

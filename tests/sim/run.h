@@ -10,6 +10,7 @@ struct result {
     int64_t operations;          /* Of the disk in a scenario. */
     char broken[INVARIANT_TEXT]; /* Empty: none, though a signal may have ended it. */
     uint32_t exercised;          /* See world_exercise(). */
+    uint32_t excused;            /* See excuses.h. */
 };
 
 void run_trial(const struct trial *trial, bool trace, struct result *result);

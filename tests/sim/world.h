@@ -34,6 +34,7 @@
 #include "common/timers.h"
 #include "common/vec.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/scenario.h"
 

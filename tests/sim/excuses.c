@@ -1,0 +1,41 @@
+/* excuses.c - see excuses.h. */
+#include "tests/sim/excuses.h"
+
+#include <stdio.h>
+
+static const char *const texts[EXCUSES] = {
+    [EXCUSE_ONLY_VOTER] = "X1: no clone, as it would be of the only voter, or no machine is free",
+    [EXCUSE_ONLY_CLOCK] = "D1: no wrong clock while the cluster has one node",
+    [EXCUSE_TIMED_ROLL] = "I5: a wrong clock rolls no segment in a plan without compaction",
+    [EXCUSE_UNEVEN_FILES] = "B1: no differing min.insync.replicas beside the balancer",
+    [EXCUSE_STALE_COORDINATOR] = "L4: a read waited for the broker's metadata",
+    [EXCUSE_WANTED_DIR] = "B4: a broker forgot the log directories that a client had asked for",
+    [EXCUSE_DELETED_START] = "P9: the log start offset was that of a leader that had died",
+};
+
+static uint32_t noted_bits;
+
+void excuses_note(enum excuse excuse)
+{
+    noted_bits |= 1U << excuse;
+}
+
+uint32_t excuses_take(void)
+{
+    uint32_t bits = noted_bits;
+    noted_bits = 0;
+    return bits;
+}
+
+void excuse_counts_add(struct excuse_counts *counts, uint32_t noted)
+{
+    for (int i = 0; i < EXCUSES; i++)
+        counts->seeds[i] += (noted >> i & 1U) != 0;
+}
+
+void excuse_counts_print(const struct excuse_counts *counts)
+{
+    printf("Seeds that left something out\n");
+    for (int i = 0; i < EXCUSES; i++)
+        printf("%6d  %s\n", counts->seeds[i], texts[i]);
+}
