@@ -306,7 +306,8 @@ def test_a_lost_line_deletes_nothing_until_it_is_gone_from_all_files(clusters, l
 
 @ONE_CONTROLLER
 def test_a_line_stays_in_force_when_the_last_broker_that_has_it_is_removed(clusters):
-    cluster = clusters(nodes=2, start=False, min_insync_replicas=1, **CLEANING)
+    # The controller drops a former broker's configs within a session.
+    cluster = clusters(nodes=2, start=False, min_insync_replicas=1, **{**CLEANING, "broker_session_timeout_ms": 9000})
     leaving, staying = cluster.nodes.values()
     staying.start()
     leaving.start(log_retention_ms=-1)
