@@ -86,6 +86,7 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
     for node in rolled, behind:
         node.kill()
     put_back(rolled.disks[0])
+    default_copy(rolled).unlink()
     for node in rolled, witness:
         node.start()
     wait_for(lambda: rolled.answers() and witness.answers(), "a quorum with the newer metadata")
