@@ -70,7 +70,11 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
     bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
-    return is_disputed && agreed_ms + CLOCK_TOLERANCE_MS >= reached_ms ? agreed_ms : stamp_ms;
+    if (!is_disputed || agreed_ms + CLOCK_TOLERANCE_MS < reached_ms)
+        return stamp_ms;
+
+    /* An only voter that has restarted alone goes on from a recorded time, which is late. */
+    return agreed_ms > reached_ms ? agreed_ms : reached_ms;
 }
 
 int64_t cluster_time_error_ms(const struct cluster_time *time, struct clock_reading own)
