@@ -27,11 +27,16 @@ static void describe_lost(const struct report *report, const struct aside *aside
             : arena_printf(arena, "broker %d has set aside offsets %.*s of %s-%d in %s", report->broker,
                            STR_ARG(offsets), manifest->topic, manifest->partition, aside->path);
 
+    const char *meaning =
+        manifest->end_offset < 0
+            ? "This log is corrupt, so it cannot be compared with the one that was elected. The partition "
+              "may have all of its records: compare them before you produce any again."
+            : "The partition has continued without these records, as after an unclean election. Producers "
+              "may have had them acknowledged, and consumers cannot read them.";
+
     node_health_add_finding(
         arena, report->response, text,
-        STR("The partition has continued without these records, as after an unclean election. Producers may "
-            "have had them acknowledged, and consumers cannot read them. They are deleted once the topic's "
-            "retention.ms has passed."),
+        arena_printf(arena, "%s They are deleted once the topic's retention.ms has passed.", meaning),
         arena_printf(arena,
                      "On broker %d, `cairn set-aside list %s` names the files, and `cairn kafka-dump-log "
                      "--print-data-log --files FILES` prints the records. Produce again what is needed, then "
