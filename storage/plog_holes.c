@@ -1,6 +1,10 @@
 /* plog_holes.c - see plog_holes.h. */
 #include "storage/plog_holes.h"
 
+#include <stdio.h>
+
+#define GIVEN_UP ".removed"
+
 /* No batch begins with this byte, so a torn write does not pass for such a file. */
 static const uint8_t stump_byte = UINT8_MAX;
 
@@ -91,8 +95,48 @@ bool plog_give_up_missing_start(struct plog *log)
     if (!plog_is_hole(log, 0))
         return false;
 
-    plog_cut_start(log, log->segments.items[1]->base);
+    char path[SEGMENT_PATH_MAX];
+    const struct segment *stump = log->segments.items[0];
+    int64_t end = log->segments.items[1]->base;
+    snprintf(path, sizeof path, "%s/%020lld.%020lld" GIVEN_UP, log->dir, (long long)log->start_offset,
+             (long long)end);
+    if (log->disk->ops->rename(log->disk, stump->path, path))
+        return false;
+
+    plog_cut_start(log, end);
     return true;
+}
+
+struct given_up {
+    int64_t start, end;
+};
+
+static void find_given_up(void *context, const char *name)
+{
+    struct given_up *range = context;
+    int64_t start = segment_name_offset(name);
+    if (start >= 0 && start < range->start && text_ends_with(name, GIVEN_UP) &&
+        segment_name_offset(strchr(name, '.') + 1) == range->end)
+        range->start = start;
+}
+
+/* A log start offset that has moved on since proves that the earlier records had expired, or were to go. */
+enum err plog_take_back_start(struct plog *log, int64_t *start)
+{
+    int64_t base = log->segments.items[0]->base;
+    while (log->segments.count > 1 && log->segments.items[1]->base <= *start) {
+        struct given_up range = {*start, *start};
+        enum err err = log->disk->ops->list(log->disk, log->dir, find_given_up, &range);
+        if (err || range.start == range.end)
+            return err;
+
+        log->lacks_segments = true; /* Perhaps not all of them are back. */
+        *start = range.start > base ? range.start : base;
+        log_event(log->logger, LOG_WARN, "storage",
+                  "segments that had been removed are back, and are served again",
+                  "dir=%s offset=%lld end=%lld", log->dir, (long long)*start, (long long)range.end);
+    }
+    return OK;
 }
 
 static void report_missing(const struct plog *log, int64_t after)

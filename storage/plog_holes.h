@@ -26,5 +26,8 @@ bool plog_lacks_segment_after(const struct plog *log, size_t number);
 
 /* For a sole replica, whose first segments an operator may remove to free space. false: none are missing. */
 bool plog_give_up_missing_start(struct plog *log);
+/* That leaves a file `START.END.removed`. If those segments are back, this lowers the checkpoint's `start`.
+ */
+NODISCARD enum err plog_take_back_start(struct plog *log, int64_t *start);
 
 #endif

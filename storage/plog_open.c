@@ -524,15 +524,17 @@ static enum err find_producers(struct plog *log, int64_t bare, int64_t index_fro
     return err;
 }
 
-static enum err load(struct plog *log, const struct plog_how *how)
+static enum err load(struct plog *log, struct plog_how *how)
 {
-    /* What lies in front of the start is needed no more: of a log that began anew there may be old remains.
-     */
-    int64_t recovery_point = how->recovery_point > how->start_offset ? how->recovery_point : 0;
     int64_t index_from = INT64_MAX, bare = INT64_MAX;
     enum err err = how->clean || has_bug(BUG_FAILURE_FORGOTTEN) ? OK : plog_doubt_read(log);
     if (!err)
         err = add_segments(log, how, &bare);
+    if (!err)
+        err = plog_take_back_start(log, &how->start_offset);
+    /* What lies in front of the start is needed no more: of a log that began anew there may be old remains.
+     */
+    int64_t recovery_point = how->recovery_point > how->start_offset ? how->recovery_point : 0;
     log->start_offset = how->start_offset;
     if (!err)
         err = find_records(log, how, recovery_point, &index_from);
@@ -568,7 +570,8 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     log->cut_since_flush = INT64_MAX;
     /* Perhaps: nothing tells whether the last process got to a flush. */
     log->is_new = log->epochs_unsynced = !how->clean;
-    err = load(log, how);
+    struct plog_how found = *how;
+    err = load(log, &found);
     if (!err)
         err = plog_close_final_gap(log);
     if (err) {

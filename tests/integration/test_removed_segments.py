@@ -125,6 +125,28 @@ def test_the_segments_after_them_stay_if_nothing_is_known_to_be_flushed(clusters
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[first_left:]
 
 
+@pytest.mark.parametrize("deleted_later", [0, 10])
+def test_a_sole_replica_serves_its_first_segments_again_when_they_are_put_back(clusters, tmp_path, deleted_later):
+    cluster = clusters(1, **SETTINGS)
+    node, files = cluster.nodes[1], {}
+    fill(cluster, "1")
+    delete_before(cluster, tmp_path, 1)
+    for _ in range(2):
+        assert node.stop() == 0
+        files.update(remove_segment(node, 0))
+        start(node)
+        assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[int(segments(node)[0].stem):]
+    delete_before(cluster, tmp_path, deleted_later)
+
+    assert node.stop() == 0
+    for path, content in files.items():
+        path.write_bytes(content)
+    for _ in range(2):
+        start(node)
+        assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[deleted_later or 1:]
+        node.kill()
+
+
 def test_a_lost_checkpoint_does_not_make_deleted_segments_count_as_removed(clusters):
     cluster = clusters(1, log_retention_check_interval_ms=100, **SETTINGS)
     node = cluster.nodes[1]
