@@ -16,6 +16,20 @@ static bool continues_list(const struct tier_state *state, const struct tier_upl
     return tier_segment_count(state) > 0 && state->head.end == upload->base;
 }
 
+/* `last_epoch` is that of the batch before. A promoted log forgets the source's producers: plog_promotion.c.
+ */
+static void note_producer(const struct tier_upload *upload, const struct record_batch *batch,
+                          int32_t *last_epoch, struct producers *producers)
+{
+    struct ended_txn ended;
+    if (upload->promoted_epoch && batch->leader_epoch >= upload->promoted_epoch &&
+        *last_epoch < upload->promoted_epoch)
+        producers_expire(producers, INT64_MAX, INT64_MAX);
+
+    *last_epoch = batch->leader_epoch;
+    producers_note(producers, batch, 0, &ended);
+}
+
 /* ---- the producers at its start ---- */
 
 /* A log's first segment has no snapshot, and one that cannot be read only costs duplicate detection. */
@@ -24,7 +38,7 @@ static enum err replay_segment(struct tier_upload *upload, struct producers *pro
     struct buf bytes = {0};
     struct batch_scan scan;
     struct record_batch batch;
-    struct ended_txn ended;
+    int32_t last_epoch = epochs_at(&upload->epochs, upload->slice.base - 1);
     if (!plog_read_file(upload->disk, upload->snapshot_path, &bytes) &&
         producers_load(producers, bytes.data, bytes.size))
         producers_clear(producers);
@@ -32,7 +46,7 @@ static enum err replay_segment(struct tier_upload *upload, struct producers *pro
     enum err err;
     scan_init(&scan, upload->slice.file, 0, upload->slice.pos, false);
     while (!(err = scan_next(&scan, &batch)))
-        producers_note(producers, &batch, 0, &ended);
+        note_producer(upload, &batch, &last_epoch, producers);
     scan_free(&scan);
     upload->local_fault = err == ERR_IO || err_may_pass(err);
     return upload->local_fault ? err : OK; /* Those batches are deleted, so damage there does not matter. */
@@ -77,7 +91,6 @@ static void add_batch(struct survey *survey, const struct record_batch *batch)
     struct tier_upload *upload = survey->upload;
     struct tier_index *index = upload->index;
     struct remote_segment *segment = survey->segment;
-    struct ended_txn ended;
     upload->has_gaps |= upload->must_be_dense && batch->count < batch_next_offset(batch) - segment->end;
     if (!index->chunks.count || (int64_t)vec_last(&index->chunks).size + batch->size > upload->chunk_bytes)
         vec_push(&index->chunks, ((struct remote_chunk){.max_timestamp = -1, .pos = (int32_t)segment->size}));
@@ -90,11 +103,7 @@ static void add_batch(struct survey *survey, const struct record_batch *batch)
     if (batch->max_timestamp > segment->max_timestamp)
         segment->max_timestamp = batch->max_timestamp;
     segment->size += batch->size;
-    if (upload->promoted_epoch && batch->leader_epoch >= upload->promoted_epoch &&
-        segment->last_epoch < upload->promoted_epoch)
-        producers_expire(&survey->producers, INT64_MAX, INT64_MAX);
-    segment->last_epoch = batch->leader_epoch;
-    producers_note(&survey->producers, batch, 0, &ended);
+    note_producer(upload, batch, &segment->last_epoch, &survey->producers);
 }
 
 static bool is_in_place(const struct survey *survey, const struct record_batch *batch)
