@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #define MAPPING_CONFIG "ssl.principal.mapping.rules"
+#define PROTOCOL_MAP "listener.security.protocol.map"
 
 struct login_config {
     const char *name, *fallback;
@@ -81,6 +82,47 @@ static void put_client_auth(struct login_items *items, bool inherits)
     buf_printf(&items->text, "=%s", value ? value : "");
 }
 
+static bool has_security_configs(const struct config *config)
+{
+    struct str name;
+    const char *value;
+    for (size_t at = 0; map_next_key(&config->values, &at, &name, &value);) {
+        char text[OPTION_NAME_MAX];
+        snprintf(text, sizeof text, "%.*s", STR_ARG(name));
+        if (strstr(text, "ssl.") || strstr(text, "sasl."))
+            return true;
+    }
+    return false;
+}
+
+static bool needs_entry(const struct config *config, const struct listener *listener)
+{
+    struct listener unmapped;
+    char text[sizeof listener->name + sizeof "://:0"];
+    const char *at = text;
+    snprintf(text, sizeof text, "%s://:0", listener->name);
+
+    return listener->security != SECURITY_PLAINTEXT && listeners_next(config, "", &at, &unmapped) &&
+           unmapped.security != listener->security;
+}
+
+/*
+ * Without its entry in the map, a listener has the protocol that it is named after, and a controller's has
+ * PLAINTEXT. A file that has lost only that line still has other configs of TLS or SASL.
+ */
+static void put_protocol(struct login_items *items, const struct listener *listener)
+{
+    const char *value = "";
+    if (!has_security_configs(items->config))
+        return;
+
+    if (listener_is_listed(config_given(items->config, PROTOCOL_MAP), listener->name))
+        value = needs_entry(items->config, listener) ? "#secured" : "default";
+
+    begin_item(items);
+    buf_printf(&items->text, "/" PROTOCOL_MAP "=%s", value);
+}
+
 /* A SASL_SSL listener does not inherit the general ssl.client.auth (KIP-684). */
 static void put_listener(struct login_items *items, const struct listener *listener)
 {
@@ -88,6 +130,7 @@ static void put_listener(struct login_items *items, const struct listener *liste
     items->listener = listener->name;
     items->mark = "";
 
+    put_protocol(items, listener);
     if (listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL)
         put_client_auth(items, !has_sasl);
     if (listener->security == SECURITY_SSL)

@@ -81,7 +81,7 @@ static const char *describe_rejection(int16_t error)
         return "the controller rejected the broker registration: a TLS listener has no ssl.client.auth, "
                "or a listener lacks another login config that it has elsewhere in the cluster, or had here. "
                "Add the line, or state its default if that is intended, and restart "
-               "(docs/operate/cluster-rules.md)";
+               "(docs/operate/cluster-rules.md). Check listener.security.protocol.map too";
     return "the controller rejected the broker registration";
 }
 

@@ -200,6 +200,26 @@ def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_pat
     wait_for_finding(cluster, "listener SSL requires a client certificate on node 2, and not on node 1")
 
 
+@pytest.mark.parametrize("secured", ["CONTROLLER", "SSL"])
+def test_a_node_that_loses_its_protocol_map_opens_no_listener_without_a_login(clusters, tmp_path, secured):
+    cluster = clusters(1, start=False, sasl_mechanism_controller_protocol="PLAIN", sasl_enabled_mechanisms="PLAIN",
+                       sasl_jaas_config=PLAIN + 'username="node" password="node" user_node="node";', **PATIENT)
+    node, certificates = cluster.nodes[1], Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.keystore.location": certificates["server.pem"], "listeners": listeners(node)})
+    unsecured = "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"
+    node.start(listener_security_protocol_map=unsecured.replace(secured + ":", secured + ":SASL_"))
+    cluster.wait_ready()
+    assert node.stop() == 0
+
+    node.start()
+    wait_for(lambda: "listener.security.protocol.map" in node.log(), "the refusal")
+    assert node.process.wait(GUARD_S) != 0 if secured == "CONTROLLER" else not node.answers()
+
+    node.kill()
+    node.start(listener_security_protocol_map=unsecured)
+    cluster.wait_ready()
+
+
 def test_a_controller_that_loses_ssl_client_auth_does_not_start(clusters, tmp_path):
     cluster = clusters(start=False, listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SSL", **PATIENT)
     certificates = Certificates(tmp_path, cluster)
