@@ -92,7 +92,8 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
 
 bool plog_give_up_missing_start(struct plog *log)
 {
-    if (!plog_is_hole(log, 0))
+    /* A digest remains if only the `.log` was removed, as by a program that clears log files away. */
+    if (!plog_is_hole(log, 0) || segment_digested_end(log->segments.items[0]) >= 0)
         return false;
 
     char path[SEGMENT_PATH_MAX];
@@ -148,12 +149,24 @@ static void report_missing(const struct plog *log, int64_t after)
         "dir=%s after_segment=%lld", log->dir, (long long)after);
 }
 
+/* A crash can cut a log short, and one that it interrupts while deleting leaves the renamed files. */
+static bool has_lost_all_segments(const struct plog *log, const struct plog_how *how)
+{
+    if (log->segments.count > 0 || log->garbage.count > 0 || how->committed_end <= how->start_offset)
+        return false;
+
+    log_event(log->logger, LOG_ERROR, "storage",
+              "all segment files of a log with committed records are missing, so it is treated as corrupt",
+              "dir=%s committed_end=%lld", log->dir, (long long)how->committed_end);
+    return true;
+}
+
 /* After a clean shutdown the recovery point tells, which an earlier release keeps up to date too. */
 bool plog_lacks_last_segment(const struct plog *log, const struct plog_how *how)
 {
     int64_t last = log->segments.count ? vec_last(&log->segments)->base : -1;
     if (how->clean || !log->range.count || last >= log->range.last)
-        return false;
+        return has_lost_all_segments(log, how);
 
     report_missing(log, last);
     return true;

@@ -102,18 +102,6 @@ static enum err add_missing(struct plog *log, const struct plog_how *how, int64_
     return err;
 }
 
-/* A crash can cut a log short, and one that it interrupts while deleting leaves the renamed files. */
-static bool has_lost_all_segments(const struct plog *log, const struct plog_how *how)
-{
-    if (log->segments.count > 0 || log->garbage.count > 0 || how->committed_end <= how->start_offset)
-        return false;
-
-    log_event(log->logger, LOG_ERROR, "storage",
-              "all segment files of a log with committed records are missing, so it is treated as corrupt",
-              "dir=%s committed_end=%lld", log->dir, (long long)how->committed_end);
-    return true;
-}
-
 /* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
 static enum err add_segments(struct plog *log, const struct plog_how *how, int64_t *bare)
 {
@@ -149,7 +137,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
     log->lacks_segments = (int64_t)listing.bases.count < log->range.count;
     vec_free(&listing.bases);
     vec_free(&listing.indexed);
-    if (!err && (has_lost_all_segments(log, how) || plog_lacks_last_segment(log, how)))
+    if (!err && plog_lacks_last_segment(log, how))
         err = ERR_CORRUPT;
     if (!err && log->segments.count == 0) {
         struct segment *segment = segment_new(log->disk, log->dir, how->start_offset);

@@ -47,7 +47,8 @@ static void describe_jump(const struct admin *admin, struct arena *arena,
         arena_printf(arena, "the clock of node %d is %.*s the time that it last knew", admin->runtime->id,
                      STR_ARG(difference)),
         STR("Retention ignores the difference for 24 hours, and then deletes by this clock."),
-        STR("set the clock if it is wrong. If the node was down that long, this finding ends by itself"));
+        STR("set the clock if it is wrong. If it is right, as after a long downtime, this finding ends by "
+            "itself"));
 }
 
 void clock_health_describe(const struct admin *admin, struct arena *arena,

@@ -7,6 +7,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/backups.h"
 #include "broker/replica/aside.h"
 #include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
@@ -331,9 +332,12 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     return finding.err;
 }
 
+/* A backup would delete its copy too, and a mirror would pass for complete. */
 static void give_up_missing_start(struct partition *partition)
 {
-    if (!plog_give_up_missing_start(partition->log))
+    bool has_other_copy = partition->mirror.phase != PHASE_LOCAL ||
+                          image_is_backed_up(partition->replicas->settings->image, str_of(partition->topic));
+    if (has_other_copy || !plog_give_up_missing_start(partition->log))
         return;
 
     partition_touch(partition);

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from backup_tools import backup_settings, wait_for_backup
 from cluster import PATIENT, wait_for
 from test_blank_replicas import start
 
@@ -145,6 +146,25 @@ def test_a_sole_replica_serves_its_first_segments_again_when_they_are_put_back(c
         start(node)
         assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[deleted_later or 1:]
         node.kill()
+
+
+@pytest.mark.parametrize("has_backup", [False, True], ids=["only_the_log", "backup"])
+def test_a_sole_replica_reports_a_first_segment_that_was_not_meant_to_go(clusters, tmp_path, has_backup):
+    cluster = clusters(1, **{**(backup_settings(tmp_path) if has_backup else {}), **SETTINGS})
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    if has_backup:
+        wait_for_backup(cluster)
+    node.kill()
+    forget_checkpoints(node)
+    if has_backup:
+        remove_segment(node, 0)
+    else:
+        segments(node)[0].unlink()
+
+    start(node)
+    wait_for(lambda: "corrupt" in cluster.run("doctor").stdout, "doctor to report it")
+    assert cluster.ask("topic", "offsets", "t")[0]["earliest"] == 0
 
 
 def test_a_lost_checkpoint_does_not_make_deleted_segments_count_as_removed(clusters):
