@@ -228,8 +228,11 @@ void shell_turn(struct shell *shell, int64_t until_ms)
     bool is_due = until_ms <= begin_ns / 1000000;
     shell_end_iteration(shell, begin_ns);
     if (!is_due && (!shell->alarm_ms || until_ms < shell->alarm_ms)) {
-        struct itimerspec at = {.it_value = {until_ms / 1000, until_ms % 1000 * 1000000}};
-        verify(timerfd_settime(event_get_fd(&shell->alarm), TFD_TIMER_ABSTIME, &at, NULL) == 0);
+        /* It is relative, since libfaketime shifts an absolute one as if it were of the wall clock. */
+        int64_t whole_ms = until_ms - begin_ns / 1000000 - 1;
+        int64_t ns = whole_ms % 1000 * 1000000 + 1000000 - begin_ns % 1000000;
+        struct itimerspec in = {.it_value = {whole_ms / 1000 + ns / 1000000000, ns % 1000000000}};
+        verify(timerfd_settime(event_get_fd(&shell->alarm), 0, &in, NULL) == 0);
         shell->alarm_ms = until_ms;
     }
     event_base_loop(shell->base, is_due ? EVLOOP_ONCE | EVLOOP_NONBLOCK : EVLOOP_ONCE);
