@@ -41,6 +41,7 @@ void backup_add_kept_keys(const struct world *world, struct map *keys);
 /* Waits until the backup has all that is committed, and restores it. */
 void backup_catch_up(struct world *world, void (*get_well)(struct world *world));
 void backup_ending(struct world *world, void (*get_well)(struct world *world));
+int64_t backup_end_sum(const struct world *world); /* It grows while uploads make progress. */
 
 /* ---- among the files of the backup ---- */
 

@@ -62,7 +62,7 @@ static bool has_caught_up(const struct world *world, int64_t wanted_ms, struct b
     return backup_has_deleted_replaced(world, why);
 }
 
-static int64_t sum_of_backup_ends(const struct world *world)
+int64_t backup_end_sum(const struct world *world)
 {
     const struct image *image = brokers_image(world);
     const struct topic *topic;
@@ -88,7 +88,7 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     world_say(world, "--- the backup has to catch up");
     for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
         /* Some plans upload 1,000 bytes at a time. A backup that keeps beginning again makes no progress. */
-        int64_t uploaded = sum_of_backup_ends(world);
+        int64_t uploaded = backup_end_sum(world);
         if (uploaded > most_uploaded) {
             most_uploaded = uploaded;
             until_us = world->now_us + PATIENCE_US;

@@ -11,6 +11,8 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_STALE_COORDINATOR] = "L4: a read waited for the broker's metadata",
     [EXCUSE_WANTED_DIR] = "B4: a broker forgot the log directories that a client had asked for",
     [EXCUSE_DELETED_START] = "P9: the log start offset was that of a leader that had died",
+    [EXCUSE_SLOW_UPLOADS] = "P15: the recovery got more time while the backup made progress",
+    [EXCUSE_PENDING_TOPIC] = "P15: the last wrong volume waited until a deleted topic was created again",
 };
 
 static uint32_t noted_bits;

@@ -47,12 +47,24 @@ static int64_t metadata_fetched(const struct world *world, int64_t end)
     return sum;
 }
 
+/* A backup deletes orphans only once it has caught up, and some plans upload 1,000 bytes at a time. */
+static bool has_uploaded_more(const struct world *world, int64_t *most)
+{
+    int64_t uploaded = backup_end_sum(world);
+    if (uploaded <= *most)
+        return false;
+
+    excuses_note(EXCUSE_SLOW_UPLOADS);
+    *most = uploaded;
+    return true;
+}
+
 /* Liveness: whatever happened before, a healed cluster does all that is asked of it. */
 static void get_well(struct world *world)
 {
     struct buf clients = {0}, nodes = {0};
     int64_t begun = world->now_us, until = begun + PATIENCE_US, most = 0, searched_most = 0, read_most = 0;
-    int64_t metadata_end = world->truth->metadata.end;
+    int64_t metadata_end = world->truth->metadata.end, uploaded_most = backup_end_sum(world);
     for (;;) {
         clients.size = nodes.size = 0;
         bool done = clients_are_done(world, &clients);
@@ -68,6 +80,8 @@ static void get_well(struct world *world)
         most = stored > most ? stored : most;
         searched_most = searched > searched_most ? searched : searched_most;
         read_most = read > read_most ? read : read_most;
+        if (world->now_us > until && has_uploaded_more(world, &uploaded_most))
+            until = world->now_us + PATIENCE_US;
         if (world->now_us > until)
             world_fail(world, "P15", "not well %lld s after the last fault: %.*s; %.*s",
                        (long long)(world->now_us - begun) / 1000000, (int)clients.size, clients.data,

@@ -310,10 +310,32 @@ static void crash_some(struct world *world)
     }
 }
 
+static bool has_all_topics(const struct world *world)
+{
+    for (int i = 0; i < world->plan.topics; i++) {
+        char name[sizeof "t-2147483648"];
+        snprintf(name, sizeof name, "t%d", i);
+        if (!image_topic(brokers_image(world), str_of(name)))
+            return false;
+    }
+    return true;
+}
+
+/* A topic that is created on the wrong volumes leaves with them, and rightly waits for the operator. */
+static void await_topics(struct world *world, get_well_function *get_well)
+{
+    for (int64_t until_us = world->now_us + PAUSE_US; !has_all_topics(world) && world->now_us < until_us;) {
+        excuses_note(EXCUSE_PENDING_TOPIC);
+        world_run(world, world->now_us + STEP_US);
+        get_well(world);
+    }
+}
+
 void volumes_ending(struct world *world, get_well_function *get_well)
 {
     int first = world->plan.nodes - world->plan.brokers + 1, last = world->plan.nodes;
     get_well(world);
+    await_topics(world, get_well);
     if (!rot_is_mended(world, true))
         return;
 
