@@ -90,6 +90,12 @@ enum err plog_mark_holes(struct plog *log, const struct plog_how *how)
     return err || start < 0 ? err : insert_stump(log, 0, start);
 }
 
+static void locate_given_up(const struct plog *log, int64_t start, int64_t end, char path[SEGMENT_PATH_MAX])
+{
+    snprintf(path, SEGMENT_PATH_MAX, "%s/%020lld.%020lld" GIVEN_UP, log->dir, (long long)start,
+             (long long)end);
+}
+
 bool plog_give_up_missing_start(struct plog *log)
 {
     /* A digest remains if only the `.log` was removed, as by a program that clears log files away. */
@@ -99,8 +105,7 @@ bool plog_give_up_missing_start(struct plog *log)
     char path[SEGMENT_PATH_MAX];
     const struct segment *stump = log->segments.items[0];
     int64_t end = log->segments.items[1]->base;
-    snprintf(path, sizeof path, "%s/%020lld.%020lld" GIVEN_UP, log->dir, (long long)log->start_offset,
-             (long long)end);
+    locate_given_up(log, log->start_offset, end, path);
     if (log->disk->ops->rename(log->disk, stump->path, path))
         return false;
 
@@ -130,6 +135,14 @@ enum err plog_take_back_start(struct plog *log, int64_t *start)
         enum err err = log->disk->ops->list(log->disk, log->dir, find_given_up, &range);
         if (err || range.start == range.end)
             return err;
+
+        if (range.start < base) { /* The earlier ones may return at a later start. */
+            char path[SEGMENT_PATH_MAX];
+            locate_given_up(log, range.start, base, path);
+            err = plog_write_safely(log->disk, path, &stump_byte, 1);
+            if (err)
+                return err;
+        }
 
         log->lacks_segments = true; /* Perhaps not all of them are back. */
         *start = range.start > base ? range.start : base;

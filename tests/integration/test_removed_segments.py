@@ -205,3 +205,18 @@ def test_a_sole_replica_reports_a_hole_until_its_segments_are_put_back_or_given_
         delete_before(cluster, tmp_path, first_left)
     wait_for(lambda: cluster.run("doctor").returncode == 0, "a healthy cluster")
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES[0 if is_put_back else first_left:]
+
+
+def test_a_sole_replica_takes_its_first_segments_back_one_at_a_time(clusters):
+    cluster = clusters(1, **SETTINGS)
+    node = cluster.nodes[1]
+    fill(cluster, "1")
+    assert node.stop() == 0
+    first, second = remove_segment(node, 0), remove_segment(node, 0)
+
+    for files, offset in ({}, 6), (second, 3), (first, 0):
+        for path, content in files.items():
+            path.write_bytes(content)
+        start(node)
+        assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == VALUES[offset:]
+        assert node.stop() == 0
