@@ -52,6 +52,7 @@ enum bug {
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
     BUG_ROLLBACK_TRUSTED,     /* X1 with wrong-volumes: an older copy keeps its number. */
     BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
+    BUG_UNVERIFIED_VOTES, /* R5 with wrong-volumes: a voter trusts its log after its machine was restored. */
     BUG_ROLLBACK_BY_ONE,  /* R5 with wrong-volumes: one lagging voter makes it give up committed metadata. */
     BUG_BLANK_LEADS,      /* X1 with wrong-volumes: a blank replica is elected without a command. */
     BUG_COMMITTED_ERASED, /* X1 with unclean-elections: a truncation sets nothing aside. */

@@ -194,7 +194,8 @@ void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
         return; /* No quorum counts so far: a peer has made it up. */
     if (!pre_vote && raft->durable.epoch == 0 && raft->formation_held)
         return;
-    if (raft_lacks_committed(raft)) {
+    if (raft_lacks_committed(raft) ||
+        !raft_may_support(raft, (struct raft_log_end){raft_last_epoch(raft), raft_last_offset(raft)})) {
         raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
         raft_show_log(raft);
         return;

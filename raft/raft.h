@@ -36,6 +36,11 @@ enum raft_role {
     RAFT_LEADER,
 };
 
+struct raft_log_end {
+    int32_t epoch;
+    int64_t offset;
+};
+
 struct raft_voter {
     int32_t id;
     struct uuid directory; /* Zero: not known, any will do. */
@@ -51,6 +56,9 @@ struct raft_voter {
     /* While this node has lost its vote: it has told its epoch. */
     bool recalled;
     bool lacks_committed; /* It has shown a log that ends before `committed_end`. */
+    /* While this node is unverified: the last log that it has shown. */
+    bool has_shown;
+    struct raft_log_end shown;
 };
 
 enum raft_message_type { RAFT_VOTE, RAFT_BEGIN, RAFT_END };
@@ -113,6 +121,7 @@ struct raft {
     int64_t flushed_offset;           /* This node's own log is on disk up to here. */
     int64_t committed_end;            /* It was committed up to here, if this node's own log has gone back. */
     bool may_roll_back;               /* Those records may be given up: see rollback.c. */
+    bool is_unverified;               /* Its log may have gone back unnoticed: see unverified.c. */
     int64_t epoch_start;              /* Of a leader: the offset of its first record. */
     int64_t deadline_ms;              /* When raft_tick() has something to do. */
     int64_t heard_ms; /* When the leader itself was last heard; INT64_MIN: never, or it is lost. */
@@ -259,6 +268,11 @@ bool raft_suspects(const struct raft *raft, int64_t now_ms, int32_t epoch, int32
 bool raft_lacks_committed(const struct raft *raft);
 /* The leader has no records that this node lacks. */
 void raft_accept_rollback(struct raft *raft);
+
+/* ---- unverified.c ---- */
+
+bool raft_may_support(const struct raft *raft, struct raft_log_end log);
+void raft_note_log(struct raft *raft, int32_t id, struct raft_log_end log);
 
 /* ---- inside raft/ ---- */
 

@@ -26,10 +26,10 @@ void raft_accept_rollback(struct raft *raft)
 
 void raft_show_log(struct raft *raft)
 {
-    verify(raft_lacks_committed(raft));
+    verify(raft_lacks_committed(raft) || raft->is_unverified);
     verify(raft->role == RAFT_UNATTACHED);
 
-    for (size_t i = 0; raft->may_roll_back && i < raft->voters.count; i++)
+    for (size_t i = 0; i < raft->voters.count; i++)
         if (raft->voters.items[i].id != raft->config.node_id)
             raft_send(raft, &raft->voters.items[i], RAFT_VOTE, true);
 }

@@ -57,14 +57,14 @@ struct batch_mark batch_mark_parse(struct str text, struct uuid directory)
     return mark.offset >= 0 && mark.offset < INT64_MAX && strcmp(line, expected) == 0 ? mark : none;
 }
 
-struct batch_mark batch_mark_read(const struct quorum *quorum, const char *path)
+struct batch_mark batch_mark_read(struct disk *disk, const char *path, size_t index, struct uuid directory)
 {
+    enum { SIZE = BATCH_MARK_LINE_SIZE - 1 };
     struct batch_mark mark = {.offset = -1};
     struct buf text = {0};
 
-    if (plog_read_file(quorum->runtime->env->disk, path, &text) == OK && text.size < BATCH_MARK_LINE_SIZE)
-        mark = batch_mark_parse((struct str){(char *)text.data, (int32_t)text.size},
-                                quorum->log_dirs->metadata_dir->id);
+    if (plog_read_file(disk, path, &text) == OK && text.size >= (index + 1) * SIZE)
+        mark = batch_mark_parse((struct str){(char *)text.data + index * SIZE, SIZE}, directory);
     buf_free(&text);
     return mark;
 }
@@ -142,17 +142,31 @@ static enum err take_copy(struct quorum *quorum, struct buf *why)
     return OK;
 }
 
+/* A directory without a batch is new, imported, restored by a command, or comes from an older release. */
+static bool is_unverified(const struct quorum *quorum)
+{
+    const struct committed_batch *mark = quorum->committed_batch;
+    const struct runtime *runtime = quorum->runtime;
+    bool is_checked = runtime->env->identify_file && runtime->roles.controller &&
+                      !config_bool(runtime->config, "controller.quorum.unverified.vote.enable");
+
+    return is_checked && mark->last.offset >= 0 && !committed_copies_are_current(mark->copies);
+}
+
 enum err committed_batch_open(struct quorum *quorum, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX];
     locate(quorum, path);
 
     quorum->committed_batch = mem_alloc(sizeof *quorum->committed_batch);
-    *quorum->committed_batch = (struct committed_batch){.quorum = quorum,
-                                                        .last = batch_mark_read(quorum, path),
-                                                        .copies = committed_copies_open(quorum),
-                                                        .refused_id = -1,
-                                                        .timer.fire = on_timer};
+    *quorum->committed_batch = (struct committed_batch){
+        .quorum = quorum,
+        .last = batch_mark_read(quorum->runtime->env->disk, path, 0, quorum->log_dirs->metadata_dir->id),
+        .copies = committed_copies_open(quorum),
+        .refused_id = -1,
+        .timer.fire = on_timer};
+    quorum->raft.is_unverified = is_unverified(quorum);
+
     enum err err = take_copy(quorum, why);
     if (!err)
         take_default_copy(quorum);
@@ -205,6 +219,32 @@ void committed_batch_save(struct quorum *quorum)
     if (mark->file->ops->write(mark->file, 0, line, BATCH_MARK_LINE_SIZE - 1) == OK &&
         !timer_is_set(&mark->timer))
         timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);
+}
+
+void committed_batch_on_caught_up(struct quorum *quorum)
+{
+    struct committed_batch *mark = quorum->committed_batch;
+    raft_accept_rollback(&quorum->raft);
+    if (!quorum->raft.is_unverified)
+        return;
+
+    quorum->raft.is_unverified = false;
+    committed_copies_save(mark->copies, mark->last);
+}
+
+const char *committed_batch_why_waiting(const struct quorum *quorum)
+{
+    const struct raft *raft = &quorum->raft;
+    if (raft_lacks_committed(raft))
+        return "the metadata quorum has no known leader, and this controller's metadata log is an older "
+               "copy. Start the other controllers, or put the newer volume back. See 'A controller was "
+               "rolled back' in the operations manual";
+    if (raft->is_unverified && raft_is_voter(raft))
+        return "the metadata quorum has no known leader, and this controller waits to compare its log with "
+               "the other voters': after a reboot, or on another machine, it cannot tell whether it was "
+               "restored from a snapshot. Start them. If one is lost, and this controller was not restored, "
+               "restart it with controller.quorum.unverified.vote.enable=true";
+    return NULL;
 }
 
 void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller)

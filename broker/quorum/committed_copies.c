@@ -17,10 +17,13 @@ struct copy {
     struct timer timer;              /* For the next sync. */
     struct committed_copies *copies; /* NULL: the node has closed, and the last job frees this copy. */
     struct disk *disk;
-    char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
-    int64_t offset;        /* Of the batch that it named at the start, or that the last job was to write. */
-    const char *state_dir; /* Of the default copy, whose job creates it. */
-    enum err result;       /* Of the job that writes, which alone uses it while it runs. */
+    uint32_t (*identify_file)(struct disk *disk, const char *path);
+    struct uuid directory;
+    char path[SEGMENT_PATH_MAX];
+    struct batch_mark mark; /* What it named at the start, or what the last job was to write. */
+    bool is_current;        /* It had a valid second line at the start, or a job was to write one. */
+    const char *state_dir;  /* Of the default copy, whose job creates it. */
+    enum err result;        /* Of the job that writes, which alone uses it while it runs. */
     bool is_writing, is_syncing, has_failed;
     bool has_durable_name; /* Only the jobs that sync use it. */
 };
@@ -30,7 +33,7 @@ struct committed_copies {
     VEC(struct copy *) list;
     struct batch_mark wanted, found, found_by_default;
     const char *found_path, *default_path;
-    bool has_warned;
+    bool are_current, has_warned;
 };
 
 /* Returns whether the node has closed. */
@@ -85,6 +88,16 @@ static void on_timer(struct timer *timer)
     env->ops->submit(env, &copy->sync_job);
 }
 
+/* What takes the place of the directory's id in the second line. False: the file cannot be identified. */
+static bool identify(const struct copy *copy, struct uuid *id)
+{
+    uint32_t identity = copy->identify_file ? copy->identify_file(copy->disk, copy->path) : 0;
+
+    *id = copy->directory;
+    memcpy(id->bytes, &identity, sizeof identity);
+    return identity != 0;
+}
+
 static void write_work(struct job *job)
 {
     struct copy *copy = container_of(job, struct copy, write_job);
@@ -97,7 +110,13 @@ static void write_work(struct job *job)
     if (copy->result)
         return;
 
-    copy->result = file->ops->write(file, 0, copy->line, BATCH_MARK_LINE_SIZE - 1);
+    char lines[2 * BATCH_MARK_LINE_SIZE];
+    struct uuid id;
+    batch_mark_format(copy->mark, copy->directory, lines);
+    if (identify(copy, &id))
+        batch_mark_format(copy->mark, id, lines + BATCH_MARK_LINE_SIZE - 1);
+
+    copy->result = file->ops->write(file, 0, lines, strlen(lines));
     file_unref(file);
 }
 
@@ -124,11 +143,16 @@ static bool has_other_voters(const struct quorum *quorum)
 static bool is_due(const struct copy *copy)
 {
     const struct committed_copies *copies = copy->copies;
+    const struct raft *raft = &copies->quorum->raft;
+    int64_t offset = copy->mark.offset, wanted = copies->wanted.offset;
+    if (raft->is_unverified)
+        return false;
+    if (offset == wanted)
+        return !copy->is_current;
     if (!copy->state_dir)
-        return copy->offset < copies->wanted.offset;
+        return offset < wanted;
 
-    return (has_other_voters(copies->quorum) || copy->offset >= 0) && copy->offset != copies->wanted.offset &&
-           !raft_lacks_committed(&copies->quorum->raft);
+    return (has_other_voters(copies->quorum) || offset >= 0) && !raft_lacks_committed(raft);
 }
 
 static void write_if_due(struct copy *copy)
@@ -138,8 +162,8 @@ static void write_if_due(struct copy *copy)
     if (copy->is_writing || !is_due(copy))
         return;
 
-    batch_mark_format(copies->wanted, copies->quorum->log_dirs->metadata_dir->id, copy->line);
-    copy->offset = copies->wanted.offset;
+    copy->mark = copies->wanted;
+    copy->is_current = true;
     copy->is_writing = true;
     copy->write_job = (struct job){.work = write_work, .done = write_done, .lane = &copy->write_job};
     env->ops->submit(env, &copy->write_job);
@@ -148,20 +172,28 @@ static void write_if_due(struct copy *copy)
 static struct copy *new_copy(struct committed_copies *copies, const char *prefix, const char *ending)
 {
     struct copy *copy = mem_alloc(sizeof *copy);
-    *copy =
-        (struct copy){.timer.fire = on_timer, .copies = copies, .disk = copies->quorum->runtime->env->disk};
+    const struct env *env = copies->quorum->runtime->env;
+    *copy = (struct copy){.timer.fire = on_timer,
+                          .copies = copies,
+                          .disk = env->disk,
+                          .identify_file = env->identify_file,
+                          .directory = copies->quorum->log_dirs->metadata_dir->id};
     snprintf(copy->path, sizeof copy->path, "%s%s", prefix, ending);
     vec_push(&copies->list, copy);
+
+    struct uuid id;
+    copy->mark = batch_mark_read(copy->disk, copy->path, 0, copy->directory);
+    copy->is_current = copy->mark.offset >= 0 && identify(copy, &id) &&
+                       batch_mark_read(copy->disk, copy->path, 1, id).offset == copy->mark.offset;
+    copies->are_current |= copy->is_current;
     return copy;
 }
 
 static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
 {
     struct copy *copy = new_copy(copies, prefix, ending);
-    struct batch_mark mark = batch_mark_read(copies->quorum, copy->path);
-    copy->offset = mark.offset;
-    if (mark.offset > copies->found.offset && !has_bug(BUG_OLD_METADATA_VOTES)) {
-        copies->found = mark;
+    if (copy->mark.offset > copies->found.offset && !has_bug(BUG_OLD_METADATA_VOTES)) {
+        copies->found = copy->mark;
         copies->found_path = copy->path;
     }
 }
@@ -178,8 +210,7 @@ static void add_default_copy(struct committed_copies *copies, const char *state_
     copy->state_dir = state_dir;
     copies->default_path = copy->path;
     if (!has_bug(BUG_OLD_METADATA_VOTES))
-        copies->found_by_default = batch_mark_read(quorum, copy->path);
-    copy->offset = copies->found_by_default.offset;
+        copies->found_by_default = copy->mark;
 }
 
 /* A service's home may be the volume itself. */
@@ -235,6 +266,11 @@ struct batch_mark committed_copies_default(const struct committed_copies *copies
     return copies->found_by_default;
 }
 
+bool committed_copies_are_current(const struct committed_copies *copies)
+{
+    return copies->are_current;
+}
+
 static void warn_if_unprotected(struct committed_copies *copies)
 {
     const struct quorum *quorum = copies->quorum;
@@ -249,7 +285,8 @@ static void warn_if_unprotected(struct committed_copies *copies)
     log_event(
         &quorum->runtime->logger, LOG_WARN, "raft",
         "this controller can write no file outside its metadata volume, so it would not notice a rollback of "
-        "that volume. Set controller.quorum.formation.marker.file to a file on another one",
+        "that volume, and after each restart it is unverified until it has heard the other voters. Set "
+        "controller.quorum.formation.marker.file to a file on another volume",
         "tried=\"%s\"", copies->default_path ? copies->default_path : "");
 }
 

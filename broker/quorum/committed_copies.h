@@ -12,6 +12,10 @@
  * Without a marker, one of several voters has a DEFAULT COPY in the machine's state directory. The
  * operator may not know of that file, so it yields when all voters are restored (raft/rollback.c).
  *
+ * A snapshot of the whole machine takes the copies back too. So a copy has a second line, which is valid only
+ * in that very file and until the machine reboots. A voter that finds none is unverified (raft/unverified.c),
+ * and writes no copy until that has ended.
+ *
  * OWNER: struct committed_batch. THREAD: the control loop.
  */
 #ifndef BROKER_QUORUM_COMMITTED_COPIES_H
@@ -28,6 +32,8 @@ void committed_copies_free(struct committed_copies *copies);
 struct batch_mark committed_copies_latest(const struct committed_copies *copies, const char **path);
 /* The same for the default copy, which the former leaves out. */
 struct batch_mark committed_copies_default(const struct committed_copies *copies, const char **path);
+/* Whether a copy had a valid second line at the start. */
+bool committed_copies_are_current(const struct committed_copies *copies);
 void committed_copies_save(struct committed_copies *copies, struct batch_mark mark);
 
 #endif

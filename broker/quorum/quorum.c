@@ -501,12 +501,8 @@ static const char *why_lost(const struct quorum *quorum)
                "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
                "controller and the other controller with the longest metadata log, copy that "
                "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
-    if (raft_lacks_committed(&quorum->raft))
-        return "the metadata quorum has no known leader, and this controller's metadata log is an older "
-               "copy. "
-               "Start the other controllers, or put the newer volume back. See 'A controller was rolled "
-               "back' "
-               "in the operations manual";
+    if (committed_batch_why_waiting(quorum))
+        return committed_batch_why_waiting(quorum);
     if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
         return "the metadata quorum has no known leader, and this node cannot vote until it has caught up "
                "with a leader. If the other voters are not a majority: stop this controller and the "

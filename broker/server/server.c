@@ -8,6 +8,7 @@
 #include "broker/server/config_report.h"
 #include "broker/server/container.h"
 #include "broker/server/exit.h"
+#include "broker/server/file_identity.h"
 #include "broker/server/hosts.h"
 #include "broker/server/http_certificates.h"
 #include "broker/server/keys.h"
@@ -450,6 +451,7 @@ int cli_server(int argc, char **argv)
     if (!err) {
         shell_init(&process.shell);
         process.shell.env.state_dir = state_dir_find();
+        process.shell.env.identify_file = file_identity;
         watch(&process);
         err = keys_open(&process.shell, &config, &process.keys, &why);
     }

@@ -9,6 +9,7 @@ from cluster import GUARD_S, PATIENT, OneController, wait_for
 from test_blank_replicas import hide, put_back
 
 SETTINGS = {"num_io_threads": 3, **PATIENT}
+UNVERIFIED_VOTE = {"controller_quorum_unverified_vote_enable": "true"}
 DIVERGES = "log diverges from metadata that this node has already committed"
 
 
@@ -77,8 +78,8 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
 
     roll_back(rolled.disks[0])
     default_copy(rolled).unlink()  # The whole machine has gone back.
-    for node in rolled, behind:
-        node.start()
+    rolled.start(**UNVERIFIED_VOTE)
+    behind.start()
     wait_for(rolled.answers, "a quorum without the newer metadata")
     assert_exits(witness)
     wait_for(lambda: "node 2 has committed metadata that the quorum lacks" in cluster.run("doctor").stdout, "the finding")
@@ -87,15 +88,15 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
         node.kill()
     put_back(rolled.disks[0])
     default_copy(rolled).unlink()
-    for node in rolled, witness:
-        node.start()
+    rolled.start(**UNVERIFIED_VOTE)
+    witness.start()
     wait_for(lambda: rolled.answers() and witness.answers(), "a quorum with the newer metadata")
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
 
 
 def wait_for_copy(metadata, path):
     original = pathlib.Path(metadata, "__cluster_metadata-0/committed-batch")
-    wait_for(lambda: path.exists() and path.read_text() == original.read_text(), "the copy of committed-batch")
+    wait_for(lambda: path.exists() and path.read_text().splitlines()[:1] == original.read_text().splitlines(), "the copy of committed-batch")
 
 
 @pytest.mark.parametrize("is_running", [False, True], ids=["of_stopped", "of_running"])
@@ -183,6 +184,53 @@ def test_a_rolled_back_voter_forms_no_quorum_with_a_lagging_one(clusters, start,
     start(current)
     cluster.wait_ready()
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
+@pytest.mark.parametrize("start, copy_of, is_kept", [(start_marked, copy_beside_marker, True), (start_unmarked, default_copy, False)],
+                         ids=["restored_machine", "new_container"])
+def test_a_voter_without_a_current_copy_waits_for_both_others(clusters, start, copy_of, is_kept):
+    cluster = clusters(start=False, **SETTINGS)
+    rolled, current, behind = cluster.nodes.values()
+    start(rolled, current, behind)
+    cluster.wait_ready()
+    wait_for_copy(rolled.disks[0], copy_of(rolled))
+    path = copy_of(rolled)
+    old = path.read_bytes()
+    copy_running(rolled, rolled.disks[0])
+    assert behind.stop() == 0
+    cluster.place("t", "2:1")
+    cluster.cairn("produce", "t", text="one\n")
+    current.kill()
+    rolled.kill()
+
+    roll_back(rolled.disks[0])
+    path.rename(path.with_name("newer"))
+    if is_kept:
+        path.write_bytes(old)
+    start(behind)
+    for starts in 1, 2:
+        start(rolled)
+        wait_for(lambda count=starts: rolled.log().count("waits to compare its log") >= count, "the reason for the wait")
+        assert not rolled.answers() and not behind.answers()
+        rolled.kill()
+
+    start(rolled, current)
+    cluster.wait_ready()
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
+def test_unverified_voters_do_not_wait_for_one_with_an_empty_disk(clusters):
+    cluster = clusters(**SETTINGS)
+    nodes = list(cluster.nodes.values())
+    cluster.create("t")
+    for node in nodes:
+        path = default_copy(node)
+        node.kill()
+        path.unlink()
+
+    hide(nodes[2].disks[0])
+    start_unmarked(*nodes)
+    wait_for(lambda: nodes[0].answers() and nodes[1].answers(), "a quorum of two")
 
 
 def test_a_whole_volume_is_restored_only_after_the_file_beside_the_marker_is_deleted(clusters):

@@ -494,6 +494,7 @@ static void lose_names(struct inode *dir, struct prng *prng)
 
 void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage)
 {
+    disk->reboots++;
     disk->last_dir = NULL;
     for (struct inode *inode = disk->all; inode; inode = inode->next)
         if (inode->is_dir)

@@ -9,6 +9,10 @@
 
 enum { VOTERS = 3, STEP_US = 200000, COMMITTING_US = 12000000, SAVING_US = 2000000, ELECTING_US = 6000000 };
 
+struct old_volumes {
+    struct inode *metadata, *state; /* `state` is NULL if the machine had no such directory. */
+};
+
 struct voter_roles {
     struct machine *rolled_back, *lagging, *current;
 };
@@ -67,14 +71,23 @@ static void keep_only_default_copy(struct sim_disk *disk)
             sim_disk_replace(disk, paths[i], NULL);
 }
 
-static void roll_back(struct world *world, const struct voter_roles *roles, struct inode *copy)
+static void roll_back(struct world *world, const struct voter_roles *roles, struct old_volumes old)
 {
+    enum { WITH_ALL_COPIES, WITH_DEFAULT_COPY, WHOLE_MACHINE, KIND_COUNT };
+    struct sim_disk *disk = &roles->rolled_back->disk;
+
     mistakes_take_down(roles->current, false);
     mistakes_take_down(roles->rolled_back, false);
     world_say(world, "--- /meta of %s is rolled back", roles->rolled_back->host);
-    sim_disk_replace(&roles->rolled_back->disk, "/meta", copy);
-    if (world_draw(world, 2))
-        keep_only_default_copy(&roles->rolled_back->disk);
+    sim_disk_replace(disk, "/meta", old.metadata);
+
+    int kind = (int)world_draw(world, KIND_COUNT);
+    if (kind != WITH_ALL_COPIES)
+        keep_only_default_copy(disk);
+    if (kind == WHOLE_MACHINE && old.state) {
+        sim_disk_replace(disk, "/state", old.state);
+        disk->reboots++;
+    }
 
     mistakes_start(roles->rolled_back);
     mistakes_start(roles->lagging);
@@ -90,7 +103,9 @@ void old_metadata_ending(struct world *world, get_well_function *get_well)
 
     const struct quorum *quorum = quorum_of(roles.rolled_back);
     struct sim_disk *disk = &roles.rolled_back->disk;
-    struct inode *copy = sim_disk_copy(disk, sim_disk_find(disk, "/meta"));
+    const struct inode *state = sim_disk_find(disk, "/state");
+    struct old_volumes old = {sim_disk_copy(disk, sim_disk_find(disk, "/meta")),
+                              state ? sim_disk_copy(disk, state) : NULL};
     int32_t epoch = quorum->raft.durable.epoch;
     int64_t end = quorum_of(roles.lagging)->log->end_offset;
     if (quorum->log->end_offset > end)
@@ -98,7 +113,7 @@ void old_metadata_ending(struct world *world, get_well_function *get_well)
 
     mistakes_take_down(roles.lagging, false);
     if (commit_more(world, &roles, end, epoch))
-        roll_back(world, &roles, copy);
+        roll_back(world, &roles, old);
     else
         mistakes_start(roles.lagging);
     get_well(world);

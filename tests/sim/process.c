@@ -309,6 +309,17 @@ void process_wake(struct process *process, int64_t in_us)
         timer_set(&world->events, &process->turn, at);
 }
 
+static uint32_t identify_file(struct disk *disk, const char *path)
+{
+    (void)path;
+    return container_of(disk, struct sim_disk, disk)->reboots + 1;
+}
+
+static uint32_t identify_on_flawed(struct disk *disk, const char *path)
+{
+    return identify_file(container_of(disk, struct flaw, disk)->below, path);
+}
+
 void process_start(struct process *process, struct machine *machine, const struct process_ops *ops)
 {
     struct world *world = machine->world;
@@ -317,7 +328,9 @@ void process_start(struct process *process, struct machine *machine, const struc
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
     process->env =
         (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
-                     store_of(machine), plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL};
+                     store_of(machine), plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL, NULL};
+    if (process->env.state_dir)
+        process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;
     process->world = world;

@@ -1,0 +1,43 @@
+/* file_identity.c - see file_identity.h. */
+#define _GNU_SOURCE
+#include "broker/server/file_identity.h"
+
+#include "common/crc32c.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { BOOT_ID_SIZE = 36 };
+
+static uint32_t boot_crc; /* 0: the kernel does not tell. */
+
+static void read_boot_id(void)
+{
+    char text[BOOT_ID_SIZE];
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+
+    if (read(fd, text, sizeof text) == BOOT_ID_SIZE)
+        boot_crc = crc32c(0, text, sizeof text) | 1;
+    close(fd);
+}
+
+/* A file system reuses inode numbers, so the time of creation counts too. A device's number is not stable. */
+uint32_t file_identity(struct disk *disk, const char *path)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct statx status = {0};
+    (void)disk;
+
+    pthread_once(&once, read_boot_id);
+    if (!boot_crc || statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &status))
+        return 0;
+
+    uint32_t crc = crc32c(boot_crc, &status.stx_ino, sizeof status.stx_ino);
+    if (status.stx_mask & STATX_BTIME)
+        crc = crc32c(crc, &status.stx_btime, sizeof status.stx_btime);
+    return crc | 1;
+}
