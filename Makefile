@@ -205,7 +205,7 @@ faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of ea
 UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*_test.c)) \
 	$(filter-out %_test.c,$(wildcard tests/unit/*.c))
 # Of the commands, this one can be tested alone.
-UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/server/*.c)) \
+UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/shell/store/*.c broker/server/*.c)) \
 	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/text_file.c \
 	broker/cli/lines.c)
 
@@ -228,10 +228,11 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
-	$(addprefix broker/shell/,azure_page.c azure_settings.c file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
-	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c broker/cli/migrate/restore_format.c \
+	$(addprefix broker/shell/,curl.c file_cache.c url.c) \
+	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
+	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c broker/cli/restore/restore_format.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
-	$(addprefix broker/cli/migrate/import_,batches.c findings.c log.c plan.c records.c review.c) \
+	$(addprefix broker/cli/migrate/import_,batches.c log.c records.c review.c) \
 	broker/shell/tls_name.c broker/cli/text_file.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.

@@ -15,15 +15,15 @@ O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
 	$(call objects,broker,api/security/ balancer/ client/ controller/ http/metrics/ net/http sasl/ schema/) \
 	$(call objects,broker/metadata,balancing. dynamic_configs. meta_codec. mirror_settings. rules) \
 	$(call objects,broker/replica,aside findings. home. strays.) \
-	$(call objects,broker/shell,http_parser. s3_http. store) \
+	$(call objects,broker/shell,http_parser. curl. store/store) \
 	$(call objects,storage,aside_ backup_ tier_cut. tier_expire. tier_lost. tier_survey. tier_verify.))
 
 # Commands, administration, what runs at startup or mostly waits for a remote service, and generated tables.
 Og_OBJECTS := $(filter-out $(O2_OBJECTS) $(O1_OBJECTS),$(GENERATED:%.c=%.o) \
 	$(call objects,broker,api/admin/ cli/ config/ diagnosis/ http/ lifecycle/ main/ mirror/ operations/ registry/ \
-		server/ telemetry/ tier/) \
-	$(call objects,broker/cluster,identity. kafka_metadata. listener_plan.) \
-	$(call objects,broker/shell,azure_ java_ kerberos keystore oauth_ s3_ tls_context. tls_keys. tls_protocols.) \
+		server/ telemetry/ backup/ checkpoint/ remote/ restore/ tier/) \
+	$(call objects,broker/cluster,identity. import_ kafka_metadata. listener_plan.) \
+	$(call objects,broker/shell,java_ kerberos keystore oauth_ store/ url. tls_context. tls_keys. tls_protocols.) \
 	$(call objects,common,java_ providers. store_config.))
 
 $(O1_OBJECTS): private LEVEL := O1

@@ -1,5 +1,5 @@
 /*
- * cut_topics.h - which topics hold a restore's cut back (tier/cut.h), and since when.
+ * cut_topics.h - which topics hold a restore's cut back (restore/cut.h), and since when.
  *
  * WHY. The restore point passes over a mirrored topic, and a tiered one whose uploads are stopped or delayed.
  * When that ends, its uploads may be days behind. They must not take the cut of all other topics back, before

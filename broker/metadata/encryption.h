@@ -1,5 +1,5 @@
 /*
- * encryption.h - what the metadata says of the encryption of checkpoints (broker/tier/encryption.h).
+ * encryption.h - what the metadata says of the encryption of checkpoints (broker/checkpoint/encryption.h).
  *
  * Each broker tells the controller in every round whether it has a key. From cairn.version 7 on, that is kept
  * in two Config records of RESOURCE_BACKUP that have no name:

@@ -3,6 +3,7 @@
 
 #include "broker/api/api.h"
 #include "broker/api/common/first_topics.h"
+#include "broker/checkpoint/encryption.h"
 #include "broker/cluster/access_rules.h"
 #include "broker/cluster/controller_tls.h"
 #include "broker/cluster/identity.h"
@@ -23,7 +24,6 @@
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
-#include "broker/tier/encryption.h"
 #include "broker/txn/txn.h"
 
 #include <stdio.h>

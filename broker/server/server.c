@@ -24,7 +24,7 @@
 #include "broker/shell/loader_tables.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/log_output.h"
-#include "broker/shell/store.h"
+#include "broker/shell/store/store.h"
 #include "broker/shell/tcp.h"
 
 #include <arpa/inet.h>

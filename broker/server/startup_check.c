@@ -6,7 +6,7 @@
 #include "broker/server/keys.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
-#include "broker/shell/store.h"
+#include "broker/shell/store/store.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,13 +1,13 @@
 /*
- * oauth_endpoint.c - common/oauth.h, with the libcurl client of s3_http.c.
+ * oauth_endpoint.c - common/oauth.h, with the libcurl client of curl.c.
  *
  * libcurl is loaded when an http or https endpoint is opened. It gets certificates and keys as PEM text,
  * because it may use another OpenSSL than this binary, and cannot read Java's stores.
  */
 #include "broker/shell/oauth_endpoint.h"
 
+#include "broker/shell/curl.h"
 #include "broker/shell/lookup.h"
-#include "broker/shell/s3.h"
 #include "broker/shell/tls_parts.h"
 #include "common/java_options.h"
 

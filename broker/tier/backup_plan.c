@@ -2,7 +2,7 @@
 #include "broker/tier/backup_work.h"
 
 #include "broker/replica/ownership.h"
-#include "broker/tier/cut.h"
+#include "broker/restore/cut.h"
 #include "common/bugs.h"
 
 enum { UPLOAD_MS_MIN = 1000, DAY_MS = 86400000 };

@@ -14,9 +14,9 @@
 #ifndef BROKER_TIER_BACKUPS_H
 #define BROKER_TIER_BACKUPS_H
 
+#include "broker/checkpoint/checkpoint_set.h"
+#include "broker/checkpoint/key_survey.h"
 #include "broker/metadata/backups.h"
-#include "broker/tier/checkpoint_set.h"
-#include "broker/tier/key_survey.h"
 #include "common/env.h"
 #include "common/list.h"
 

@@ -1,7 +1,7 @@
 /* checkpoint_secrets.c - see checkpoint_secrets.h. */
 #include "broker/tier/checkpoint_secrets.h"
 
-#include "broker/tier/encryption.h"
+#include "broker/checkpoint/encryption.h"
 #include "broker/tier/tiers.h"
 
 #define LACKS_KEY                                                                                        \

@@ -2,7 +2,7 @@
 #ifndef BROKER_TIER_CHECKPOINT_SHARES_H
 #define BROKER_TIER_CHECKPOINT_SHARES_H
 
-#include "broker/tier/checkpoint.h"
+#include "broker/checkpoint/checkpoint.h"
 
 struct coordinators;
 

@@ -1,13 +1,13 @@
 /* checkpoints.c - see checkpoints.h. */
+#include "broker/checkpoint/encryption.h"
 #include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
+#include "broker/restore/cut.h"
 #include "broker/tier/checkpoint_secrets.h"
 #include "broker/tier/checkpoint_shares.h"
-#include "broker/tier/cut.h"
-#include "broker/tier/encryption.h"
 #include "broker/tier/work.h"
 
 /* In one remote.log.upload.interval.ms: */

@@ -19,7 +19,7 @@
 #ifndef BROKER_TIER_CHECKPOINTS_H
 #define BROKER_TIER_CHECKPOINTS_H
 
-#include "broker/tier/checkpoint_writer.h"
+#include "broker/checkpoint/checkpoint_writer.h"
 #include "broker/tier/coverage.h"
 #include "broker/tier/schema_backup.h"
 #include "common/env.h"

@@ -1,7 +1,7 @@
 /* claims.c - see claims.h. */
 #include "broker/tier/claims.h"
 
-#include "broker/tier/checkpoint_writer.h"
+#include "broker/checkpoint/checkpoint_writer.h"
 
 #include <stdio.h>
 

@@ -11,8 +11,8 @@
 #ifndef BROKER_TIER_CLAIMS_H
 #define BROKER_TIER_CLAIMS_H
 
+#include "broker/checkpoint/checkpoint.h"
 #include "broker/metadata/tier_claim.h"
-#include "broker/tier/checkpoint.h"
 #include "storage/tier.h"
 
 struct claims_visit {

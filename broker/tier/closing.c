@@ -3,7 +3,7 @@
 #include "broker/tier/closing_part.h"
 
 #include "broker/replica/ownership.h"
-#include "broker/tier/cut.h"
+#include "broker/restore/cut.h"
 
 enum { METADATA_WAIT_MS = 500, STALL_MS = 10000 };
 

@@ -22,7 +22,7 @@
 #ifndef BROKER_TIER_CLOSING_H
 #define BROKER_TIER_CLOSING_H
 
-#include "broker/tier/checkpoint.h"
+#include "broker/checkpoint/checkpoint.h"
 #include "common/list.h"
 
 struct tiers;

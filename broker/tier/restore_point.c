@@ -5,9 +5,9 @@
  * `cairn restore`, and has the controller store the result. So all brokers show the same, and the point ages
  * by itself if anything on that way fails.
  */
+#include "broker/checkpoint/encryption.h"
 #include "broker/metadata/encryption.h"
-#include "broker/tier/cut.h"
-#include "broker/tier/encryption.h"
+#include "broker/restore/cut.h"
 #include "broker/tier/work.h"
 
 static void run_survey(struct job *job)

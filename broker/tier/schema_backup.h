@@ -13,7 +13,7 @@
 #ifndef BROKER_TIER_SCHEMA_BACKUP_H
 #define BROKER_TIER_SCHEMA_BACKUP_H
 
-#include "broker/tier/checkpoint_writer.h"
+#include "broker/checkpoint/checkpoint_writer.h"
 
 struct registry_task;
 struct tiers;

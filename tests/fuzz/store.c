@@ -1,5 +1,5 @@
 /* store.c - what names an object store, and what S3 and Azure respond with; see fuzz.h. */
-#include "broker/shell/azure.h"
+#include "broker/shell/store/azure.h"
 #include "tests/fuzz/fuzz.h"
 
 static void try_location(const char *url)

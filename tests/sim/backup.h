@@ -17,7 +17,7 @@
 #ifndef TESTS_SIM_BACKUP_H
 #define TESTS_SIM_BACKUP_H
 
-#include "broker/tier/cut.h"
+#include "broker/restore/cut.h"
 #include "tests/sim/truth.h"
 
 void backup_truth_begin(struct world *world);

@@ -1,7 +1,7 @@
 /* backup_plan.c - see backup_plan.h. */
 #include "tests/sim/backup_plan.h"
 
-#include "broker/tier/cut.h"
+#include "broker/restore/cut.h"
 #include "tests/sim/plan.h"
 
 #define PICK(...) \

@@ -35,7 +35,7 @@ static void read_kept(struct restored_log *log)
     tier_access_free(&access);
 }
 
-/* As write_tail() in broker/cli/migrate/restore_target.c. */
+/* As write_tail() in broker/cli/restore/restore_target.c. */
 static void copy_runs(const struct restored_log *log, struct plog *local)
 {
     struct restoring *self = log->restoring;

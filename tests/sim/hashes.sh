@@ -1,13 +1,14 @@
 #!/bin/bash
 # A seed is the same history whoever has compiled it: tests/sim/hashes.sh COUNT SIM OTHER_SIM...
 # Otherwise a failure seen on one machine could not be looked at on another, nor under a debugger.
+# With FEATURES=backup or the like it takes seeds that combine features, each with those.
 set -u
 count=$1 first=$2
 shift 2
 passed=0 failed=0
 
 hashes() {
-    seq "$count" | xargs -P "$(nproc)" -n 1 "$1" 2>&1 | sed 's/ after .*//' | sort -k2n
+    seq -f "${FEATURES:+a}%g" "$count" | xargs -P "$(nproc)" -n 1 "$1" 2>&1 | sed 's/ after .*//' | sort -k2V
 }
 
 wanted=$(hashes "$first")

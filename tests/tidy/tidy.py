@@ -61,11 +61,14 @@ MAY_SEE = {
     "broker/txn": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
     "broker/config": {"common"} | broker("metadata", "net", "sasl"),
     "broker/shell": DATA,
+    "broker/shell/store": DATA | broker("shell"),
     "broker/cluster": CLUSTER,
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
-    "broker/tier": QUORUM | broker("coordinator", "group", "registry", "share", "txn"),
+    "broker/checkpoint": DATA | broker("registry"),
+    "broker/restore": CLUSTER | broker("checkpoint", "config", "controller", "coordinator", "registry", "share"),
+    "broker/tier": QUORUM | broker("checkpoint", "coordinator", "group", "registry", "restore", "share", "txn"),
     "broker/registry": QUORUM,
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/operations": DATA | broker("group", "sasl"),
@@ -76,19 +79,21 @@ MAY_SEE = {
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,
-    "broker/node": PARTS | broker("api", "api/common", "http", "http/metrics", "http/registry", "http/routes"),
-    "broker/server": CLUSTER | broker("config", "http", "http/registry", "node", "shell"),
+    "broker/node": PARTS | broker("api", "api/common", "checkpoint", "http", "http/metrics", "http/registry", "http/routes"),
+    "broker/server": CLUSTER | broker("config", "http", "http/registry", "node", "shell", "shell/store"),
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
-    "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share", "tier"),
+    "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share"),
+    "broker/cli/restore": CLI | broker("checkpoint", "cli/migrate", "registry", "restore", "share", "shell/store"),
     "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
 # Tests see everything; the schema compiler and the precompiled header belong to the build.
 FREE = ("tests/", "protocol/gen/", "broker/precompiled.h")
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
 CRYPTO = {"common/crypto.c", "common/md5.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
-OUTER = broker("main", "shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.
+OUTER = broker("main", "shell", "shell/store", "client", "server", "cli", "cli/kafka", "cli/migrate",
+               "cli/restore")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 

@@ -1,6 +1,6 @@
 /* azure_test.c - the configs of the store on Azure. Nothing here sends a request. */
 #define _GNU_SOURCE
-#include "broker/shell/azure.h"
+#include "broker/shell/store/azure.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* backup_cut_test.c - how far a restore goes back for a backup that has begun again, or is still behind. */
 #define _GNU_SOURCE
-#include "broker/shell/store.h"
-#include "broker/tier/cut.h"
+#include "broker/restore/cut.h"
+#include "broker/shell/store/store.h"
 #include "tests/unit/memory_disk.h"
 
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /* s3_test.c - the parts of the S3 store that make no request: signatures, settings, profiles and XML. */
 #define _GNU_SOURCE
-#include "broker/shell/s3.h"
+#include "broker/shell/store/s3.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
  * Azurite. Without it the store is a new directory. Each test has a prefix of its own.
  */
 #define _GNU_SOURCE
-#include "broker/shell/s3.h"
-#include "broker/shell/store.h"
+#include "broker/shell/store/s3.h"
+#include "broker/shell/store/store.h"
 
 #include "common/crc32c.h"
 #include "common/prng.h"

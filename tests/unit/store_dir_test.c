@@ -1,6 +1,6 @@
 /* store_dir_test.c - a directory as the object store. */
 #define _GNU_SOURCE
-#include "broker/shell/store.h"
+#include "broker/shell/store/store.h"
 
 #include "common/crc32c.h"
 #include "common/prng.h"

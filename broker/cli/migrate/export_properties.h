@@ -9,7 +9,7 @@
 #define BROKER_CLI_MIGRATE_EXPORT_PROPERTIES_H
 
 #include "broker/cli/migrate/export_state.h"
-#include "broker/cli/migrate/import_findings.h"
+#include "broker/cluster/import_findings.h"
 #include "common/providers.h"
 
 struct export_properties {

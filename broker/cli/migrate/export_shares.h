@@ -7,7 +7,7 @@
 #ifndef BROKER_CLI_MIGRATE_EXPORT_SHARES_H
 #define BROKER_CLI_MIGRATE_EXPORT_SHARES_H
 
-#include "broker/cli/migrate/import_findings.h"
+#include "broker/cluster/import_findings.h"
 #include "broker/metadata/image.h"
 
 /* `dir` is a replica of __share_group_state, and is only read. Adds a refusal for each such share partition.

@@ -12,7 +12,7 @@
 #define BROKER_CLI_MIGRATE_EXPORT_SNAPSHOT_H
 
 #include "broker/cli/migrate/export_state.h"
-#include "broker/cli/migrate/import_findings.h"
+#include "broker/cluster/import_findings.h"
 
 /* Do the voters go into the snapshot (kraft.version 1), and not into controller.quorum.voters? */
 bool export_quorum_is_dynamic(const struct export_state *state);

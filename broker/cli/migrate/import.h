@@ -20,7 +20,7 @@
 #define BROKER_CLI_MIGRATE_IMPORT_H
 
 #include "broker/cli/args.h"
-#include "broker/cli/migrate/import_plan.h"
+#include "broker/cli/migrate/import_metadata.h"
 #include "common/providers.h"
 
 #include <stdio.h>

@@ -14,7 +14,7 @@
 #ifndef BROKER_CLI_MIGRATE_IMPORT_METADATA_H
 #define BROKER_CLI_MIGRATE_IMPORT_METADATA_H
 
-#include "broker/cli/migrate/import_findings.h"
+#include "broker/cluster/import_plan.h"
 #include "broker/metadata/image.h"
 #include "common/env.h"
 #include "protocol/record_batch.h"
@@ -22,22 +22,6 @@
 
 /* The only id of a list that was longer than REPLICAS_MAX, or had a negative one. */
 enum { IMPORT_INVALID_REPLICA = -1 };
-
-struct kafka_metadata {
-    struct image *image;   /* next_offset and epoch are those of the end of Kafka's log. */
-    int64_t timestamp;     /* Of the last batch. */
-    int32_t quorum_epoch;  /* The highest that this node has seen or voted in. */
-    int16_t kraft_version; /* 0: the voters are those of controller.quorum.voters. */
-    struct buf voters;     /* The value of the last VotersRecord; empty: there is none. */
-    int64_t torn_bytes;    /* At the end of the log. */
-
-    struct map acls;    /* Id -> struct acl. They enter the image in the review. */
-    struct map early;   /* Topic id, index -> struct meta_partition that came before a lower index. */
-    struct map dropped; /* What Cairn has no form for: its kind and name -> char *, the reason. */
-    bool migrating;     /* From ZooKeeper. */
-    bool in_transaction;
-    struct buf pending; /* The open transaction's values, each after its size. */
-};
 
 void kafka_metadata_init(struct kafka_metadata *metadata);
 void kafka_metadata_deinit(struct kafka_metadata *metadata);

@@ -1,0 +1,43 @@
+/*
+ * checkpoint_set.h - the checkpoints that the store has of one generation; see checkpoint.h.
+ *
+ * THREAD: loading blocks on the store, so it runs in a job or in a command.
+ */
+#ifndef BROKER_CHECKPOINT_CHECKPOINT_SET_H
+#define BROKER_CHECKPOINT_CHECKPOINT_SET_H
+
+#include "broker/checkpoint/checkpoint.h"
+
+struct config;
+
+struct loaded_checkpoint {
+    struct checkpoint_name name;
+    struct buf bytes;
+    bool is_encrypted;
+    struct tier_checkpoint content; /* Its stamp has been advanced by the renewals. */
+};
+
+struct checkpoint_set {
+    VEC(struct loaded_checkpoint) checkpoints; /* The intact ones, broker by broker, newest first. */
+    const struct tier_checkpoint *metadata;    /* The newest, which alone has its image; NULL: none. */
+    bool is_encrypted;                         /* That one was. */
+    bool lacks_key;                            /* That one cannot be decrypted, so `metadata` is NULL. */
+    VEC(int32_t) writers;                      /* Brokers that have written any object there. */
+    int64_t newest_ms;
+    VEC(char *) damaged; /* Keys. */
+};
+
+enum checkpoint_choice {
+    LOAD_ALL,          /* All states, and each broker's newest metadata and schemas. */
+    LOAD_NEWEST_STATES /* Each broker's newest state and renewal, and no metadata. */
+};
+
+/* Replaces the content of `set`. `prefix` is that of checkpoint_prefix(). Free the set in any case. */
+NODISCARD enum err checkpoint_set_load(struct checkpoint_set *set, struct store *store, const char *prefix,
+                                       enum checkpoint_choice choice, struct buf *why);
+/* LOAD_ALL with the keys of a node's config. ERR_INVALID: see `lacks_key`; `why` says what to do. */
+NODISCARD enum err checkpoint_set_decrypt(struct checkpoint_set *set, struct store *store, const char *prefix,
+                                          const struct config *config, struct buf *why);
+void checkpoint_set_free(struct checkpoint_set *set);
+
+#endif

@@ -1,0 +1,223 @@
+/* restore.c - `cairn restore`; see restore.h. */
+#define _GNU_SOURCE
+#include "broker/cli/restore/restore.h"
+
+#include "broker/checkpoint/encryption.h"
+#include "broker/cli/cli.h"
+#include "broker/server/config_report.h"
+#include "broker/server/settings.h"
+#include "broker/shell/shell.h"
+#include "broker/shell/store/store.h"
+
+#include <netdb.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { CONNECT_S = 2 };
+
+bool restore_store_failed(struct restore *restore, enum err err, struct buf *why)
+{
+    if (!why->size)
+        buf_printf(why, "%s", err_text(err));
+    findings_refuse(&restore->node.findings, "cannot use %s: %.*s. Fix that, then run %s again",
+                    restore->store->url, BUF_ARG(*why), restore->only_verifies ? "the check" : "the restore");
+    why->size = 0;
+    return false;
+}
+
+/* ---- the voters ---- */
+
+static bool accepts_connections(const char *host, int port)
+{
+    char service[NUMBER_TEXT];
+    struct addrinfo *found;
+    bool accepts = false;
+    snprintf(service, sizeof service, "%d", port);
+    if (getaddrinfo(host, service, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0)
+        return false;
+    for (const struct addrinfo *address = found; address && !accepts; address = address->ai_next) {
+        int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+            continue;
+        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = CONNECT_S},
+                   sizeof(struct timeval));
+        accepts = connect(fd, address->ai_addr, address->ai_addrlen) == 0;
+        close(fd);
+    }
+    freeaddrinfo(found);
+    return accepts;
+}
+
+const struct voters_record_voter *restore_running_voter(const struct restore *restore)
+{
+    for (int32_t i = 0; i < restore->voters->voters.count; i++) {
+        const struct voters_record_voter *voter = &restore->voters->voters.items[i];
+        if (accepts_connections(voter->endpoints.items->host.data, voter->endpoints.items->port))
+            return voter;
+    }
+    return NULL;
+}
+
+static int compare_voters(const void *a, const void *b)
+{
+    const struct voters_record_voter *first = a, *second = b;
+    return (first->voter_id > second->voter_id) - (first->voter_id < second->voter_id);
+}
+
+/* A node that names no quorum at all is its only voter. */
+static void name_only_voter(struct import *node)
+{
+    struct listeners listeners;
+    struct buf why = {0};
+    if (config_given(&node->config, "controller.quorum.voters") ||
+        config_given(&node->config, "controller.quorum.bootstrap.servers") || !node->roles.controller)
+        return;
+    enum err err = listeners_parse(&node->config, node->roles, &listeners, &why);
+    if (!err && listeners.controller >= 0) {
+        const struct listener *own = &listeners.list[listeners.controller];
+        const char *host = *own->advertised ? own->advertised : "localhost";
+        const char *format = strchr(host, ':') ? "[" : "";
+        struct str voter =
+            arena_printf(&node->arena, "%d@%s%s%s:%d", node->node_id, format, host, *format ? "]" : "",
+                         own->advertised_port ? own->advertised_port : own->port);
+        err = config_set(&node->config, STR("controller.quorum.voters"), voter, &why);
+    }
+    if (err)
+        findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
+    buf_free(&why);
+}
+
+static bool read_voters(struct restore *restore)
+{
+    struct import *node = &restore->node;
+    name_only_voter(node);
+    restore->voters = import_choice_static_voters(node);
+    if (node->findings.refusals.count)
+        return false;
+    if (restore->voters->voters.count == 0) {
+        findings_refuse(
+            &node->findings,
+            "the restore needs the ids and addresses of all controllers. On every node add --override "
+            "controller.quorum.voters=ID@HOST:PORT,...");
+        return false;
+    }
+    qsort(restore->voters->voters.items, (size_t)restore->voters->voters.count,
+          sizeof *restore->voters->voters.items, compare_voters);
+    return true;
+}
+
+/* ---- the configs ---- */
+
+static enum err read_configs(struct import *node, struct buf *why)
+{
+    VEC(char *) words = {0};
+    const char *value;
+    vec_push(&words, (char *)arena_str(&node->arena, str_of(node->file)).data);
+    for (int at = 0; (value = arg_next(node->args, "--override", &at));) {
+        vec_push(&words, (char *)arena_str(&node->arena, STR("--override")).data);
+        vec_push(&words, (char *)arena_str(&node->arena, str_of(value)).data);
+    }
+    enum err err = read_settings(&node->config, (int)words.count, words.items, why);
+    vec_free(&words);
+    return err ? err : config_report_rejected(&node->config, why);
+}
+
+bool restore_open_store(struct restore *restore)
+{
+    struct import *node = &restore->node;
+    struct buf why = {0};
+    enum err err = read_configs(node, &why);
+    if (!err)
+        err = encryption_check_config(&node->config, &why);
+    if (!err)
+        err = shell_store_open(&node->config, &restore->store, &why);
+    if (err == ERR_MISSING && !why.size)
+        buf_printf(&why, "%s names no remote store. Set remote.log.storage.url", node->file);
+
+    if (err)
+        findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
+    buf_free(&why);
+    return !err;
+}
+
+static bool open_node(struct restore *restore)
+{
+    struct import *node = &restore->node;
+    struct buf why = {0};
+    if (!restore_open_store(restore))
+        return false;
+
+    if (!config_bool(&node->config, "remote.log.storage.system.enable"))
+        buf_printf(&why,
+                   "a restored node needs tiered storage. Set remote.log.storage.system.enable=true in %s",
+                   node->file);
+    if (!why.size && !node->dry_run &&
+        config_bool(&node->config, "remote.log.storage.delete.restored.enable"))
+        buf_printf(&why,
+                   "with remote.log.storage.delete.restored.enable=true the restored cluster would delete "
+                   "objects of its source. Remove it, and set it again once the source is gone for good");
+    if (why.size)
+        findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
+    buf_free(&why);
+    if (node->findings.refusals.count)
+        return false;
+    node->node_id = (int32_t)config_int(&node->config, "node.id");
+    node->roles = roles_parse(&node->config);
+    return read_voters(restore);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
+}
+
+static bool read_brokers(struct restore *restore)
+{
+    const char *list = arg_text(restore->node.args, "--brokers", NULL);
+    struct str item;
+    int32_t id;
+    bool good = true;
+    for (const char *at = list; good && list && list_next(&at, &item);)
+        if ((good = item_number(item, &id) && id >= 0))
+            vec_push(&restore->brokers, id);
+    if (restore->brokers.count)
+        qsort(restore->brokers.items, restore->brokers.count, sizeof id, compare_ids);
+    for (size_t i = 1; i < restore->brokers.count; i++)
+        good &= restore->brokers.items[i] != restore->brokers.items[i - 1];
+    good &= !list || restore->brokers.count > 0;
+    if (!good)
+        fprintf(stderr, "cairn: --brokers needs distinct node ids, such as 1,2,3\n");
+    return good;
+}
+
+int cli_restore(const struct args *args)
+{
+    static const struct import_direction direction = {.command = "restore", .source = "Cairn"};
+    struct restore restore = {.node = {.direction = &direction, .args = args}};
+    struct import *node = &restore.node;
+    struct timespec now;
+    int at = 0;
+    clock_gettime(CLOCK_REALTIME, &now);
+    restore.now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    node->file = arg_operand(args, &at);
+    node->dry_run = arg_flag(args, "--dry-run");
+    arg_json(args); /* A wrong -o ends the process before anything is written. */
+    int status = read_brokers(&restore) ? 1 : 2;
+    signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
+    signal(SIGPIPE, SIG_IGN);
+    if (status == 1) {
+        if (open_node(&restore) && restore_target_check(&restore) && restore_plan_get(&restore) &&
+            (node->dry_run || restore_target_write(&restore)))
+            status = 0;
+        verify((status == 0) == (node->findings.refusals.count == 0));
+        restore_report(&restore);
+    }
+    restore_plan_free(&restore.plan);
+    vec_free(&restore.brokers);
+    shell_store_close(restore.store);
+    import_free(node);
+    return status;
+}

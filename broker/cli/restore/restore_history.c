@@ -1,0 +1,73 @@
+/*
+ * restore_history.c - what has happened in the store since a plan was made; see restore.h.
+ *
+ * A cluster takes a new generation when it loses its claim or is restored elsewhere. So the generations that
+ * descend from the plan's count as its cluster, and the others that descend from its source as that source.
+ */
+#include "broker/cli/restore/restore.h"
+#include "broker/metadata/restored_brokers.h"
+
+enum { STALE_MS = 3600000 };
+
+static void note_own(const struct restore *restore, const struct restore_source *own,
+                     struct restore_history *history)
+{
+    history->started = true;
+    history->stale |= own->set.newest_ms - restore->plan.made_ms > STALE_MS;
+
+    for (size_t i = 0; i < own->set.writers.count; i++)
+        history->registered |= own->set.writers.items[i] == restore->node.node_id;
+
+    const struct meta_broker *self =
+        own->set.metadata ? image_broker(own->set.metadata->image, restore->node.node_id) : NULL;
+    history->awaited |= restored_broker_is_awaited(self);
+    history->registered |= self && !restored_broker_is_awaited(self);
+    history->took_part |= history->registered;
+}
+
+static void note_source(const struct restore *restore, const struct restore_source *source,
+                        struct restore_history *history)
+{
+    int64_t missed_ms = source->set.newest_ms - restore->plan.made_ms;
+
+    history->stale |= missed_ms > STALE_MS;
+    if (missed_ms > history->missed_ms)
+        history->missed_ms = missed_ms;
+}
+
+static bool read_generation(struct restore *restore, struct restore_source *found,
+                            struct restore_history *history)
+{
+    const struct restore_plan *plan = &restore->plan;
+    bool good = restore_source_load(restore, found);
+    bool may_be_source = found->generation == plan->source_generation ||
+                         restore_source_is_wanted(restore, found->cluster, found->generation);
+
+    /* Without its metadata, nothing shows whether it descends from the plan or from the source. */
+    bool is_named = found->generation == plan->generation || found->generation == plan->source_generation;
+    if (good && found->set.lacks_key && !is_named && found->set.newest_ms > plan->made_ms)
+        good = restore_source_refuse_key(restore, found);
+
+    if (good && restore_source_continues(found, plan->generation))
+        note_own(restore, found, history);
+    else if (good && may_be_source && restore_source_continues(found, plan->source_generation))
+        note_source(restore, found, history);
+
+    restore_source_free(found);
+    return good;
+}
+
+bool restore_history_read(struct restore *restore, struct restore_history *history)
+{
+    source_list all = {0};
+    struct tier_place place;
+    tier_place_cluster(&place, restore->plan.metadata.image->cluster_id);
+
+    bool good = restore_source_list(restore, &all);
+    for (size_t i = 0; good && i < all.count; i++)
+        if (strcmp(all.items[i].cluster, place.cluster) == 0)
+            good = read_generation(restore, &all.items[i], history);
+
+    vec_free(&all);
+    return good;
+}

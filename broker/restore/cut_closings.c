@@ -1,0 +1,197 @@
+/*
+ * cut_closings.c - what the brokers' last checkpoints add if the whole cluster was shut down; see closing.h.
+ *
+ * Tails count only if no broker can have gone on. If each partition has one, the cut is after all of them,
+ * and a transaction without its markers is committed if its coordinator had decided so. Otherwise the tails
+ * only add records, as any upload after the cut does.
+ */
+#include "broker/restore/cut.h"
+
+#include "broker/metadata/cut_topics.h"
+
+/* The checkpoints are in order, so a broker's first state is its newest. */
+const struct tier_checkpoint *cut_closing_of(const struct cut *cut, int32_t broker_id)
+{
+    const struct meta_broker *broker = image_broker(cut->settings.image, broker_id);
+    for (size_t i = 0; broker && i < cut->set->checkpoints.count; i++) {
+        const struct loaded_checkpoint *loaded = &cut->set->checkpoints.items[i];
+        if (loaded->name.broker_id == broker->id && loaded->name.kind == CHECKPOINT_STATE)
+            return loaded->content.is_closing && loaded->content.broker_epoch == broker->epoch
+                       ? &loaded->content
+                       : NULL;
+    }
+    return NULL;
+}
+
+static bool has_later_state(const struct cut *cut)
+{
+    for (size_t i = 0; i < cut->set->checkpoints.count; i++)
+        if (cut->set->checkpoints.items[i].content.stamp.metadata_offset > cut->stamp.metadata_offset)
+            return true;
+    return false;
+}
+
+/* Fills `closings` by broker id. Returns whether all other brokers are out of service. */
+static bool find_closings(const struct cut *cut, struct map *closings)
+{
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&cut->settings.image->brokers, &at, &broker);) {
+        const struct tier_checkpoint *closing = cut_closing_of(cut, broker->info.id);
+        if (closing)
+            map_put_int(closings, broker->info.id, (void *)closing);
+        else if (!broker->info.fenced && !broker->info.in_shutdown)
+            return false;
+    }
+    return closings->count > 0 && !has_later_state(cut);
+}
+
+/* A follower may have records that its last leader lacks. */
+static bool is_better(const struct checkpoint_tail *tail, const struct checkpoint_tail *other)
+{
+    if (!other || tail->last_epoch != other->last_epoch)
+        return !other || tail->last_epoch > other->last_epoch;
+    return tail->end > other->end;
+}
+
+static void take_tails(struct cut *cut, const struct map *closings, int32_t broker_id,
+                       const struct checkpoint_tail **txn_tails)
+{
+    const struct tier_checkpoint *closing = map_get_int(closings, broker_id);
+    for (size_t i = 0; closing && i < closing->tails.count; i++) {
+        const struct checkpoint_tail *tail = &closing->tails.items[i];
+        const struct topic *topic = image_topic_by_id(cut->settings.image, tail->topic_id);
+        const struct meta_partition *state = topic_partition(topic, tail->index);
+        bool has_all = state && (ids_has(&state->isr, broker_id) || ids_has(&state->eligible, broker_id));
+        if (!has_all || (state->leader >= 0 && !map_get_int(closings, state->leader)))
+            continue;
+
+        struct cut_partition *known = cut_partition_of(cut, tail->topic_id, tail->index);
+        if (known && is_better(tail, known->tail))
+            known->tail = tail;
+        else if (strcmp(topic->name, CLOSING_TXN_TOPIC) == 0 && is_better(tail, txn_tails[tail->index]))
+            txn_tails[tail->index] = tail;
+    }
+
+    if (closing && closing->stamp.written_ms > cut->closed_ms)
+        cut->closed_ms = closing->stamp.written_ms;
+}
+
+/*
+ * A partition that is created while its brokers shut down gets no leader, and so no records. A restored one
+ * begins in the same state, so an earlier checkpoint has to show that it is new.
+ */
+static bool was_never_written(const struct cut *cut, const struct topic *topic, int32_t index)
+{
+    const struct image *image = cut->settings.image;
+    const struct meta_partition *state = &topic->partitions[index];
+    const struct cut_partition *known = cut_partition_of(cut, topic->id, index);
+    bool is_new = !known || (known->untiered_ms && !image_joined_cut_ms(image, str_of(topic->name)));
+
+    return is_new && state->leader < 0 && state->partition_epoch == 0;
+}
+
+static const struct checkpoint_tail *empty_tail(struct cut *cut, const struct topic *topic, int32_t index)
+{
+    struct checkpoint_tail *tail = arena_alloc(&cut->arena, sizeof *tail);
+    *tail = (struct checkpoint_tail){.topic_id = topic->id, .index = index, .last_epoch = -1};
+    return tail;
+}
+
+static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_tails)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);) {
+        bool is_of_txns = strcmp(topic->name, CLOSING_TXN_TOPIC) == 0;
+        if (!is_of_txns && (!cut_partition_of(cut, topic->id, 0) || cut_reason_to_pass_over(cut, topic)))
+            continue;
+
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct checkpoint_tail **tail =
+                is_of_txns ? &txn_tails[i] : &cut_partition_of(cut, topic->id, i)->tail;
+            if (!*tail && was_never_written(cut, topic, i))
+                *tail = empty_tail(cut, topic, i);
+            if (*tail)
+                continue;
+
+            vec_push(&cut->notes,
+                     arena_printf(&cut->arena,
+                                  "the cluster was shut down without the last uploads of %s-%d, so "
+                                  "the cut is before the shutdown",
+                                  topic->name, i)
+                         .data);
+            return false;
+        }
+    }
+    return true;
+}
+
+void cut_take_closings(struct cut *cut)
+{
+    const struct topic *txns = image_topic(cut->settings.image, STR(CLOSING_TXN_TOPIC));
+    int32_t txn_count = txns ? txns->partition_count : 0;
+    const struct checkpoint_tail **txn_tails =
+        arena_zalloc(&cut->arena, (size_t)(txn_count + 1) * sizeof(void *));
+    const struct image_broker *broker;
+    struct map closings = {0};
+
+    if (find_closings(cut, &closings)) {
+        for (size_t at = 0; map_next(&cut->settings.image->brokers, &at, &broker);)
+            take_tails(cut, &closings, broker->info.id, txn_tails);
+        cut->is_shut_down = has_all_tails(cut, txn_tails);
+    }
+    map_free(&closings);
+    if (!cut->is_shut_down)
+        return;
+
+    for (int32_t i = 0; i < txn_count; i++)
+        for (struct cursor in = txn_tails[i]->committing; cursor_left(&in) && !in.bad;)
+            vec_push(&cut->committing, (int64_t)cursor_u64(&in));
+    cut->cut_ms = cut->closed_ms + cut_margin(cut) + 1;
+}
+
+/*
+ * After a shutdown they are from the next start. Its first transactions may be decided within the cut's
+ * margin, or have a producer whose commit the closing names, and would stay committed in only some
+ * partitions.
+ */
+bool cut_takes_newer(const struct cut *cut)
+{
+    return !cut->is_shut_down;
+}
+
+enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, bool *is_whole)
+{
+    const struct checkpoint_tail *tail = known->tail;
+    *is_whole = tail && known->end >= tail->end;
+    if (!tail || *is_whole || tail->is_whole_log)
+        return OK;
+
+    /* Of a tiered partition, all records before its tail may have expired. */
+    bool replaces = !known->is_backup && tail->start >= tail->segments.first_base && tail->start > known->end;
+    bool is_empty = known->start == known->end && !known->runs.count;
+    if (!tier_segment_count(&tail->segments) || (tail->segments.first_base > known->end && !replaces)) {
+        *is_whole = !known->is_backup && tail->start >= tail->end;
+        return OK;
+    }
+
+    struct tier_cut list = {.cut_ms = INT64_MAX};
+    access->state = tail->segments;
+    enum err err = tier_plan_cut(access, &list);
+    *is_whole = !err && !list.losses.count;
+    tier_cut_free(&list);
+    if (!*is_whole)
+        return err;
+
+    if (!known->is_backup && (replaces || is_empty)) {
+        known->start = replaces ? tail->start : known->start;
+        known->segments.kept =
+            (struct tier_state){.version = known->segments.kept.version, .start = known->start};
+        known->runs.count = 0;
+    }
+
+    struct tier_state run = tail->segments;
+    run.start = known->start > run.start ? known->start : run.start;
+    vec_push(&known->runs, run);
+    known->end = run.head.end;
+    return OK;
+}
