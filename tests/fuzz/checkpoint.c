@@ -1,7 +1,7 @@
 /* checkpoint.c - what `cairn restore` and a starting broker read from the store: checkpoints and plans. */
 #include "broker/checkpoint/encryption.h"
-#include "broker/cli/restore/restore.h"
 #include "broker/cluster/restored.h"
+#include "broker/restore/plan.h"
 #include "common/crc32c.h"
 #include "storage/tier_verify.h"
 #include "tests/fuzz/fuzz.h"

@@ -85,7 +85,7 @@ MAY_SEE = {
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
     "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share"),
-    "broker/cli/restore": CLI | broker("checkpoint", "cli/migrate", "registry", "restore", "share", "shell/store"),
+    "broker/cli/restore": CLI | broker("checkpoint", "cli/migrate", "restore", "shell/store"),
     "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
 # Tests see everything; the schema compiler and the precompiled header belong to the build.

@@ -18,16 +18,6 @@
 
 enum { CONNECT_S = 2 };
 
-bool restore_store_failed(struct restore *restore, enum err err, struct buf *why)
-{
-    if (!why->size)
-        buf_printf(why, "%s", err_text(err));
-    findings_refuse(&restore->node.findings, "cannot use %s: %.*s. Fix that, then run %s again",
-                    restore->store->url, BUF_ARG(*why), restore->only_verifies ? "the check" : "the restore");
-    why->size = 0;
-    return false;
-}
-
 /* ---- the voters ---- */
 
 static bool accepts_connections(const char *host, int port)
@@ -51,10 +41,10 @@ static bool accepts_connections(const char *host, int port)
     return accepts;
 }
 
-const struct voters_record_voter *restore_running_voter(const struct restore *restore)
+const struct voters_record_voter *restore_running_voter(const struct restore_command *restore)
 {
-    for (int32_t i = 0; i < restore->voters->voters.count; i++) {
-        const struct voters_record_voter *voter = &restore->voters->voters.items[i];
+    for (int32_t i = 0; i < restore->core.voters->voters.count; i++) {
+        const struct voters_record_voter *voter = &restore->core.voters->voters.items[i];
         if (accepts_connections(voter->endpoints.items->host.data, voter->endpoints.items->port))
             return voter;
     }
@@ -90,22 +80,22 @@ static void name_only_voter(struct import *node)
     buf_free(&why);
 }
 
-static bool read_voters(struct restore *restore)
+static bool read_voters(struct restore_command *restore)
 {
     struct import *node = &restore->node;
     name_only_voter(node);
-    restore->voters = import_choice_static_voters(node);
+    restore->core.voters = import_choice_static_voters(node);
     if (node->findings.refusals.count)
         return false;
-    if (restore->voters->voters.count == 0) {
+    if (restore->core.voters->voters.count == 0) {
         findings_refuse(
             &node->findings,
             "the restore needs the ids and addresses of all controllers. On every node add --override "
             "controller.quorum.voters=ID@HOST:PORT,...");
         return false;
     }
-    qsort(restore->voters->voters.items, (size_t)restore->voters->voters.count,
-          sizeof *restore->voters->voters.items, compare_voters);
+    qsort(restore->core.voters->voters.items, (size_t)restore->core.voters->voters.count,
+          sizeof *restore->core.voters->voters.items, compare_voters);
     return true;
 }
 
@@ -125,15 +115,22 @@ static enum err read_configs(struct import *node, struct buf *why)
     return err ? err : config_report_rejected(&node->config, why);
 }
 
-bool restore_open_store(struct restore *restore)
+bool restore_open_store(struct restore_command *restore)
 {
     struct import *node = &restore->node;
     struct buf why = {0};
+    restore->core.config = &node->config;
+    restore->core.file = node->file;
+    restore->core.findings = &node->findings;
+    restore->core.options.from = arg_text(node->args, "--from", NULL);
+    restore->core.options.after_gaps = arg_flag(node->args, "--after-gaps");
+    restore->core.options.latest_cut = arg_flag(node->args, "--latest-cut");
+
     enum err err = read_configs(node, &why);
     if (!err)
         err = encryption_check_config(&node->config, &why);
     if (!err)
-        err = shell_store_open(&node->config, &restore->store, &why);
+        err = shell_store_open(&node->config, &restore->core.store, &why);
     if (err == ERR_MISSING && !why.size)
         buf_printf(&why, "%s names no remote store. Set remote.log.storage.url", node->file);
 
@@ -143,7 +140,7 @@ bool restore_open_store(struct restore *restore)
     return !err;
 }
 
-static bool open_node(struct restore *restore)
+static bool open_node(struct restore_command *restore)
 {
     struct import *node = &restore->node;
     struct buf why = {0};
@@ -164,8 +161,8 @@ static bool open_node(struct restore *restore)
     buf_free(&why);
     if (node->findings.refusals.count)
         return false;
-    node->node_id = (int32_t)config_int(&node->config, "node.id");
-    node->roles = roles_parse(&node->config);
+    restore->core.node_id = node->node_id = (int32_t)config_int(&node->config, "node.id");
+    restore->core.roles = node->roles = roles_parse(&node->config);
     return read_voters(restore);
 }
 
@@ -174,7 +171,7 @@ static int compare_ids(const void *a, const void *b)
     return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
 }
 
-static bool read_brokers(struct restore *restore)
+static bool read_brokers(struct restore_command *restore)
 {
     const char *list = arg_text(restore->node.args, "--brokers", NULL);
     struct str item;
@@ -182,12 +179,12 @@ static bool read_brokers(struct restore *restore)
     bool good = true;
     for (const char *at = list; good && list && list_next(&at, &item);)
         if ((good = item_number(item, &id) && id >= 0))
-            vec_push(&restore->brokers, id);
-    if (restore->brokers.count)
-        qsort(restore->brokers.items, restore->brokers.count, sizeof id, compare_ids);
-    for (size_t i = 1; i < restore->brokers.count; i++)
-        good &= restore->brokers.items[i] != restore->brokers.items[i - 1];
-    good &= !list || restore->brokers.count > 0;
+            vec_push(&restore->core.brokers, id);
+    if (restore->core.brokers.count)
+        qsort(restore->core.brokers.items, restore->core.brokers.count, sizeof id, compare_ids);
+    for (size_t i = 1; i < restore->core.brokers.count; i++)
+        good &= restore->core.brokers.items[i] != restore->core.brokers.items[i - 1];
+    good &= !list || restore->core.brokers.count > 0;
     if (!good)
         fprintf(stderr, "cairn: --brokers needs distinct node ids, such as 1,2,3\n");
     return good;
@@ -196,14 +193,15 @@ static bool read_brokers(struct restore *restore)
 int cli_restore(const struct args *args)
 {
     static const struct import_direction direction = {.command = "restore", .source = "Cairn"};
-    struct restore restore = {.node = {.direction = &direction, .args = args}};
+    struct restore_command restore = {.node = {.direction = &direction, .args = args}};
     struct import *node = &restore.node;
     struct timespec now;
     int at = 0;
     clock_gettime(CLOCK_REALTIME, &now);
-    restore.now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    restore.core.now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
     node->file = arg_operand(args, &at);
     node->dry_run = arg_flag(args, "--dry-run");
+    restore.core.options.allow_weaker_security = arg_flag(args, "--allow-weaker-security");
     arg_json(args); /* A wrong -o ends the process before anything is written. */
     int status = read_brokers(&restore) ? 1 : 2;
     signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
@@ -215,9 +213,8 @@ int cli_restore(const struct args *args)
         verify((status == 0) == (node->findings.refusals.count == 0));
         restore_report(&restore);
     }
-    restore_plan_free(&restore.plan);
-    vec_free(&restore.brokers);
-    shell_store_close(restore.store);
+    restore_free(&restore.core);
+    shell_store_close(restore.core.store);
     import_free(node);
     return status;
 }

@@ -2,21 +2,11 @@
  * restore.h - `cairn restore`: one node of a lost cluster is rebuilt from the remote store.
  *
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
- *   restore_source.c   the clusters in the store, and their checkpoints (broker/checkpoint/checkpoint.h)
- *   restore_cut.c      the cut and each partition's segments (broker/restore/cut.h)
- *   restore_groups.c   the group offsets
- *   restore_shares.c   the share groups
- *   restore_missing.c  what the store lacks, in words
- *   restore_schemas.c  the schema registry
- *   restore_image.c    the new cluster's metadata
- *   restore_guards.c   the protection that listeners, users and ACLs had
  *   restore_plan.c     how all nodes come to use the same plan
- *   restore_history.c  what has happened since the last plan
- *   restore_format.c   the plan's bytes
  *   restore_target.c   the node's directories
  *   restore_report.c   text and JSON
  *
- * THE PLAN. The first node decides everything and puts it into the store. The others only read that, so the
+ * THE PLAN. The first node makes it (restore/plan.h) and puts it into the store. The others read it, so the
  * result does not depend on when they run. Directory ids derive from the plan's generation, and a node stops
  * if it meets metadata of another one (cluster/restored.h).
  *
@@ -28,147 +18,31 @@
 #define BROKER_CLI_RESTORE_RESTORE_H
 
 #include "broker/cli/migrate/import.h"
-#include "broker/metadata/kraft_records.h"
-#include "broker/metadata/tiers.h"
-#include "broker/restore/cut.h"
+#include "broker/restore/plan.h"
 
-#define RESTORE_MISSING CUT_MISSING /* Begins each difference that is about a lost object. */
-#define OFFSETS_TOPIC BACKUP_OFFSETS_TOPIC
-
-struct restore_source {             /* One generation of one cluster. */
-    char cluster[TIER_CLUSTER_MAX]; /* As keys spell it. */
-    uint64_t generation;
-    struct checkpoint_set set;
-    struct findings findings; /* Damaged objects, as differences. */
-    struct buf key_problem;   /* With set.lacks_key. */
-    int32_t other_copies;     /* Of the chosen one: its cluster's generations that it does not continue. */
-};
-
-typedef VEC(struct restore_source) source_list;
-
-struct restore_history { /* Since the plan was made. */
-    bool started;        /* Its cluster has written any object, even if only a claim. */
-    bool took_part;      /* This node has used it, or was in its cluster. */
-    bool awaited;        /* By a checkpoint of its cluster, this broker has not registered yet... */
-    bool registered;     /* ...or it has. Generations may differ in that. */
-    bool stale;          /* Its cluster or its source has gone on for long. */
-    int64_t missed_ms;   /* For how long its source has gone on; 0: it has not. */
-};
-
-struct restore_plan {
-    uint64_t generation, source_generation;
-    int64_t made_ms, cut_ms;
-    int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
-    struct import_plan metadata;   /* With what differs from the source. */
-    struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
-    bool has_gaps;     /* A partition has several entries in `locals`, one after another: see tier_runs. */
-    bool has_backups;  /* The same holds for those that are backed up, which are copied whole. */
-    bool is_shut_down; /* These two as in struct cut, and only with backups. */
-    producer_list committing;
-    struct tier_checkpoint schemas; /* What goes into _schemas, if its kind is CHECKPOINT_SCHEMAS. */
-    struct buf bytes;               /* All of it, encoded. */
-};
-
-struct restore {
+struct restore_command {
     struct import node; /* Its configs, directories and findings. */
-    struct store *store;
-    int64_t now_ms;
-    bool only_verifies; /* It is part of `cairn backup verify`. */
-    struct voters_record *voters;
-    VEC(int32_t) brokers;     /* Of --brokers. */
-    char plans[64];           /* The prefix of the plans for these voters. */
-    int64_t round;            /* Of the plan, among those; 0: there is none. */
-    bool joined;              /* Another run has made the plan. */
-    struct restore_plan plan; /* metadata.image NULL: there is none. */
-    int64_t tail_count, tail_bytes, aborted;
-};
-
-/* A plan in the making. */
-struct restore_draft {
-    const struct restore_source *source;
-    struct image *image; /* Becomes the new cluster's. */
-    struct findings findings;
-    struct cut cut; /* Its `set` is NULL until restore_cut_make(). The plan borrows texts from it. */
-    struct restore_plan plan;
-    struct buf schemas; /* The records of plan.schemas. */
-    bool adds_registry; /* No checkpoint has _schemas: see restore_schemas_add_topic(). */
+    struct restore core;
+    char plans[64]; /* The prefix of the plans for these voters. */
+    int64_t round;  /* Of the plan, among those; 0: there is none. */
+    bool joined;    /* Another run has made the plan. */
 };
 
 /* ---- restore.c ---- */
-bool restore_open_store(struct restore *restore); /* Reads the configs of node.file, and sets `store`. */
-/* Adds a refusal for an error of the store, and returns false. Empties `why`. */
-bool restore_store_failed(struct restore *restore, enum err err, struct buf *why);
-const struct voters_record_voter *restore_running_voter(const struct restore *restore); /* NULL: none. */
-
-/* ---- restore_source.c ---- */
-bool restore_source_list(struct restore *restore, source_list *sources); /* It sets only their names. */
-/* Its name is set. If no key opens its metadata, that is no refusal yet: see set.lacks_key. */
-bool restore_source_load(struct restore *restore, struct restore_source *source);
-bool restore_source_refuse_key(struct restore *restore, const struct restore_source *source); /* false. */
-bool restore_source_choose(struct restore *restore, struct restore_source *source);
-/* Do cluster.id and --from allow it? */
-bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation);
-/* Is it that generation, or has it inherited that one? */
-bool restore_source_continues(const struct restore_source *source, uint64_t generation);
-void restore_source_free(struct restore_source *source);
-
-/* ---- restore_history.c ---- */
-bool restore_history_read(struct restore *restore, struct restore_history *history); /* It needs `plan`. */
-
-/* ---- restore_cut.c ---- */
-bool restore_cut_make(struct restore *restore, struct restore_draft *draft); /* Sets cut_ms and `locals`. */
-
-/* ---- restore_groups.c ---- */
-bool restore_groups_choose(struct restore *restore, struct restore_draft *draft); /* The cut's last step. */
-
-/* ---- restore_missing.c ---- */
-struct restored_partition {
-    const char *topic;
-    struct tier_place place;
-    int64_t expired_ms; /* Segments from before this time are past retention.ms. */
-};
-
-void restore_missing_segments(struct findings *findings, const struct restored_partition *partition,
-                              const struct tier_cut *cut);
-void restore_missing_checkpoints(struct findings *findings, const struct restore_source *source);
-
-/* ---- restore_schemas.c ---- */
-/* Adds _schemas to the source's metadata if it may have been created after that, and then returns true. */
-bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source);
-void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets plan.schemas. */
-
-/* ---- restore_image.c ---- */
-void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,
-                       const char *value);
-bool restore_image_make(struct restore *restore, struct restore_draft *draft); /* After the cut. */
-
-/* ---- restore_guards.c; all need `plan` ---- */
-bool restore_guards_check(struct restore *restore);
-/* For the brokers that the plan leaves out, whose dynamic configs only `source` has. */
-bool restore_guards_check_dropped(struct restore *restore, const struct image *source);
-/* For the newest metadata checkpoints, if earlier ones are used in their place. */
-bool restore_guards_check_damaged(struct restore *restore, const struct checkpoint_set *set);
+bool restore_open_store(
+    struct restore_command *restore); /* Reads the configs of node.file, and sets `store`. */
+const struct voters_record_voter *
+restore_running_voter(const struct restore_command *restore); /* NULL: none. */
 
 /* ---- restore_plan.c ---- */
-/* Chooses the source and the cut, and only reads. Both are zero at first; free both in any case. */
-bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft);
-void restore_draft_free(struct restore_draft *draft);
-bool restore_plan_get(struct restore *restore);       /* Finds or makes `plan`. */
-bool restore_plan_mark_used(struct restore *restore); /* By this node. */
-
-/* ---- restore_format.c ---- */
-void restore_plan_encode(const struct restore_plan *plan, struct buf *out); /* `out` is empty. */
-/* From plan->bytes. ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Free the plan in any case. */
-NODISCARD enum err restore_plan_decode(struct restore_plan *plan);
-void restore_plan_free(struct restore_plan *plan);
+bool restore_plan_get(struct restore_command *restore);       /* Finds or makes `plan`. */
+bool restore_plan_mark_used(struct restore_command *restore); /* By this node. */
 
 /* ---- restore_target.c ---- */
-bool restore_target_check(struct restore *restore);
-bool restore_target_write(struct restore *restore);
+bool restore_target_check(struct restore_command *restore);
+bool restore_target_write(struct restore_command *restore);
 
 /* ---- restore_report.c ---- */
-enum { TIME_TEXT = 32 };
-const char *restore_time_print(int64_t ms, char text[TIME_TEXT]);
-void restore_report(const struct restore *restore);
+void restore_report(const struct restore_command *restore);
 
 #endif

@@ -32,20 +32,20 @@ static uint64_t random_number(void)
 /* ---- the objects ---- */
 
 struct rounds {
-    const struct restore *restore;
+    const struct restore_command *restore;
     int64_t latest, plan_size; /* That has a plan; 0: none. */
     int64_t used;              /* The latest that this node has used. */
     int64_t claimed;           /* The latest that another node claims... */
     long claimant;             /* ...and that node. */
 };
 
-static void name_plans(struct restore *restore)
+static void name_plans(struct restore_command *restore)
 {
     static const uint64_t no_secret[2];
     struct buf text = {0};
     uint64_t hash[2];
-    for (int32_t i = 0; i < restore->voters->voters.count; i++) {
-        const struct voters_record_voter *voter = &restore->voters->voters.items[i];
+    for (int32_t i = 0; i < restore->core.voters->voters.count; i++) {
+        const struct voters_record_voter *voter = &restore->core.voters->voters.items[i];
         buf_printf(&text, "%d@%.*s:%d,", voter->voter_id, STR_ARG(voter->endpoints.items->host),
                    voter->endpoints.items->port);
     }
@@ -55,7 +55,7 @@ static void name_plans(struct restore *restore)
 }
 
 /* With `ending` "plan" the key has no node. */
-static const char *key_of(struct restore *restore, int64_t round, const char *ending)
+static const char *key_of(struct restore_command *restore, int64_t round, const char *ending)
 {
     struct arena *arena = &restore->node.arena;
     const char *node =
@@ -85,43 +85,44 @@ static bool note_object(void *context, const struct store_object *object)
     return true;
 }
 
-static bool finish_request(struct restore *restore, enum err err, struct buf *why)
+static bool finish_request(struct restore_command *restore, enum err err, struct buf *why)
 {
-    bool good = !err || restore_store_failed(restore, err, why);
+    bool good = !err || restore_store_failed(&restore->core, err, why);
     buf_free(why);
     return good;
 }
 
-static bool list_rounds(struct restore *restore, struct rounds *rounds)
+static bool list_rounds(struct restore_command *restore, struct rounds *rounds)
 {
     struct buf why = {0};
     *rounds = (struct rounds){.restore = restore};
     return finish_request(
-        restore, restore->store->ops->list(restore->store, restore->plans, "", note_object, rounds, &why),
+        restore,
+        restore->core.store->ops->list(restore->core.store, restore->plans, "", note_object, rounds, &why),
         &why);
 }
 
-static bool put_object(struct restore *restore, const char *key, const struct buf *bytes)
+static bool put_object(struct restore_command *restore, const char *key, const struct buf *bytes)
 {
     struct buf why = {0};
-    return finish_request(restore, checkpoint_put(restore->store, key, bytes, &why), &why);
+    return finish_request(restore, checkpoint_put(restore->core.store, key, bytes, &why), &why);
 }
 
-static bool put_note(struct restore *restore, const char *ending)
+static bool put_note(struct restore_command *restore, const char *ending)
 {
     struct buf text = {0};
-    buf_printf(&text, "%lld\n", (long long)restore->now_ms);
+    buf_printf(&text, "%lld\n", (long long)restore->core.now_ms);
     bool good = put_object(restore, key_of(restore, restore->round, ending), &text);
     buf_free(&text);
     return good;
 }
 
-static bool put_plan(struct restore *restore)
+static bool put_plan(struct restore_command *restore)
 {
     const char *name = key_of(restore, restore->round, "plan");
     const char *key = encryption_key_of(&restore->node.config);
     struct buf bytes = {0};
-    buf_put(&bytes, restore->plan.bytes.data, restore->plan.bytes.size);
+    buf_put(&bytes, restore->core.plan.bytes.data, restore->core.plan.bytes.size);
     if (key)
         encryption_apply(&encrypted_plan, key, name, &bytes);
 
@@ -130,29 +131,29 @@ static bool put_plan(struct restore *restore)
     return good;
 }
 
-bool restore_plan_mark_used(struct restore *restore)
+bool restore_plan_mark_used(struct restore_command *restore)
 {
     return put_note(restore, "used");
 }
 
-static bool read_plan(struct restore *restore, const struct rounds *rounds)
+static bool read_plan(struct restore_command *restore, const struct rounds *rounds)
 {
     struct buf why = {0};
     const char *key = key_of(restore, rounds->latest, "plan");
-    restore_plan_free(&restore->plan);
+    restore_plan_free(&restore->core.plan);
     restore->round = rounds->latest;
     restore->joined = true;
-    enum err err = checkpoint_get(restore->store, &(struct store_object){key, rounds->plan_size},
-                                  &restore->plan.bytes, &why);
-    if (!err && encryption_is_applied(&encrypted_plan, &restore->plan.bytes)) {
-        err = encryption_remove(&encrypted_plan, &restore->node.config, key, &restore->plan.bytes, &why);
+    enum err err = checkpoint_get(restore->core.store, &(struct store_object){key, rounds->plan_size},
+                                  &restore->core.plan.bytes, &why);
+    if (!err && encryption_is_applied(&encrypted_plan, &restore->core.plan.bytes)) {
+        err = encryption_remove(&encrypted_plan, &restore->node.config, key, &restore->core.plan.bytes, &why);
         if (err)
             buf_printf(
                 &why,
                 ". If this plan is of an earlier restore, it is not needed: delete all objects under %s",
                 restore->plans);
     }
-    if (!err && (err = restore_plan_decode(&restore->plan)))
+    if (!err && (err = restore_plan_decode(&restore->core.plan)))
         buf_printf(&why, "the plan %s is %s; delete that object and restore every node again", key,
                    err == ERR_UNSUPPORTED ? "of a later version of Cairn" : "damaged");
     return finish_request(restore, err, &why);
@@ -160,80 +161,23 @@ static bool read_plan(struct restore *restore, const struct rounds *rounds)
 
 /* ---- a new plan ---- */
 
-bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft)
-{
-    if (!restore_source_choose(restore, source))
-        return false;
-
-    bool adds_registry = restore_schemas_add_topic(restore, source);
-    *draft = (struct restore_draft){.source = source,
-                                    .adds_registry = adds_registry,
-                                    .image = image_clone(source->set.metadata->image),
-                                    .findings = source->findings,
-                                    .plan = {.generation = random_number(),
-                                             .source_generation = source->generation,
-                                             .made_ms = restore->now_ms,
-                                             .locals.kind = CHECKPOINT_STATE}};
-    source->findings = (struct findings){0};
-
-    bool good = restore_cut_make(restore, draft);
-    if (good)
-        restore_schemas_choose(draft);
-    return good;
-}
-
-void restore_draft_free(struct restore_draft *draft)
-{
-    if (!draft->source)
-        return;
-
-    restore_plan_free(&draft->plan);
-    if (draft->cut.set)
-        cut_free(&draft->cut);
-    buf_free(&draft->schemas);
-    image_free(draft->image);
-    findings_free(&draft->findings);
-    *draft = (struct restore_draft){0};
-}
-
-/* The plan has the same credentials as its source's metadata. */
-static bool can_protect(struct restore *restore, const struct checkpoint_set *source)
-{
-    bool needs_key = source->is_encrypted || image_requires_encryption(source->metadata->image);
-    if (!needs_key || encryption_choice_of(&restore->node.config) != ENCRYPTION_NO_KEY)
-        return true;
-
-    findings_refuse(
-        &restore->node.findings,
-        "the cluster encrypts its checkpoints, and this node has no key for the plan. Set " ENCRYPTION_KEY
-        ", or set it to none to allow clear text");
-    return false;
-}
-
-static bool make_plan(struct restore *restore)
+static bool make_plan(struct restore_command *restore)
 {
     struct restore_source source = {0};
     struct restore_draft draft = {0};
-    restore_plan_free(&restore->plan);
+    restore_plan_free(&restore->core.plan);
     restore->joined = false;
+    restore->core.generation = random_number();
 
-    bool good = restore_draft_make(restore, &source, &draft) && can_protect(restore, &source.set) &&
-                restore_image_make(restore, &draft);
-    if (good) { /* This node then reads the very bytes that the others will. */
-        restore_plan_encode(&draft.plan, &restore->plan.bytes);
-        verify(restore_plan_decode(&restore->plan) == OK);
-        good = restore_guards_check_damaged(restore, &source.set) &&
-               restore_guards_check_dropped(restore, source.set.metadata->image) &&
-               restore_guards_check(restore);
-    }
-
+    bool good =
+        restore_draft_make(&restore->core, &source, &draft) && restore_plan_make(&restore->core, &draft);
     restore_draft_free(&draft);
     restore_source_free(&source);
     return good;
 }
 
-/* Afterwards restore->plan is the round's, whichever node has made it. */
-static bool publish_plan(struct restore *restore)
+/* Afterwards restore->core.plan is the round's, whichever node has made it. */
+static bool publish_plan(struct restore_command *restore)
 {
     const char *claim = key_of(restore, restore->round, "claim");
     struct rounds rounds = {0};
@@ -245,7 +189,8 @@ static bool publish_plan(struct restore *restore)
             return read_plan(restore, &rounds);
         if (rounds.claimed < restore->round)
             return put_plan(restore);
-        if (!finish_request(restore, restore->store->ops->remove(restore->store, &claim, 1, &why), &why))
+        if (!finish_request(restore, restore->core.store->ops->remove(restore->core.store, &claim, 1, &why),
+                            &why))
             return false;
         usleep((useconds_t)(random_number() % CLAIM_PAUSE_MS) * 1000);
     }
@@ -260,15 +205,15 @@ static bool publish_plan(struct restore *restore)
 /* ---- an earlier plan ---- */
 
 /* Otherwise another node may be using the plan at this moment, so only --new replaces it. */
-static bool is_only_node(const struct restore *restore)
+static bool is_only_node(const struct restore_command *restore)
 {
-    const struct image *image = restore->plan.metadata.image;
-    return restore->voters->voters.count == 1 &&
-           restore->voters->voters.items->voter_id == restore->node.node_id && image->brokers.count == 1 &&
-           image_broker(image, restore->node.node_id);
+    const struct image *image = restore->core.plan.metadata.image;
+    return restore->core.voters->voters.count == 1 &&
+           restore->core.voters->voters.items->voter_id == restore->node.node_id &&
+           image->brokers.count == 1 && image_broker(image, restore->node.node_id);
 }
 
-static void warn_of_old_plan(struct restore *restore, int64_t missed_ms)
+static void warn_of_old_plan(struct restore_command *restore, int64_t missed_ms)
 {
     struct str text = arena_printf(
         &restore->node.arena,
@@ -276,27 +221,27 @@ static void warn_of_old_plan(struct restore *restore, int64_t missed_ms)
         "time "
         "are not restored. To restore them, begin again with empty directories and --new on node %d, then "
         "restore all others",
-        (long long)(missed_ms + 999) / 1000, restore->plan.metadata.node_id);
-    findings_differ(&restore->plan.metadata.findings, "%s", text.data);
-    fprintf(stderr, "cairn: warning: %s\n", text.data);
+        (long long)(missed_ms + 999) / 1000, restore->core.plan.metadata.node_id);
+    findings_differ(&restore->core.plan.metadata.findings, "%s", text.data);
+    restore_warn(&restore->core, text);
 }
 
-static bool has_same_brokers(const struct restore *restore)
+static bool has_same_brokers(const struct restore_command *restore)
 {
-    const struct image *image = restore->plan.metadata.image;
-    for (size_t i = 0; i < restore->brokers.count; i++)
-        if (!image_broker(image, restore->brokers.items[i]))
+    const struct image *image = restore->core.plan.metadata.image;
+    for (size_t i = 0; i < restore->core.brokers.count; i++)
+        if (!image_broker(image, restore->core.brokers.items[i]))
             return false;
-    return !restore->brokers.count || restore->brokers.count == image->brokers.count;
+    return !restore->core.brokers.count || restore->core.brokers.count == image->brokers.count;
 }
 
-static bool fits_node(struct restore *restore)
+static bool fits_node(struct restore_command *restore)
 {
-    const struct restore_plan *plan = &restore->plan;
+    const struct restore_plan *plan = &restore->core.plan;
     struct import *node = &restore->node;
     char time[TIME_TEXT];
     bool is_wanted =
-        restore_source_is_wanted(restore, plan->metadata.image->cluster_id, plan->source_generation);
+        restore_source_is_wanted(&restore->core, plan->metadata.image->cluster_id, plan->source_generation);
     if (!is_wanted || !has_same_brokers(restore))
         findings_refuse(
             &node->findings,
@@ -317,7 +262,7 @@ static bool fits_node(struct restore *restore)
  * Only a broker that the cluster still waits for may use the plan, and only once: a voter that came back with
  * the same directory id would have forgotten its votes.
  */
-static bool may_join_running(struct restore *restore, const struct restore_history *history,
+static bool may_join_running(struct restore_command *restore, const struct restore_history *history,
                              const struct voters_record_voter *voter)
 {
     const struct voters_record_endpoint *endpoint = voter->endpoints.items;
@@ -342,7 +287,7 @@ static bool may_join_running(struct restore *restore, const struct restore_histo
     return false;
 }
 
-bool restore_plan_get(struct restore *restore)
+bool restore_plan_get(struct restore_command *restore)
 {
     struct rounds rounds;
     struct restore_history history = {0};
@@ -350,10 +295,10 @@ bool restore_plan_get(struct restore *restore)
     if (!list_rounds(restore, &rounds))
         return false;
     history.took_part = rounds.latest && rounds.used == rounds.latest;
-    if (rounds.latest && (!read_plan(restore, &rounds) || !restore_history_read(restore, &history)))
+    if (rounds.latest && (!read_plan(restore, &rounds) || !restore_history_read(&restore->core, &history)))
         return false;
     /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
-    bool is_own = history.took_part || restore->plan.metadata.node_id == restore->node.node_id;
+    bool is_own = history.took_part || restore->core.plan.metadata.node_id == restore->node.node_id;
     bool renews = !rounds.latest || history.stale || (history.took_part && history.started) ||
                   (history.missed_ms > 0 && is_only_node(restore)) ||
                   (is_own && arg_flag(restore->node.args, "--new"));
@@ -370,5 +315,5 @@ bool restore_plan_get(struct restore *restore)
     } else if (history.missed_ms > 0) {
         warn_of_old_plan(restore, history.missed_ms);
     }
-    return fits_node(restore) && (!restore->joined || restore_guards_check(restore));
+    return fits_node(restore) && (!restore->joined || restore_guards_check(&restore->core));
 }

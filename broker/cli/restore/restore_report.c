@@ -14,15 +14,6 @@ struct totals {
     finding_list unexamined;
 };
 
-const char *restore_time_print(int64_t ms, char text[TIME_TEXT])
-{
-    struct tm parts;
-    time_t seconds = ms / 1000;
-    if (!gmtime_r(&seconds, &parts) || !strftime(text, TIME_TEXT, "%Y-%m-%dT%H:%M:%SZ", &parts))
-        snprintf(text, TIME_TEXT, "%lld", (long long)ms);
-    return text;
-}
-
 static struct totals count(const struct restore_plan *plan)
 {
     const struct image *image = plan->metadata.image;
@@ -60,7 +51,7 @@ static struct totals count(const struct restore_plan *plan)
     return totals;
 }
 
-static void list_unexamined(const struct restore *restore, finding_list *list)
+static void list_unexamined(const struct restore_command *restore, finding_list *list)
 {
     vec_push(list, mem_copy_str(STR("the contents of most remote segments: objects were checked by name and "
                                     "size, and one index of each page was read")));
@@ -80,7 +71,7 @@ static void put_generation(struct table *table, const struct restore_plan *plan,
     table_text(table, plan->metadata.image ? str_of(text) : STR_NULL);
 }
 
-static void print_json(const struct restore *restore, const struct restore_plan *plan,
+static void print_json(const struct restore_command *restore, const struct restore_plan *plan,
                        const struct totals *totals)
 {
     const struct image *image = plan->metadata.image;
@@ -90,14 +81,19 @@ static void print_json(const struct restore *restore, const struct restore_plan 
                  "tiered_topics bytes configs acls users group_offsets local_partitions "
                  "local_bytes aborted_transactions empty_topics differences refusals missing not_examined "
                  "backed_up_topics shut_down");
-    const int64_t numbers[] = {
-        plan->cut_ms,        restore->now_ms > plan->cut_ms ? restore->now_ms - plan->cut_ms : 0,
-        plan->made_ms,       totals->topics,
-        totals->tiered,      totals->bytes,
-        totals->configs,     image ? image->acls.count : 0,
-        totals->users,       totals->offsets,
-        restore->tail_count, restore->tail_bytes,
-        restore->aborted};
+    const int64_t numbers[] = {plan->cut_ms,
+                               restore->core.now_ms > plan->cut_ms ? restore->core.now_ms - plan->cut_ms : 0,
+                               plan->made_ms,
+                               totals->topics,
+                               totals->tiered,
+                               totals->bytes,
+                               totals->configs,
+                               image ? image->acls.count : 0,
+                               totals->users,
+                               totals->offsets,
+                               restore->core.tail_count,
+                               restore->core.tail_bytes,
+                               restore->core.aborted};
     table_text(&table, str_of(image ? image->cluster_id : NULL));
     put_generation(&table, plan, plan->source_generation);
     put_generation(&table, plan, plan->generation);
@@ -119,18 +115,18 @@ static void print_json(const struct restore *restore, const struct restore_plan 
     table_print(&table);
 }
 
-static void print_cut(const struct restore *restore, const struct totals *totals)
+static void print_cut(const struct restore_command *restore, const struct totals *totals)
 {
     char time[TIME_TEXT];
-    long long seconds = (restore->now_ms - restore->plan.cut_ms) / 1000;
-    printf("  Cut            %s, ", restore_time_print(restore->plan.cut_ms, time));
+    long long seconds = (restore->core.now_ms - restore->core.plan.cut_ms) / 1000;
+    printf("  Cut            %s, ", restore_time_print(restore->core.plan.cut_ms, time));
     if (seconds >= 3600)
         printf("%lld h ", seconds / 3600);
     if (seconds >= 60)
         printf("%lld min ", seconds / 60 % 60);
     printf("%lld s ago\n                 ", seconds > 0 ? seconds % 60 : 0);
 
-    if (restore->plan.is_shut_down && !totals->missing.count)
+    if (restore->core.plan.is_shut_down && !totals->missing.count)
         printf("The cluster was shut down, and the store lists all its records, unless a note says "
                "otherwise.\n");
     else
@@ -140,9 +136,9 @@ static void print_cut(const struct restore *restore, const struct totals *totals
                    : "The store lists all segments from before it, unless a note says otherwise");
 }
 
-static void print_text(const struct restore *restore, const struct totals *totals)
+static void print_text(const struct restore_command *restore, const struct totals *totals)
 {
-    const struct restore_plan *plan = &restore->plan;
+    const struct restore_plan *plan = &restore->core.plan;
     const struct image *image = plan->metadata.image;
     char size[SIZE_TEXT], time[TIME_TEXT];
     printf("Node %d of cluster %s, from generation %016llx\n", restore->node.node_id, image->cluster_id,
@@ -173,8 +169,8 @@ static void print_text(const struct restore *restore, const struct totals *total
     }
     printf(
         "Restored as generation %016llx: downloaded %s of %lld partitions, and wrote %lld abort markers.\n",
-        (unsigned long long)plan->generation, size_print(restore->tail_bytes, size),
-        (long long)restore->tail_count, (long long)restore->aborted);
+        (unsigned long long)plan->generation, size_print(restore->core.tail_bytes, size),
+        (long long)restore->core.tail_count, (long long)restore->core.aborted);
     printf("Stop all clients of the lost cluster before a node starts: with their later offsets they could "
            "skip or delete restored records.\n");
     printf("%s with:\n  cairn server %s\n",
@@ -184,15 +180,16 @@ static void print_text(const struct restore *restore, const struct totals *total
            restore->node.file);
 }
 
-void restore_report(const struct restore *restore)
+void restore_report(const struct restore_command *restore)
 {
     static const struct restore_plan none;
     bool refused = restore->node.findings.refusals.count > 0;
-    struct totals totals = refused ? (struct totals){0} : count(&restore->plan);
+    struct totals totals = refused ? (struct totals){0} : count(&restore->core.plan);
     if (!refused)
         list_unexamined(restore, &totals.unexamined);
+    import_report_print_list(stderr, "cairn: warning: ", &restore->core.warnings);
     if (arg_json(restore->node.args))
-        print_json(restore, refused ? &none : &restore->plan, &totals);
+        print_json(restore, refused ? &none : &restore->core.plan, &totals);
     else if (!refused)
         print_text(restore, &totals);
     fflush(stdout);

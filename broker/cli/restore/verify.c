@@ -45,11 +45,11 @@ static bool check_plan(struct verification *self)
 {
     forget_plan(self);
     self->plans++;
-    self->restore.now_ms = clock_ms(CLOCK_REALTIME);
+    self->restore.core.now_ms = clock_ms(CLOCK_REALTIME);
     self->progress.next_ms = 0;
     progress_show(&self->progress, verify_now_ms(), 0,
-                  "Reading the checkpoints and listing the objects of %s", self->restore.store->url);
-    if (!restore_draft_make(&self->restore, &self->source, &self->draft))
+                  "Reading the checkpoints and listing the objects of %s", self->restore.core.store->url);
+    if (!restore_draft_make(&self->restore.core, &self->source, &self->draft))
         return false;
 
     verify_segments_collect(self);
@@ -67,7 +67,7 @@ static int64_t interval_of(const struct verification *self)
 /* The margin is wide, as this machine's clock may differ from the brokers'. */
 static bool may_be_running(const struct verification *self)
 {
-    return self->restore.now_ms - self->source.set.newest_ms <
+    return self->restore.core.now_ms - self->source.set.newest_ms <
            at_least(CUT_INTERVALS_RECENT * interval_of(self), RUNNING_MS_MIN);
 }
 
@@ -79,7 +79,7 @@ static int64_t newest_checkpoint_ms(struct verification *self)
     struct buf why = {0};
     checkpoint_prefix(self->source.cluster, self->source.generation, prefix);
 
-    enum err err = checkpoint_set_load(&set, self->restore.store, prefix, LOAD_NEWEST_STATES, &why);
+    enum err err = checkpoint_set_load(&set, self->restore.core.store, prefix, LOAD_NEWEST_STATES, &why);
     int64_t ms = err ? 0 : at_least(set.newest_ms, 1);
     if (err)
         findings_skip(&self->findings, "whether the cluster has deleted the absent objects itself: %.*s",
@@ -122,7 +122,7 @@ static bool drop_expired(struct verification *self)
     struct restore_source later = {.generation = self->source.generation};
     memcpy(later.cluster, self->source.cluster, sizeof later.cluster);
 
-    bool good = restore_source_load(&self->restore, &later);
+    bool good = restore_source_load(&self->restore.core, &later);
     if (good && later.set.metadata) {
         struct cut cut = {.set = &later.set,
                           .settings = {&self->restore.node.config, later.set.metadata->image, -1},
@@ -194,15 +194,16 @@ static void verification_free(struct verification *self)
     map_free(&self->segments);
     vec_free(&self->needed);
     arena_free(&self->arena);
-    shell_store_close(self->restore.store);
+    restore_free(&self->restore.core);
+    shell_store_close(self->restore.core.store);
     import_free(&self->restore.node);
 }
 
 int cli_backup_verify(const struct args *args)
 {
     static const struct import_direction direction = {.command = "backup verify", .source = "Cairn"};
-    struct verification self = {
-        .restore = {.node = {.direction = &direction, .args = args, .dry_run = true}, .only_verifies = true}};
+    struct verification self = {.restore = {.node = {.direction = &direction, .args = args, .dry_run = true},
+                                            .core.only_verifies = true}};
     int at = 0;
     self.restore.node.file = arg_operand(args, &at);
     signal(SIGPIPE, SIG_IGN);

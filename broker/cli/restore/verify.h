@@ -31,7 +31,7 @@ struct checked_segment {
 };
 
 struct verification {
-    struct restore restore; /* Its refusals say why there is no plan. */
+    struct restore_command restore; /* Its refusals say why there is no plan. */
     struct progress progress;
     struct arena arena;
     struct map segments; /* The key of the log object -> struct checked_segment, of all plans. */

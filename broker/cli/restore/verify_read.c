@@ -109,7 +109,7 @@ static void enqueue(struct reading *self, struct checked_segment *checked)
 
 void verify_read(struct verification *self)
 {
-    struct reading reading = {.store = self->restore.store};
+    struct reading reading = {.store = self->restore.core.store};
     for (size_t i = 0; i < self->needed.count; i++)
         enqueue(&reading, self->needed.items[i]);
 

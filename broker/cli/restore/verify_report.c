@@ -209,7 +209,7 @@ static void put_faults(struct table *table, const struct outcome *outcome)
 static void print_json(struct verification *self, const struct outcome *outcome)
 {
     const struct cut *cut = &self->draft.cut;
-    const int64_t numbers[] = {cut->cut_ms,       self->restore.now_ms - cut->cut_ms,
+    const int64_t numbers[] = {cut->cut_ms,       self->restore.core.now_ms - cut->cut_ms,
                                outcome->topics,   cut->partition_count,
                                outcome->segments, outcome->bytes,
                                self->expired,     self->plans};
@@ -248,7 +248,7 @@ static void print_plan(const struct verification *self, const struct outcome *ou
     printf("Cluster %s, generation %016llx\n", terminal_name(cut->settings.image->cluster_id),
            (unsigned long long)self->source.generation);
     printf("  Cut       %s, %s before the check\n", restore_time_print(cut->cut_ms, time),
-           span_print(self->restore.now_ms - cut->cut_ms, age));
+           span_print(self->restore.core.now_ms - cut->cut_ms, age));
     printf("  Topics    %lld\n", (long long)outcome->topics);
     printf("  Intact    %lld of %zu segments, with %s, and %zu checkpoints\n", (long long)outcome->segments,
            self->needed.count, size_print(outcome->bytes, size), self->source.set.checkpoints.count);

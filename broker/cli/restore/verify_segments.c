@@ -44,7 +44,7 @@ static void add_list(const struct collecting *self, struct tier_state list, int6
     if (!tier_segment_count(&list) || list.start >= list.head.end)
         return;
 
-    tier_access_init(&access, self->verification->restore.store, self->place, &list);
+    tier_access_init(&access, self->verification->restore.core.store, self->place, &list);
     enum err err = tier_survey(&access, &survey);
     if (err && !access.why.size)
         buf_printf(&access.why, "%s", err_text(err));
@@ -107,7 +107,7 @@ static int64_t expired_before_ms(const struct verification *self, const struct t
     const struct cut *cut = &self->draft.cut;
     int64_t retention_ms = topic_setting_int(&cut->settings, str_of(topic->name), "retention.ms");
     bool expires = retention_ms >= 0 && image_is_tiered(cut->settings.image, str_of(topic->name));
-    return expires ? self->restore.now_ms - retention_ms : INT64_MIN;
+    return expires ? self->restore.core.now_ms - retention_ms : INT64_MIN;
 }
 
 void verify_segments_collect(struct verification *self)

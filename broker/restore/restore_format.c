@@ -1,5 +1,5 @@
-/* restore_format.c - a plan as an object of the store; see restore.h. */
-#include "broker/cli/restore/restore.h"
+/* restore_format.c - a plan as an object of the store; see plan.h. */
+#include "broker/restore/plan.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"
 

@@ -1,43 +1,43 @@
 /*
- * restore_guards.c - is the restored cluster as protected as the lost one was? See restore.h.
+ * restore_guards.c - is the restored cluster as protected as the lost one was? See plan.h.
  *
  * The checks do not change the plan, so the nodes have the same metadata whichever of them skip them.
  */
 #include "broker/checkpoint/encryption.h"
-#include "broker/cli/restore/restore.h"
 #include "broker/cluster/listener_plan.h"
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
+#include "broker/restore/plan.h"
 
 #define FLAG "--allow-weaker-security"
 #define CLIENT_AUTH "ssl.client.auth"
 #define PROTOCOL_MAP "listener.security.protocol.map"
 
-static void report(struct import *node, struct str problem)
+static void report(struct restore *restore, struct str problem)
 {
-    if (arg_flag(node->args, FLAG))
-        fprintf(stderr, "cairn: warning: %s\n", problem.data);
+    if (restore->options.allow_weaker_security)
+        restore_warn(restore, problem);
     else
-        findings_refuse(&node->findings, "%s", problem.data);
+        findings_refuse(restore->findings, "%s", problem.data);
 }
 
-static bool conclude(struct import *node)
+static bool conclude(struct restore *restore)
 {
-    if (node->findings.refusals.count == 0)
+    if (restore->findings->refusals.count == 0)
         return true;
 
     findings_refuse(
-        &node->findings,
+        restore->findings,
         "clients that were refused could get in. Correct %s and run the restore again, or add " FLAG,
-        node->file);
+        restore->file);
     return false;
 }
 
-static void ask_for_line(struct import *node, const struct listener *listener, const char *key,
+static void ask_for_line(struct restore *restore, const struct listener *listener, const char *key,
                          const char *value)
 {
-    report(node,
-           arena_printf(&node->arena, "listener %s would lose a dynamic config; put into the file: %s=%s",
+    report(restore,
+           arena_printf(&restore->arena, "listener %s would lose a dynamic config; put into the file: %s=%s",
                         listener->name, key, value));
 }
 
@@ -65,7 +65,7 @@ static bool inherits(const struct listener *listener, const char *name)
            (listener->security == SECURITY_SASL_SSL && strcmp(name, CLIENT_AUTH) != 0);
 }
 
-static void check_general(struct import *node, const struct map *dynamic, const struct listener *listener)
+static void check_general(struct restore *restore, const struct map *dynamic, const struct listener *listener)
 {
     for (const char *const *key = dynamic_marked_keys; *key; key++) {
         const char *value = listener_intended_value(dynamic, *key);
@@ -74,13 +74,14 @@ static void check_general(struct import *node, const struct map *dynamic, const 
 
         char own[OPTION_NAME_MAX];
         listener_option_name(listener->name, *key, own);
-        if (!config_given(&node->config, own) && is_weaker(*key, value, config_text(&node->config, *key)))
-            ask_for_line(node, listener, *key, value);
+        if (!config_given(restore->config, own) && is_weaker(*key, value, config_text(restore->config, *key)))
+            ask_for_line(restore, listener, *key, value);
     }
 }
 
 /* A listener that was added at run time had configs of its own. Its truststore stays in force. */
-static void check_prefixed(struct import *node, const struct map *dynamic, const struct listener *listener)
+static void check_prefixed(struct restore *restore, const struct map *dynamic,
+                           const struct listener *listener)
 {
     struct str stored;
     const char *value;
@@ -90,17 +91,17 @@ static void check_prefixed(struct import *node, const struct map *dynamic, const
             dynamic_config_of(stored).effect == DYNAMIC_APPLIED)
             continue;
 
-        const char *key = arena_str(&node->arena, stored).data;
+        const char *key = arena_str(&restore->arena, stored).data;
         struct listener_key_meaning meaning;
-        listener_key_interpret(&node->config, key, &meaning);
+        listener_key_interpret(restore->config, key, &meaning);
         if (!meaning.option || !meaning.option->per_listener)
             continue;
 
-        const char *in_file = config_given(&node->config, key);
+        const char *in_file = config_given(restore->config, key);
         if (!in_file && inherits(listener, meaning.option->name))
-            in_file = config_listener_text(&node->config, listener->name, meaning.option->name);
+            in_file = config_listener_text(restore->config, listener->name, meaning.option->name);
         if (is_weaker(meaning.option->name, value, in_file))
-            ask_for_line(node, listener, key, value);
+            ask_for_line(restore, listener, key, value);
     }
 }
 
@@ -109,33 +110,35 @@ static bool binds_all(const struct listener *listener)
     return !*listener->host || strcmp(listener->host, "0.0.0.0") == 0 || strcmp(listener->host, "::") == 0;
 }
 
-static void check_definition(struct import *node, const struct map *dynamic, const struct listener *listener)
+static void check_definition(struct restore *restore, const struct map *dynamic,
+                             const struct listener *listener)
 {
     const char *at = listener_intended_value(dynamic, "listeners");
     const char *protocols = listener_intended_value(dynamic, PROTOCOL_MAP);
     if (!at)
         return;
 
-    for (struct listener former; listeners_next(&node->config, protocols, &at, &former);) {
+    for (struct listener former; listeners_next(restore->config, protocols, &at, &former);) {
         if (!str_is_any_case(str_of(former.name), listener->name))
             continue;
 
         if (protocols && former.security > SECURITY_PLAINTEXT && former.security != listener->security)
-            ask_for_line(node, listener, PROTOCOL_MAP, protocols);
+            ask_for_line(restore, listener, PROTOCOL_MAP, protocols);
         if (binds_all(listener) && !binds_all(&former))
-            report(node, arena_printf(&node->arena,
-                                      "listener %s would open on all interfaces instead of %s; give it a "
-                                      "host in listeners in the file",
-                                      listener->name, former.host));
+            report(restore, arena_printf(&restore->arena,
+                                         "listener %s would open on all interfaces instead of %s; give it a "
+                                         "host in listeners in the file",
+                                         listener->name, former.host));
 
-        check_prefixed(node, dynamic, listener);
+        check_prefixed(restore, dynamic, listener);
         return;
     }
 
-    report(node, arena_printf(&node->arena,
-                              "listener %s would open, though the dynamic config listeners kept it closed; "
-                              "remove it from listeners in the file",
-                              listener->name));
+    report(restore,
+           arena_printf(&restore->arena,
+                        "listener %s would open, though the dynamic config listeners kept it closed; "
+                        "remove it from listeners in the file",
+                        listener->name));
 }
 
 /* A cluster with tiered topics alone only gets a warning, as earlier releases restore it. */
@@ -143,39 +146,36 @@ static void check_authorizer(struct restore *restore)
 {
     static const char problem[] = "the cluster has ACLs, which this node would not enforce; set "
                                   "authorizer.class.name and super.users in the file";
-    if (!restore->plan.metadata.image->acls.count ||
-        config_given(&restore->node.config, "authorizer.class.name"))
+    if (!restore->plan.metadata.image->acls.count || config_given(restore->config, "authorizer.class.name"))
         return;
 
     if (restore->plan.has_backups)
-        report(&restore->node, str_of(problem));
+        report(restore, str_of(problem));
     else
-        fprintf(stderr, "cairn: warning: %s\n", problem);
+        restore_warn(restore, str_of(problem));
 }
 
 bool restore_guards_check(struct restore *restore)
 {
-    struct import *node = &restore->node;
     const struct config_set *own = image_config_set(restore->plan.metadata.image, RESOURCE_BROKER,
-                                                    arena_printf(&node->arena, "%d", node->node_id));
+                                                    arena_printf(&restore->arena, "%d", restore->node_id));
     check_authorizer(restore);
-    if (!own || !node->roles.broker)
-        return conclude(node);
+    if (!own || !restore->roles.broker)
+        return conclude(restore);
 
-    const char *at = config_text(&node->config, "listeners");
-    for (struct listener listener; listeners_next(&node->config, NULL, &at, &listener);) {
+    const char *at = config_text(restore->config, "listeners");
+    for (struct listener listener; listeners_next(restore->config, NULL, &at, &listener);) {
         if (listener.controller)
             continue;
 
-        check_general(node, &own->values, &listener);
-        check_definition(node, &own->values, &listener);
+        check_general(restore, &own->values, &listener);
+        check_definition(restore, &own->values, &listener);
     }
-    return conclude(node);
+    return conclude(restore);
 }
 
 bool restore_guards_check_dropped(struct restore *restore, const struct image *source)
 {
-    struct import *node = &restore->node;
     const struct config_set *set;
 
     for (size_t at = 0; map_next(&source->configs, &at, &set);) {
@@ -186,38 +186,38 @@ bool restore_guards_check_dropped(struct restore *restore, const struct image *s
 
         for (const char *const *key = dynamic_marked_keys; *key; key++) {
             const char *value = listener_intended_value(&set->values, *key);
-            if (value &&
-                (strcmp(*key, "listeners") == 0 || is_weaker(*key, value, config_text(&node->config, *key))))
-                report(node,
+            if (value && (strcmp(*key, "listeners") == 0 ||
+                          is_weaker(*key, value, config_text(restore->config, *key))))
+                report(restore,
                        arena_printf(
-                           &node->arena,
+                           &restore->arena,
                            "broker %d is not restored, so its dynamic config protects neither listeners "
                            "nor the HTTP API; name it in --brokers, or give every broker's file the "
                            "protection of %s=%s",
                            id, *key, value));
         }
     }
-    return conclude(node);
+    return conclude(restore);
 }
 
 /* Earlier releases restore a cluster with tiered topics alone and without a key, so that is only reported. */
 bool restore_guards_check_damaged(struct restore *restore, const struct checkpoint_set *set)
 {
-    struct import *node = &restore->node;
     char time[TIME_TEXT];
-    bool is_guarded = restore->plan.has_backups || set->is_encrypted || encryption_key_of(&node->config);
+    bool is_guarded = restore->plan.has_backups || set->is_encrypted || encryption_key_of(restore->config);
 
     for (size_t i = 0; is_guarded && i < set->damaged.count; i++)
         if (text_ends_with(set->damaged.items[i], ".metadata"))
-            report(node, arena_printf(&node->arena,
-                                      "checkpoint %s is damaged, and the metadata of %s may have users and "
-                                      "ACLs that were removed since",
-                                      set->damaged.items[i],
-                                      restore_time_print(set->metadata->stamp.written_ms, time)));
-    if (node->findings.refusals.count == 0)
+            report(restore,
+                   arena_printf(&restore->arena,
+                                "checkpoint %s is damaged, and the metadata of %s may have users and "
+                                "ACLs that were removed since",
+                                set->damaged.items[i],
+                                restore_time_print(set->metadata->stamp.written_ms, time)));
+    if (restore->findings->refusals.count == 0)
         return true;
 
-    findings_refuse(&node->findings, "put an intact copy of it back; or add " FLAG
-                                     ", and check the users and ACLs before clients connect");
+    findings_refuse(restore->findings, "put an intact copy of it back; or add " FLAG
+                                       ", and check the users and ACLs before clients connect");
     return false;
 }

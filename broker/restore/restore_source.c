@@ -1,6 +1,6 @@
-/* restore_source.c - the clusters in the store, and their checkpoints; see restore.h. */
+/* restore_source.c - the clusters in the store, and their checkpoints; see plan.h. */
 #include "broker/checkpoint/encryption.h"
-#include "broker/cli/restore/restore.h"
+#include "broker/restore/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +30,7 @@ static void note_clear_text(struct restore_source *source, const char *prefix)
 
 bool restore_source_refuse_key(struct restore *restore, const struct restore_source *source)
 {
-    findings_refuse(&restore->node.findings, "cannot read generation %016llx of %s: %.*s",
+    findings_refuse(restore->findings, "cannot read generation %016llx of %s: %.*s",
                     (unsigned long long)source->generation, restore->store->url,
                     BUF_ARG(source->key_problem));
     return false;
@@ -43,13 +43,13 @@ bool restore_source_load(struct restore *restore, struct restore_source *source)
     restore_source_free(source);
     checkpoint_prefix(source->cluster, source->generation, prefix);
 
-    enum err err = checkpoint_set_decrypt(&source->set, restore->store, prefix, &restore->node.config, &why);
+    enum err err = checkpoint_set_decrypt(&source->set, restore->store, prefix, restore->config, &why);
     if (source->set.lacks_key) {
         source->key_problem = why;
         return true;
     }
 
-    if (encryption_key_of(&restore->node.config))
+    if (encryption_key_of(restore->config))
         note_clear_text(source, prefix);
     for (size_t i = 0; i < source->set.damaged.count; i++)
         findings_differ(&source->findings,
@@ -124,8 +124,8 @@ static bool is_spelled(const char *cluster_id, const char *spelling)
 
 bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation)
 {
-    const char *given = config_given(&restore->node.config, "cluster.id");
-    const char *from = arg_text(restore->node.args, "--from", NULL);
+    const char *given = config_given(restore->config, "cluster.id");
+    const char *from = restore->options.from;
     char digits[GENERATION_DIGITS + 1];
     snprintf(digits, sizeof digits, "%016llx", (unsigned long long)generation);
     return (!given || is_spelled(given, cluster_id)) && (!from || strcmp(from, digits) == 0);
@@ -134,9 +134,8 @@ bool restore_source_is_wanted(const struct restore *restore, const char *cluster
 static struct cut cut_of(const struct restore *restore, const struct restore_source *source)
 {
     const struct tier_checkpoint *metadata = source->set.metadata;
-    return (struct cut){.set = &source->set,
-                        .settings = {&restore->node.config, metadata->image, -1},
-                        .stamp = metadata->stamp};
+    return (struct cut){
+        .set = &source->set, .settings = {restore->config, metadata->image, -1}, .stamp = metadata->stamp};
 }
 
 /* With the last uploads of a shutdown, which are in no metadata. */
@@ -218,8 +217,8 @@ static bool check_key(struct restore *restore, const source_list *sources,
             return true;
 
     restore_source_refuse_key(restore, source);
-    if (sources->count > 1 && !arg_text(restore->node.args, "--from", NULL))
-        findings_refuse(&restore->node.findings, "to restore another generation, name it with --from");
+    if (sources->count > 1 && !restore->options.from)
+        findings_refuse(restore->findings, "to restore another generation, name it with --from");
     return false;
 }
 
@@ -258,7 +257,7 @@ static const char *describe_standing(struct restore *restore, const source_list 
         if (other == source || !other->set.metadata)
             continue;
         if (replaces(restore, other, source))
-            return arena_printf(&restore->node.arena, "; replaced by %016llx",
+            return arena_printf(&restore->arena, "; replaced by %016llx",
                                 (unsigned long long)other->generation)
                 .data;
         if (restored_ms(source, other) >= 0 && !has_whole_backup(restore, source, other) &&
@@ -269,7 +268,7 @@ static const char *describe_standing(struct restore *restore, const source_list 
     if (!lacked)
         return "";
     return arena_printf(
-               &restore->node.arena,
+               &restore->arena,
                "; INCOMPLETE: restored from %016llx, and its own backup had not caught up or was off",
                (unsigned long long)lacked->generation)
         .data;
@@ -277,13 +276,12 @@ static const char *describe_standing(struct restore *restore, const source_list 
 
 static void refuse_choice(struct restore *restore, const source_list *sources, size_t candidates)
 {
-    struct findings *findings = &restore->node.findings;
+    struct findings *findings = restore->findings;
     const char *url = restore->store->url;
     char time[TIME_TEXT];
     if (candidates > 1)
         findings_refuse(findings, "%s has more than one cluster. Choose one with --from GENERATION:", url);
-    else if (config_given(&restore->node.config, "cluster.id") ||
-             arg_text(restore->node.args, "--from", NULL))
+    else if (config_given(restore->config, "cluster.id") || restore->options.from)
         findings_refuse(findings, "%s has no intact metadata checkpoint that matches cluster.id and --from",
                         url);
     else

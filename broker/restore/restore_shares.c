@@ -1,5 +1,5 @@
 /* restore_shares.c - see restore_shares.h. */
-#include "broker/cli/restore/restore_shares.h"
+#include "broker/restore/restore_shares.h"
 
 #include "broker/metadata/levels.h"
 #include "broker/restore/cut_shares.h"

@@ -1,11 +1,11 @@
 /*
- * restore_history.c - what has happened in the store since a plan was made; see restore.h.
+ * restore_history.c - what has happened in the store since a plan was made; see plan.h.
  *
  * A cluster takes a new generation when it loses its claim or is restored elsewhere. So the generations that
  * descend from the plan's count as its cluster, and the others that descend from its source as that source.
  */
-#include "broker/cli/restore/restore.h"
 #include "broker/metadata/restored_brokers.h"
+#include "broker/restore/plan.h"
 
 enum { STALE_MS = 3600000 };
 
@@ -16,10 +16,10 @@ static void note_own(const struct restore *restore, const struct restore_source 
     history->stale |= own->set.newest_ms - restore->plan.made_ms > STALE_MS;
 
     for (size_t i = 0; i < own->set.writers.count; i++)
-        history->registered |= own->set.writers.items[i] == restore->node.node_id;
+        history->registered |= own->set.writers.items[i] == restore->node_id;
 
     const struct meta_broker *self =
-        own->set.metadata ? image_broker(own->set.metadata->image, restore->node.node_id) : NULL;
+        own->set.metadata ? image_broker(own->set.metadata->image, restore->node_id) : NULL;
     history->awaited |= restored_broker_is_awaited(self);
     history->registered |= self && !restored_broker_is_awaited(self);
     history->took_part |= history->registered;

@@ -1,17 +1,16 @@
 /*
- * restore_image.c - the new cluster's metadata; see restore.h.
+ * restore_image.c - the new cluster's metadata; see plan.h.
  *
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
  * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
-#include "broker/cli/migrate/import_metadata.h"
-#include "broker/cli/restore/restore.h"
 #include "broker/controller/roster.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
+#include "broker/restore/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,14 +56,14 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
         int32_t id = broker->info.id;
         buf_printf(&ids, "%s%d", ids.size ? "," : "", id);
         vec_push(brokers, id);
-        fits &= !restore->node.roles.broker || !roster_has(old, id) || is_voter(restore, id);
+        fits &= !restore->roles.broker || !roster_has(old, id) || is_voter(restore, id);
     }
-    fits &= brokers->count > 0 && (!restore->node.roles.broker || has_id(brokers, restore->node.node_id));
+    fits &= brokers->count > 0 && (!restore->roles.broker || has_id(brokers, restore->node_id));
     if (!fits && restore->brokers.count)
-        findings_refuse(&restore->node.findings, "--brokers does not name this broker, whose node.id is %d",
-                        restore->node.node_id);
+        findings_refuse(restore->findings, "--brokers does not name this broker, whose node.id is %d",
+                        restore->node_id);
     else if (!fits)
-        findings_refuse(&restore->node.findings,
+        findings_refuse(restore->findings,
                         "the lost cluster had the brokers %.*s, which do not match node.id and "
                         "controller.quorum.voters. Name all new brokers with --brokers ID,...",
                         BUF_ARG(ids));
@@ -161,8 +160,7 @@ static bool choose_epoch(struct restore *restore, struct restore_draft *draft)
         for (int32_t i = 0; i < topic->partition_count; i++)
             epoch = topic->partitions[i].leader_epoch > epoch ? topic->partitions[i].leader_epoch : epoch;
     if (epoch > INT32_MAX - 2 * EPOCH_GAP || draft->image->next_producer_id > INT64_MAX / 2) {
-        findings_refuse(&restore->node.findings,
-                        "the checkpoint's leader epochs or producer ids are used up");
+        findings_refuse(restore->findings, "the checkpoint's leader epochs or producer ids are used up");
         return false;
     }
     draft->plan.leader_epoch = epoch + EPOCH_GAP;
@@ -289,7 +287,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         }
         struct kafka_metadata metadata = {
             .image = draft->image, .timestamp = draft->plan.made_ms, .quorum_epoch = draft->image->epoch};
-        import_plan_make(&draft->plan.metadata, restore->node.node_id, &metadata, restore->voters,
+        import_plan_make(&draft->plan.metadata, restore->node_id, &metadata, restore->voters,
                          &draft->findings);
         draft->image = NULL;
     }

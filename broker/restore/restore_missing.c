@@ -1,9 +1,9 @@
 /*
- * restore_missing.c - what the store lacks, in words; see restore.h.
+ * restore_missing.c - what the store lacks, in words; see plan.h.
  *
  * These are differences that begin with RESTORE_MISSING, so the plan takes them to every node's report.
  */
-#include "broker/cli/restore/restore.h"
+#include "broker/restore/plan.h"
 
 static void note_loss(struct findings *findings, const struct restored_partition *partition,
                       const struct tier_loss *loss)

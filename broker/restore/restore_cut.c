@@ -1,6 +1,6 @@
-/* restore_cut.c - the result of the cut (broker/restore/cut.h) goes into the plan; see restore.h. */
-#include "broker/cli/restore/restore.h"
-#include "broker/cli/restore/restore_shares.h"
+/* restore_cut.c - the result of the cut (broker/restore/cut.h) goes into the plan; see plan.h. */
+#include "broker/restore/plan.h"
+#include "broker/restore/restore_shares.h"
 
 static void add_run(struct restore_plan *plan, const struct topic *topic, int32_t index,
                     struct tier_state run)
@@ -66,10 +66,10 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
     const struct topic *topic;
     struct buf why = {0};
     *cut = (struct cut){.set = set,
-                        .settings = {&restore->node.config, set->metadata->image, -1},
+                        .settings = {restore->config, set->metadata->image, -1},
                         .stamp = set->metadata->stamp,
-                        .after_gaps = arg_flag(restore->node.args, "--after-gaps"),
-                        .is_latest = arg_flag(restore->node.args, "--latest-cut")};
+                        .after_gaps = restore->options.after_gaps,
+                        .is_latest = restore->options.latest_cut};
 
     restore_missing_checkpoints(&draft->findings, draft->source);
     cut_choose_time(cut);

@@ -1,9 +1,9 @@
 /*
- * restore_groups.c - the group offsets; see restore.h.
+ * restore_groups.c - the group offsets; see plan.h.
  *
  * With a backup they are those of the cut. Otherwise they come from the brokers' checkpoints.
  */
-#include "broker/cli/restore/restore.h"
+#include "broker/restore/plan.h"
 
 struct groups_version {
     const struct checkpoint_groups *groups; /* NULL: none. */

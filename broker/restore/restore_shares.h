@@ -1,13 +1,13 @@
 /*
- * restore_shares.h - share groups; see restore.h.
+ * restore_shares.h - share groups; see plan.h.
  *
  * A share group returns without members, with a start offset for each partition that it has read. Which later
  * records were acknowledged is lost, so they are delivered again.
  */
-#ifndef BROKER_CLI_RESTORE_RESTORE_SHARES_H
-#define BROKER_CLI_RESTORE_RESTORE_SHARES_H
+#ifndef BROKER_RESTORE_RESTORE_SHARES_H
+#define BROKER_RESTORE_RESTORE_SHARES_H
 
-#include "broker/cli/restore/restore.h"
+#include "broker/restore/plan.h"
 
 #define SHARE_STATE_TOPIC "__share_group_state"
 

@@ -1,15 +1,15 @@
 /*
- * restore_schemas.c - the schema registry; see restore.h.
+ * restore_schemas.c - the schema registry; see plan.h.
  *
  * Records that were uploaded after the last checkpoint may carry ids that no checkpoint has. So the restored
  * registry leaves a gap, and such a record never passes for one of a later schema. Each other copy of the
  * cluster in the store may have been restored from the same checkpoint, and adds one more gap.
  */
-#include "broker/cli/restore/restore.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/registry/state_ids.h"
 #include "broker/registry/topic_configs.h"
+#include "broker/restore/plan.h"
 
 enum { ID_GAP = 1000000, UNKNOWN_ID_GAP = 1000000000, COPIES_MAX = 1000 };
 
@@ -39,7 +39,7 @@ static struct id_list choose_replicas(const struct config *config, const struct 
 
 bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source)
 {
-    const struct config *config = &restore->node.config;
+    const struct config *config = restore->config;
     struct image *image = source->set.metadata->image;
     if (image_topic(image, STR(REGISTRY_TOPIC)) || !may_have_had_registry(config, image))
         return false;

@@ -1,0 +1,41 @@
+/* notes.c - errors of the store, and times, in words; see plan.h. */
+#include "broker/restore/plan.h"
+
+#include <stdio.h>
+#include <time.h>
+
+bool restore_store_failed(struct restore *restore, enum err err, struct buf *why)
+{
+    if (!why->size)
+        buf_printf(why, "%s", err_text(err));
+    findings_refuse(restore->findings, "cannot use %s: %.*s. Fix that, then run %s again",
+                    restore->store->url, BUF_ARG(*why), restore->only_verifies ? "the check" : "the restore");
+    why->size = 0;
+    return false;
+}
+
+bool restore_check_write(struct restore *restore, enum err err, const char *path)
+{
+    if (err)
+        findings_refuse(restore->findings, "cannot write %s: %s. Fix that, then run the restore again", path,
+                        err_text(err));
+    return !err;
+}
+
+void restore_warn(struct restore *restore, struct str text)
+{
+    vec_push(&restore->warnings, (char *)arena_str(&restore->arena, text).data);
+}
+
+const char *restore_time_print(int64_t ms, char text[TIME_TEXT])
+{
+    struct tm utc;
+    time_t seconds = ms / 1000;
+    bool fits = gmtime_r(&seconds, &utc) &&
+                snprintf(text, TIME_TEXT, "%lld-%02d-%02dT%02d:%02d:%02dZ", utc.tm_year + 1900LL,
+                         utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec) < TIME_TEXT;
+
+    if (!fits)
+        snprintf(text, TIME_TEXT, "%lld", (long long)ms);
+    return text;
+}

@@ -1,0 +1,77 @@
+/* plan.c - see plan.h. */
+#include "broker/restore/plan.h"
+
+#include "broker/checkpoint/encryption.h"
+
+bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft)
+{
+    if (!restore_source_choose(restore, source))
+        return false;
+
+    bool adds_registry = restore_schemas_add_topic(restore, source);
+    *draft = (struct restore_draft){.source = source,
+                                    .adds_registry = adds_registry,
+                                    .image = image_clone(source->set.metadata->image),
+                                    .findings = source->findings,
+                                    .plan = {.generation = restore->generation,
+                                             .source_generation = source->generation,
+                                             .made_ms = restore->now_ms,
+                                             .locals.kind = CHECKPOINT_STATE}};
+    source->findings = (struct findings){0};
+
+    bool good = restore_cut_make(restore, draft);
+    if (good)
+        restore_schemas_choose(draft);
+    return good;
+}
+
+void restore_draft_free(struct restore_draft *draft)
+{
+    if (!draft->source)
+        return;
+
+    restore_plan_free(&draft->plan);
+    if (draft->cut.set)
+        cut_free(&draft->cut);
+    buf_free(&draft->schemas);
+    image_free(draft->image);
+    findings_free(&draft->findings);
+    *draft = (struct restore_draft){0};
+}
+
+/* The plan has the same credentials as its source's metadata. */
+static bool can_protect(struct restore *restore, const struct checkpoint_set *source)
+{
+    bool needs_key = source->is_encrypted || image_requires_encryption(source->metadata->image);
+    if (!needs_key || encryption_choice_of(restore->config) != ENCRYPTION_NO_KEY)
+        return true;
+
+    findings_refuse(
+        restore->findings,
+        "the cluster encrypts its checkpoints, and this node has no key for the plan. Set " ENCRYPTION_KEY
+        ", or set it to none to allow clear text");
+    return false;
+}
+
+bool restore_plan_make(struct restore *restore, struct restore_draft *draft)
+{
+    const struct checkpoint_set *set = &draft->source->set;
+    verify(!restore->plan.bytes.size);
+    if (!can_protect(restore, set) || !restore_image_make(restore, draft))
+        return false;
+
+    /* This node then reads the very bytes that the others will. */
+    restore_plan_encode(&draft->plan, &restore->plan.bytes);
+    verify(restore_plan_decode(&restore->plan) == OK);
+
+    return restore_guards_check_damaged(restore, set) &&
+           restore_guards_check_dropped(restore, set->metadata->image) && restore_guards_check(restore);
+}
+
+void restore_free(struct restore *restore)
+{
+    restore_plan_free(&restore->plan);
+    vec_free(&restore->brokers);
+    vec_free(&restore->warnings);
+    arena_free(&restore->arena);
+}
