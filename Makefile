@@ -53,7 +53,7 @@ CORE_O := $(CORE:%.c=$(B)/%.o) $(GENERATED:%.c=%.o)
 OUTER_O := $(OUTER:%.c=$(B)/%.o)
 # A server that is killed has to say first which lines it has run.
 ifeq ($(MODE),cov)
-OUTER_O += $(B)/tests/integration/cov_end.o
+OUTER_O += $(B)/tests/support/cov_end.o
 $(B)/cairn: LDFLAGS += -Wl,--wrap=_exit
 endif
 
@@ -166,7 +166,7 @@ fresh: ## Run the README's first commands in a bare Debian 12 root (needs root)
 # Functions in whose place tests/sim/heap.c stands; a sanitizer needs its own.
 SIM_HEAP := $(if $(filter asan tsan fuzz,$(MODE)),,malloc calloc realloc free \
 	ZSTD_createDStream ZSTD_freeDStream ZSTD_compress)
-SIM_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(if $(SIM_HEAP),,%/heap.c),$(wildcard tests/sim/*.c)))
+SIM_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(if $(SIM_HEAP),,%/heap.c),$(wildcard tests/sim/*.c tests/sim/*/*.c)))
 SIM_LINK := $(CC) $(LDFLAGS) $(SIM_HEAP:%=-Wl,--wrap=%) -Wl,--wrap=turns_go_on -Wl,--wrap=partition_close_log \
 	-Wl,--wrap=peer_call -Wl,--wrap=partition_retain -Wl,--wrap=mirrored_cut -Wl,--wrap=partition_write \
 	-Wl,--wrap=local_call -Wl,--wrap=local_calls_deliver
@@ -183,7 +183,7 @@ sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
 
 bugs: ## Inject known bugs one at a time and check that the simulator finds each (BUGS="BUG_ACK_TOO_EARLY")
 	@deploy/progress.sh $(MAKE) $(B)/sim
-	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
+	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK) $(SIM_O)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
 
 COMPILERS := clang-O2 clang-O0 gcc-O0
 hashes: ## Check that simulations are identical with gcc and clang, with and without optimization (COUNT=50)
@@ -201,9 +201,9 @@ faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of ea
 	@deploy/progress.sh $(MAKE) $(B)/sim
 	@$(B)/sim --scenarios $(or $(COUNT),20)
 
-# FILES="tests/unit/isr_test.c" compiles and links only those tests.
-UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*_test.c)) \
-	$(filter-out %_test.c,$(wildcard tests/unit/*.c))
+# FILES="tests/unit/replica/isr_test.c" compiles and links only those tests.
+UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*/*_test.c)) \
+	$(filter-out %_test.c,$(wildcard tests/unit/*.c tests/unit/*/*.c))
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/shell/store/*.c broker/server/*.c)) \
 	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/text_file.c \
@@ -212,7 +212,7 @@ UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildca
 # The code of a test runs once, so optimising it takes longer than it saves.
 build/release/tests/unit/%_test.o: CFLAGS += -Og
 
-# Functions of the core that tests/unit/group_world.c plays itself, or listens to.
+# Functions of the core that tests/unit/group/group_world.c plays itself, or listens to.
 PLAYED := coordinator_writable coordinator_write coordinator_reply coordinator_reply_all coordinator_wait \
 	request_reply pattern_matches_in $(if $(filter %/txn_api_test.c,$(UNIT_C)),create_missing_topics)
 
@@ -226,7 +226,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
-FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
+FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,curl.c file_cache.c url.c) \
 	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
@@ -266,7 +266,7 @@ test-long: ## Run all checks of .ci/run in full
 	@LONG=1 .ci/run
 
 # One unit test as a program of its own, which tests/s3 runs on each store.
-$(B)/store_contract: $(B)/tests/unit/store_contract_test.o $(filter $(B)/broker/shell/%,$(UNIT_O)) $(B)/libcairn.a
+$(B)/store_contract: $(B)/tests/unit/tier/store_contract_test.o $(filter $(B)/broker/shell/%,$(UNIT_O)) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS) -lcriterion
 
 test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)

@@ -5,11 +5,12 @@ import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration"))
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+pytest.register_assert_rewrite("support")
 
-from cluster import Cluster  # noqa: E402
-from real_stores import SERVERS, RealStore, running  # noqa: E402
-from s3_mock import S3Mock, isolated  # noqa: E402
+from support.cluster import Cluster  # noqa: E402
+from support.real_stores import SERVERS, RealStore, running  # noqa: E402
+from support.s3_mock import S3Mock, isolated  # noqa: E402
 
 # Without this, a machine with two cores would test a single loop. Node.launch() applies it.
 os.environ["LOOPS"] = os.environ.get("LOOPS") or "4"
@@ -21,9 +22,9 @@ def is_in_part(item):
     """tests/run.sh explains PART."""
     if PART == "limits":
         return "time_limit" in item.fixturenames
-    if PART == "all" or item.path.parent.name != "integration":
+    if PART == "all" or item.path.parents[1].name != "integration":
         return True
-    return (f"{item.path.name}::{item.name}" in QUICK) == (PART == "quick")
+    return (f"{item.path.parent.name}/{item.path.name}::{item.name}" in QUICK) == (PART == "quick")
 
 
 def shares_state(item):

@@ -33,7 +33,7 @@ esac
 if [ -n "${SLOW_SYNCS:-}" ]; then
     [[ $mode = release && $SLOW_SYNCS =~ ^[1-9][0-9]*$ ]] ||
         { echo "SLOW_SYNCS needs a number from 1 on, and the release build" >&2 && exit 2; }
-    gcc -O1 -Wall -Wextra -Werror -shared -fPIC -o "$logs/slow_syncs.so" tests/integration/slow_syncs.c || exit
+    gcc -O1 -Wall -Wextra -Werror -shared -fPIC -o "$logs/slow_syncs.so" tests/support/slow_syncs.c || exit
     export LD_PRELOAD=$PWD/$logs/slow_syncs.so
 fi
 

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 
 upgrade_from() {
     SLICE=1 OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k upgrade \
-        tests/integration/test_identity.py tests/integration/test_scram_fallback.py tests/integration/test_upgrade.py
+        tests/integration/security/test_identity.py tests/integration/security/test_scram_fallback.py tests/integration/deploy/test_upgrade.py
 }
 
 if [ -n "${OTHER:-}" ]; then

@@ -9,12 +9,12 @@ import contextlib
 import functools
 import itertools
 
-from cluster import Cluster
 from intervals import Options, appended_bytes, baseline, judge, print_table, profile, select_rows
 from machine import Theft
 from scaling import figures_of, ratio
 from scaling_run import (CONNECTION_WARM_UP_S, INTERVAL_MB_MAX, INTERVAL_S, MEMORY_WARM_UP_S, SETTINGS, Load, Sample,
                          create_topic, delete_topic, generator, in_turns, measure_interval)
+from support.cluster import Cluster
 
 MINIMAL, LOAD, CPU_RATIO_MAX = "minimal program", Load("produce", "1m"), 1.25
 LIMIT = ("-m", str(INTERVAL_MB_MAX[1]))

@@ -16,12 +16,12 @@ import subprocess
 import sys
 import tempfile
 
-from cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, PATIENT, ROOT, Cluster
 from intervals import CLIENTS, Options, Sample, client_process, judge, loops_label, print_table, profile, select_rows, take_turns
 from jvm import QUIET, class_path
 from machine import Theft
 from referee import SwiftKafkaCluster
 from scaling import busiest_percent, median, percent, ratio
+from support.cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, PATIENT, ROOT, Cluster
 
 KAFKA = "Kafka"
 APP_CLASSES = os.path.join(ROOT, "build", "bench", "classes")

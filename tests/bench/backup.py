@@ -23,14 +23,14 @@ import time
 import uuid
 from collections.abc import Callable, Iterator
 
-from backup_tools import topic_id, wait_for_backup
-from clients import Writer, describe_dirs
-from cluster import Cluster, Node, wait_for
 from intervals import judge, select_rows
-from seaweed import Seaweed
-from test_restore import lose, restore
+from support.backup_tools import topic_id, wait_for_backup
+from support.clients import Writer, describe_dirs
+from support.cluster import Cluster, Node, wait_for
+from support.restoring import lose, restore
+from support.seaweed import Seaweed
+from support.tiered_tools import remote_metrics
 from tiered import settle
-from tiered_tools import remote_metrics
 from workloads import QUEUE, Meter, check_stored, load
 
 CPU_PERCENT_MAX, MEMORY_MB_MAX, SIZE_RATIO_MAX, RESTORE_RATIO_MAX = 30, 64, 3, 12

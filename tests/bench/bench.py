@@ -29,7 +29,7 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, "..", "interop")]
+sys.path[:0] = [os.path.join(HERE, ".."), os.path.join(HERE, "..", "interop")]
 
 import append  # noqa: E402
 import apps  # noqa: E402
@@ -46,8 +46,8 @@ import scaling  # noqa: E402
 import search  # noqa: E402
 import stall  # noqa: E402
 import tiered  # noqa: E402
-from cluster import ROOT, Cluster  # noqa: E402
 from report import write_report  # noqa: E402
+from support.cluster import ROOT, Cluster  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
 from workloads import WORKLOADS, wait_ready  # noqa: E402
 

@@ -5,7 +5,7 @@ but where it rises by more than half from one line to the next it is marked: tha
 """
 import time
 
-from cluster import Cluster
+from support.cluster import Cluster
 from workloads import READ_MUCH, Meter, Visitors, fill, load, restarted_ms, result_of, start_load, wait_idle
 
 

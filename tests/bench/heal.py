@@ -20,9 +20,9 @@ import statistics
 import subprocess
 import time
 
-from cluster import BROKER_PORT, GUARD_S, ROOT, Cluster, Node, wait_for
 from intervals import judge, select_rows
-from schemas import call
+from support.cluster import BROKER_PORT, GUARD_S, ROOT, Cluster, Node, wait_for
+from support.schemas import call
 from workloads import load
 
 PLANNING = os.path.join(ROOT, "build", "release", "planning")

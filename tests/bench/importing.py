@@ -1,6 +1,6 @@
 """`make bench W=import`: how the time and memory of `cairn import` grow with partitions and data.
 
-The source is the killed node of tests/integration/kafka_dirs/, with topics added to its metadata log and its first log directory.
+The source is the killed node of tests/support/kafka_dirs/, with topics added to its metadata log and its first log directory.
 """
 import json
 import os
@@ -10,9 +10,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from cluster import CAIRN
-from imported import append, new_dir, topic_records, unpack
 from machine import read
+from support.cluster import CAIRN
+from support.imported import append, new_dir, topic_records, unpack
 
 PER_TOPIC = 50
 SIZES = [(0, 0), (500, 100), (5000, 1000), (500, 1000)]  # Partitions, MB.

@@ -21,10 +21,10 @@ import sys
 import tempfile
 import time
 
-from cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 from machine import Profile, read
 from scaling import STOLEN_PERCENT_MAX, matching_rows, median
 from scaling_run import thread_times
+from support.cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 
 CLIENTS, BASELINE = (os.path.join(ROOT, "build", "release", name) for name in ("clients", "baseline"))
 INTERVAL_S_MAX = 1

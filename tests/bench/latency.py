@@ -11,11 +11,11 @@ import functools
 import time
 
 import syscalls
-from cluster import Cluster
 from intervals import CLIENTS, Options, appended_bytes, baseline, client_process, judge, print_table, profile, select_rows, take_turns
 from machine import Theft
 from scaling import ratio
 from scaling_run import SETTINGS
+from support.cluster import Cluster
 
 RELAY, RELAY_WITH_FILES, TOPIC = "relay", "relay with files", "write-0"
 RATE, REPLICAS, BATCH_BYTES = 100, 3, 170

@@ -3,7 +3,7 @@ import os
 import subprocess
 import sys
 
-from cluster import ROOT
+from support.cluster import ROOT
 
 
 def main():

@@ -10,11 +10,11 @@ import subprocess
 import time
 import types
 
-from cluster import GUARD_S, Cluster
 from jvm import class_path
-from mirror_tools import leader
 from referee import SwiftKafkaCluster, SwiftKafkaNode
-from schemas import call
+from support.cluster import GUARD_S, Cluster
+from support.mirror_tools import leader
+from support.schemas import call
 from workloads import QUEUE, Meter, check_stored, load
 
 TOPIC, PARTITIONS, RECORDS, RECORD_BYTES, BATCH_BYTES = "t", 6, 2000000, 1024, 65536

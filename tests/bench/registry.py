@@ -15,8 +15,8 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from cluster import ADMIN_PORT, GUARD_S, Cluster
-from registry_tools import REGISTRY_PORT, RegistryCluster
+from support.cluster import ADMIN_PORT, GUARD_S, Cluster
+from support.registry_tools import REGISTRY_PORT, RegistryCluster
 from workloads import FLOWING, QUEUE, Meter, check_stored, load, wait_idle, wait_ready
 
 SCALE, PAIRS = float(os.environ.get("SCALE") or 1), int(os.environ.get("PAIRS") or 5)

@@ -13,9 +13,9 @@ import re
 import statistics
 import sys
 
-from cluster import CAIRN
 from machine import Theft
 from scaling_run import CLIENTS, Load, Setup, measure
+from support.cluster import CAIRN
 
 LOOPS = (Setup("1 loop", 1), Setup("4 loops", 4))
 BUSIEST_PERCENT_MAX, CONTROL_PERCENT_MAX, CPU_RATIO_MAX = 35, 5, 1.25  # With 4 loops.

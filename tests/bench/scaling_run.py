@@ -15,8 +15,8 @@ import os
 import subprocess
 import time
 
-from cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, ROOT, Cluster, wait_for
 from machine import read
+from support.cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, ROOT, Cluster, wait_for
 
 GENERATOR = os.path.join(ROOT, "build", "release", "generator")
 CLIENTS, TLS_PORT = 8, 9094

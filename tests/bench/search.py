@@ -17,8 +17,8 @@ import threading
 import time
 from collections.abc import Callable
 
-from cluster import CAIRN, GUARD_S, Cluster
-from http_api import Api
+from support.cluster import CAIRN, GUARD_S, Cluster
+from support.http_api import Api
 from workloads import Meter, load
 
 NEEDLE, PARTITIONS, FILE_MB = "order-7f3a9c21", 4, 25

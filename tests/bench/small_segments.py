@@ -5,9 +5,9 @@ import subprocess
 import time
 from typing import NamedTuple
 
-from clients import kcat
-from cluster import CAIRN, ROOT, Cluster, Node
-from slow_s3 import SlowS3, write_segments
+from support.clients import kcat
+from support.cluster import CAIRN, ROOT, Cluster, Node
+from support.slow_s3 import SlowS3, write_segments
 
 BASELINE = "95c57730"
 SEGMENTS, RECORD_BYTES, LATENCY_MS = 288, 120, 30

@@ -18,8 +18,8 @@ from collections.abc import Callable, Iterator
 from multiprocessing.connection import Connection
 
 import confluent_kafka
-from cluster import GUARD_S, Cluster
 from confluent_kafka.admin import AdminClient, NewTopic
+from support.cluster import GUARD_S, Cluster
 from workloads import Meter
 
 BATCH, NODES, RECORDS_S = 2000, 3, 200

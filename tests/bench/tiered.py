@@ -18,10 +18,10 @@ from collections.abc import Callable, Iterator
 
 import machine
 import small_segments
-from cluster import GUARD_S, Cluster, wait_for
-from schemas import call
-from seaweed import BUCKET, Seaweed, install  # noqa: F401
-from tiered_tools import remote_metrics
+from support.cluster import GUARD_S, Cluster, wait_for
+from support.schemas import call
+from support.seaweed import BUCKET, Seaweed, install  # noqa: F401
+from support.tiered_tools import remote_metrics
 from workloads import QUEUE, READ_MUCH, Meter, load, restarted_ms, result_of, start_load
 
 ROUNDS, DOWNLOADS, PARTITIONS = 3, 8, 4

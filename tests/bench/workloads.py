@@ -14,8 +14,8 @@ import struct
 import subprocess
 import time
 
-from cluster import CAIRN, GUARD_S, ROOT, wait_for
 from jvm import QUIET, class_path
+from support.cluster import CAIRN, GUARD_S, ROOT, wait_for
 
 LOAD, CROWD = (os.path.join(ROOT, "build", "release", name) for name in ("load", "crowd"))
 QUEUE = {"queue.buffering.max.kbytes": 1000000}

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Rewrites the generated parts of docs/ from a binary: tests/docs/generate.py build/cairn
 
-A part is the text between `<!-- generated: NAME -->` and `<!-- end -->`. tests/integration/test_manual.py fails when
+A part is the text between `<!-- generated: NAME -->` and `<!-- end -->`. tests/integration/manual/test_manual.py fails when
 one is stale.
 """
 import json
@@ -15,9 +15,9 @@ import sys
 
 sys.dont_write_bytecode = True
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/integration"))
+sys.path.insert(0, str(ROOT / "tests"))
 
-from cluster import BROKER_PORT, CONTROLLER_PORT, GUARD_S, Cluster  # noqa: E402
+from support.cluster import BROKER_PORT, CONTROLLER_PORT, GUARD_S, Cluster  # noqa: E402
 
 PART = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.S)
 API_VERSIONS = 18

@@ -20,12 +20,12 @@ import time
 import zlib
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "integration"))
+sys.path.insert(0, os.path.join(HERE, ".."))
 
-from bad_disk import break_disk, failing_disks  # noqa: E402
-from clients import move_replica  # noqa: E402
-from cluster import CONTROLLER_PORT, GUARD_S, Cluster, wait_for  # noqa: E402
-from wire_numbers import crc32c, uvarint  # noqa: E402
+from support.bad_disk import break_disk, failing_disks  # noqa: E402
+from support.clients import move_replica  # noqa: E402
+from support.cluster import CONTROLLER_PORT, GUARD_S, Cluster, wait_for  # noqa: E402
+from support.wire_numbers import crc32c, uvarint  # noqa: E402
 
 TOPIC = "good"
 RECORD = b"\x18\0\0\0\x01\x0cgood!!\0"

@@ -15,12 +15,12 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "integration"))
+sys.path.insert(0, os.path.join(HERE, ".."))
 
 import faults  # noqa: E402
 import loads  # noqa: E402
 import net  # noqa: E402
-from cluster import ROOT, wait_for  # noqa: E402
+from support.cluster import ROOT, wait_for  # noqa: E402
 
 OUT = os.path.join(ROOT, "build", "drill")
 COLUMNS = ("fault", "times", "acknowledged", "lost", "duplicated", "reordered", "p50_ms", "p99_ms", "worst_ms", "aim_ms", "healed")

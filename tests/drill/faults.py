@@ -20,10 +20,10 @@ from kafka.record import MemoryRecordsBuilder
 
 import loads
 import net
-from bad_clock import SkewedCluster
-from bad_disk import break_disk, failing_disks, mend_disk
-from clients import coordinator_of, metric, produce
-from cluster import CAIRN, GUARD_S, Cluster, wait_for
+from support.bad_clock import SkewedCluster
+from support.bad_disk import break_disk, failing_disks, mend_disk
+from support.clients import coordinator_of, metric, produce
+from support.cluster import CAIRN, GUARD_S, Cluster, wait_for
 
 FAULTS = {}
 # So long processes hang and links are cut: whoever is back sooner is waited for longer the next time.

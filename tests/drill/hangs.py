@@ -17,11 +17,11 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
 import faults  # noqa: E402
 import loads  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
+from support.cluster import Cluster, wait_for  # noqa: E402
 
 TIMES = int(os.environ.get("TIMES") or 5)
 SECONDS = int(os.environ.get("SECONDS") or 60)

@@ -10,8 +10,8 @@ import time
 
 import confluent_kafka
 
-from clients import Writer, read_all
-from cluster import CAIRN, GUARD_S, wait_for
+from support.clients import Writer, read_all
+from support.cluster import CAIRN, GUARD_S, wait_for
 
 PARTITIONS = 6
 TOTALS = ("acknowledged", "lost", "duplicated", "reordered")

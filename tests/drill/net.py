@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import sys
 
-from cluster import Cluster, Node
+from support.cluster import Cluster, Node
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 INSIDE = "CAIRN_DRILL_ROOM"

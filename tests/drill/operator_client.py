@@ -7,11 +7,11 @@ import hmac
 import secrets
 import struct
 
-from cluster import BROKER_PORT
 from kafka.record.default_records import DefaultRecordBatch
-from listener_tools import Connection
 from operator_cluster import CLIENT_PORT, NotYet, expect
 from operator_history import Log
+from support.cluster import BROKER_PORT
+from support.listener_tools import Connection
 
 LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -4, -5
 SASL_AUTHENTICATION_FAILED = 58

@@ -6,8 +6,8 @@ import ssl
 import subprocess
 import time
 
-from cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, own_address
 from operator_history import PARTITIONS, Finding, require
+from support.cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, own_address
 
 CLIENT_PORT = 9095
 HOSTS = [own_address() for _ in range(40)]

@@ -24,12 +24,12 @@ import tempfile
 import time
 import traceback
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "integration"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
-from cluster import CAIRN, ROOT  # noqa: E402
 from operator_history import Finding  # noqa: E402
 from operator_procedures import PROCEDURES  # noqa: E402
 from operator_run import Run  # noqa: E402
+from support.cluster import CAIRN, ROOT  # noqa: E402
 
 REST_S_MAX = 30
 BEGIN = {}  # The time and the CPU time after the last release was built.

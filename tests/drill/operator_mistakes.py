@@ -5,9 +5,9 @@ import shutil
 import subprocess
 
 import operator_checks as checks
-from cluster import CAIRN, GUARD_S, ROOT
 from operator_cluster import Node, expect
 from operator_history import PARTITIONS, require
+from support.cluster import CAIRN, GUARD_S, ROOT
 
 MONTH_S = 30 * 86400
 WRONG_LINES = {"authorizer.class.name": None, "min.insync.replicas": None, "log.retention.ms": 1, "log.cleanup.policy": "compact"}
@@ -156,7 +156,7 @@ def wrong_clock(run):
     """operations.md, "Wrong clock": one node boots a month ahead, which is beyond the retention of all topics."""
     node = run.random.choice(run.cluster.nodes)
     library, control = run.site.directory / "bad_clock.so", run.site.directory / "clock"
-    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, pathlib.Path(ROOT, "tests/integration/bad_clock.c")], check=True)
+    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, pathlib.Path(ROOT, "tests/support/bad_clock.c")], check=True)
     control.write_bytes(bytes(16))
 
     with restarted(run, node):

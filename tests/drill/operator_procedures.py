@@ -6,13 +6,13 @@ import time
 
 import operator_balancer as balancer
 import operator_checks as checks
-from cluster import CAIRN
 from operator_client import EARLIEST, EARLIEST_LOCAL, LATEST, LATEST_TIERED, offset_of
 from operator_cluster import CLIENT_PORT, expect, write_properties
 from operator_history import ARCHIVE, PARTITIONS, TOPICS, require
 from operator_load import now_ms
 from operator_mistakes import MISTAKES
 from operator_run import says
+from support.cluster import CAIRN
 
 TIERED = [partition for partition in PARTITIONS if partition[0] == ARCHIVE]
 

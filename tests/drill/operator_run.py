@@ -9,11 +9,11 @@ import time
 
 import operator_balancer as balancer
 import operator_checks as checks
-from cluster import CAIRN, GUARD_S
 from operator_client import metadata, read
 from operator_cluster import Cluster, NotYet, Site, expect
 from operator_history import PARTITION_COUNT, PARTITIONS, TOPICS, require
 from operator_load import Load
+from support.cluster import CAIRN, GUARD_S
 
 KILL_CHANCE = float(os.environ.get("KILLS") or 25) / 100
 KILL_DELAYS_S = 0.005, 0.02, 0.05, 0.1, 0.3, 1

@@ -13,12 +13,12 @@ import time
 import types
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "integration"))
+sys.path.insert(0, os.path.join(HERE, ".."))
 
 import faults  # noqa: E402
 import loads  # noqa: E402
-from clients import Writer, check_complete, read_all  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
+from support.clients import Writer, check_complete, read_all  # noqa: E402
+from support.cluster import Cluster, wait_for  # noqa: E402
 
 FAULTS = ("kill", "pause", "tear", "wipe")
 NODES, MB = 4, 1 << 20

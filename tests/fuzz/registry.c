@@ -1,7 +1,7 @@
 /* registry.c - records of _schemas, and calls of the schema registry's REST API; see fuzz.h. */
 #include "broker/registry/text.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/registry_driver.h"
+#include "tests/unit/registry/registry_driver.h"
 
 enum { REGISTRY_LINES_MAX = 64 };
 

@@ -12,12 +12,12 @@ import re
 import threading
 import time
 
-from backup_tools import notes_of, topic_id
-from clients import Writer, lines_of
-from cluster import wait_for
 from jvm import java
-from test_connect import Lines, Worker
-from test_restore import lose, offsets_of, restore
+from support.backup_tools import notes_of, topic_id
+from support.clients import Writer, lines_of
+from support.cluster import wait_for
+from support.interop_connect import Lines, Worker
+from support.restoring import lose, offsets_of, restore
 
 PARTITIONS, LINES_MIN = 3, 1500
 WORDS = [f"w{number}" for number in range(200)]

@@ -1,9 +1,9 @@
 import pytest
 
-from cluster import PATIENT, Cluster
 from jvm import NEW, Jvms
 from programs import Java, Process
 from referee import KafkaCluster
+from support.cluster import PATIENT, Cluster
 from transcript import RECORD, Transcript
 
 

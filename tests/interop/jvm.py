@@ -5,7 +5,7 @@ import os
 import subprocess
 import threading
 
-from cluster import GUARD_S, ROOT
+from support.cluster import GUARD_S, ROOT
 
 BUILT = os.path.join(ROOT, "build", "interop")
 # A JVM puts its own warnings on the standard output, which tests read: as when another that starts has locked its counters.

@@ -1,8 +1,8 @@
 """Fills a cluster of Apache Kafka with everything that `cairn import` carries.
 
-As a program it writes tests/integration/kafka_dirs/ again, after `make interop-built`:
+As a program it writes tests/support/kafka_dirs/ again, after `make interop-built`:
 
-    PYTHONPATH=tests/integration /usr/bin/python3 tests/interop/kafka_data.py
+    PYTHONPATH=tests /usr/bin/python3 tests/interop/kafka_data.py
 """
 import glob
 import json
@@ -12,10 +12,10 @@ import tarfile
 
 import confluent_kafka
 
-from cluster import GUARD_S, ROOT, wait_for
-from imported import USERS, Alone, Brokers, Mixed, as_user, records, state
 from jvm import FLAGS, class_path
 from referee import KafkaCluster, KafkaNode
+from support.cluster import GUARD_S, ROOT, wait_for
+from support.imported import USERS, Alone, Brokers, Mixed, as_user, records, state
 
 PARTITIONS = {"plain": 3, "txn": 2, "compacted": 1}
 
@@ -106,7 +106,7 @@ def fill_new_groups(cluster, jvm_command):
     jvm_command("Importing", "pattern", cluster.bootstrap)
 
 
-# ---- the directories of tests/integration/test_import.py ----
+# ---- the directories of tests/integration/migrate/test_import.py ----
 
 
 class AloneNode(Alone, KafkaNode):
@@ -138,7 +138,7 @@ def save(name, node_class, nodes, disks, stop):
             json.dump({"token": token, "state": state(cluster)}, file)
         stop(cluster.nodes)
         del producer
-        with tarfile.open(os.path.join(ROOT, "tests", "integration", "kafka_dirs", name + ".tar.xz"), "w:xz") as tar:
+        with tarfile.open(os.path.join(ROOT, "tests", "support", "kafka_dirs", name + ".tar.xz"), "w:xz") as tar:
             for pattern in "expected.json", "*/data*", "*/metadata":
                 for path in sorted(glob.glob(os.path.join(cluster.directory, pattern))):
                     tar.add(path, os.path.relpath(path, cluster.directory), filter=without_metadata_indexes)

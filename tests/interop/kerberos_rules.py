@@ -1,4 +1,4 @@
-"""The cases of tests/unit/kerberos_rules.tsv: chosen ones, then ones drawn from the grammar with a fixed seed."""
+"""The cases of tests/unit/security/kerberos_rules.tsv: chosen ones, then ones drawn from the grammar with a fixed seed."""
 import random
 import urllib.parse
 

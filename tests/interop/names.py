@@ -3,7 +3,7 @@ import signal
 import subprocess
 import tempfile
 
-from cluster import CAIRN, GUARD_S
+from support.cluster import CAIRN, GUARD_S
 
 SERVED = {"kafka-acls", "kafka-broker-api-versions", "kafka-client-metrics", "kafka-cluster", "kafka-e2e-latency", "kafka-groups", "kafka-configs", "kafka-console-consumer", "kafka-console-producer",
           "kafka-console-share-consumer", "kafka-share-groups",

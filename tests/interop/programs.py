@@ -4,8 +4,8 @@ import os
 import subprocess
 import threading
 
-from cluster import GUARD_S
 from jvm import BUILT, NEW, OLD
+from support.cluster import GUARD_S
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PYTHON = "/usr/bin/python3"

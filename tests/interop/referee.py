@@ -3,8 +3,8 @@ import base64
 import os
 import subprocess
 
-from cluster import GUARD_S, Cluster, Node
 from jvm import FLAGS, QUIET, class_path
+from support.cluster import GUARD_S, Cluster, Node
 
 
 class KafkaNode(Node):

@@ -1,16 +1,10 @@
 """The calls of Kafka's Java clients that no tool makes (java/Calls.java): they end as they do on Apache Kafka (transcript.py)."""
 import pytest
 
-from cluster import CONTROLLER_PORT, PATIENT, Cluster
 from referee import KafkaCluster
+from support.cluster import CONTROLLER_PORT, PATIENT, Cluster
+from support.interop_calls import BRISK
 from transcript import RECORD, Transcript
-
-# Members hear at once what is theirs, and there are few partitions to open.
-BRISK = {
-    **{"group.%s.%s" % (kind, name): value for kind in ("consumer", "share")
-       for name, value in (("heartbeat.interval.ms", 50), ("min.heartbeat.interval.ms", 50), ("assignment.interval.ms", 0))},
-    **{"%s.num.partitions" % topic: 1 for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")},
-}
 
 
 @pytest.fixture(scope="module")

@@ -6,10 +6,10 @@ what it has read, and leaves when it is asked to end.
 """
 import pytest
 
-from clients import Writer
-from cluster import wait_for
 from history import commits
 from programs import MEMBERS
+from support.clients import Writer
+from support.cluster import wait_for
 
 PARTITIONS = 6
 

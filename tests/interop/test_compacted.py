@@ -6,13 +6,13 @@ import os
 import subprocess
 
 import pytest
-from cluster import GUARD_S, PATIENT, Cluster
-from histories import SETTINGS, History
 from jvm import BUILT
 from only_long import ONLY_LONG
 from programs import HERE, PYTHON
 from referee import KafkaCluster
-from share_client import set_group
+from support.cluster import GUARD_S, PATIENT, Cluster
+from support.histories import SETTINGS, History
+from support.share_client import set_group
 
 SEEDS = [int(seed) for seed in os.environ.get("HISTORIES", "1 2 3").split()]
 READERS = [(client, isolation) for client in ("kcat", "share", "kafka-python", "aiokafka") for isolation in ("read_committed", "read_uncommitted")]

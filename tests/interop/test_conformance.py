@@ -1,7 +1,7 @@
 """Messages as Kafka's own classes write and read them, byte for byte."""
 import os
 
-from cluster import CAIRN
+from support.cluster import CAIRN
 
 ECHO = os.path.join(os.path.dirname(os.path.realpath(CAIRN)), "echo")
 

@@ -3,8 +3,8 @@ import os
 
 import confluent_kafka
 
-from clients import commit, heartbeat, kcat, packed
-from cluster import GUARD_S, wait_for
+from support.clients import commit, heartbeat, kcat, packed
+from support.cluster import GUARD_S, wait_for
 
 STATES = {"EMPTY", "ONGOING", "PREPARE_COMMIT", "COMPLETE_COMMIT", "PREPARE_ABORT", "COMPLETE_ABORT"}
 GROUP_KEYS = {kind + "Group" + part + "Key" for kind in ("Consumer", "Share", "Streams")

@@ -3,9 +3,9 @@ import os
 import shutil
 
 import pytest
-from clients import kcat
-from cluster import Cluster
 from referee import KafkaCluster
+from support.clients import kcat
+from support.cluster import Cluster
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 

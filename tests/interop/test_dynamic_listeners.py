@@ -5,10 +5,10 @@ import socket
 
 import pytest
 
-from cluster import Cluster, wait_for
-from listener_tools import INVALID_REQUEST, MAP, PLAIN, Connection, advertised, alter, is_open, listeners, protocols, sync
 from only_long import ONLY_LONG
 from referee import KafkaCluster
+from support.cluster import Cluster, wait_for
+from support.listener_tools import INVALID_REQUEST, MAP, PLAIN, Connection, advertised, alter, is_open, listeners, protocols, sync
 from transcript import RECORD
 
 pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="starts its own Kafka")]

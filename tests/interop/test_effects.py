@@ -10,12 +10,12 @@ import re
 
 import pytest
 
-from bad_disk import break_disk, failing_disks
-from clients import kcat, read_all
-from cluster import CONTROLLER_PORT, PATIENT, wait_for
-from test_names import said
-from test_sasl import NODE, SCRAM, comes_in, doors
-from test_tools import file_of
+from support.bad_disk import break_disk, failing_disks
+from support.clients import kcat, read_all
+from support.cluster import CONTROLLER_PORT, PATIENT, wait_for
+from support.interop_names import said
+from support.interop_tools import file_of
+from support.sasl import NODE, SCRAM, comes_in, doors
 from transcript import RECORD, Transcript
 
 pytestmark = pytest.mark.skipif(RECORD, reason="needs no referee")

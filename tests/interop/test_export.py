@@ -3,13 +3,13 @@ import os
 import subprocess
 
 import pytest
-from clients import kcat, lines_of
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
-from exporting import SECURED, Contents, config_of, export_all, properties_of, run_export, start, target_of
 from jvm import BUILT, FLAGS, class_path
 from only_long import ONLY_LONG
-from test_sasl import guarded  # noqa: F401
-from test_tokens import Person
+from support.clients import kcat, lines_of
+from support.cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
+from support.exporting import SECURED, Contents, config_of, export_all, properties_of, run_export, start, target_of
+from support.sasl import guarded  # noqa: F401
+from support.tokens import Person
 from transcript import RECORD
 
 pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="needs no referee")]

@@ -6,13 +6,14 @@ import subprocess
 
 import pytest
 
-from cluster import GUARD_S, wait_for
-from exporting import run_export, target_of
-from imported import CONFIGS, USERS, Brokers, as_user, checksum, listeners, login, new_dir, records, run_import, start_imported, state
 from jvm import BUILT, FLAGS
 from kafka_data import PARTITIONS, fill_new_groups, fill_security, fill_topics, fill_transactions, small, write
 from only_long import ONLY_LONG
 from referee import KafkaCluster, KafkaNode
+from support.cluster import GUARD_S, wait_for
+from support.exporting import run_export, target_of
+from support.imported import (CONFIGS, USERS, Brokers, as_user, checksum, listeners, login, new_dir, records, run_import,
+                              start_imported, state)
 from transcript import TOOLS
 
 pytestmark = ONLY_LONG

@@ -2,8 +2,8 @@
 import confluent_kafka
 import pytest
 
-from clients import kcat, read_all, read_committed, wear_out
 from jvm import NEW, OLD
+from support.clients import kcat, read_all, read_committed, wear_out
 
 
 @pytest.fixture(params=(NEW, *OLD))

@@ -5,11 +5,11 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, GUARD_S, PATIENT, Cluster, wait_for
 from jvm import FLAGS, class_path
-from kdc import REALM, SASL_PORT, Kdc
 from only_long import ONLY_LONG
 from referee import KafkaCluster
+from support.cluster import CAIRN, GUARD_S, PATIENT, Cluster, wait_for
+from support.kdc import REALM, SASL_PORT, Kdc
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:ANONYMOUS"}
 RULES = ("RULE:[2:$1@$0](kafka@.*)s/@.*//,RULE:[2:$1-$2](App-.*)s/-/./L,RULE:[1:$1](b.*a)s/a/o/g,RULE:[1:$1](up)U,"

@@ -1,7 +1,7 @@
 """Stores that Java's keytool wrote."""
 import subprocess
 
-from test_tls_configs import pki, serve  # noqa: F401
+from support.keystores import pki, serve  # noqa: F401
 
 
 def keytool(*options):

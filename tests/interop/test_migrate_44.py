@@ -4,16 +4,16 @@ import os
 import subprocess
 
 import pytest
-from clients import kcat
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
-from exporting import export_all, target_of
-from identity_provider import Key, claims, jwks
 from jvm import FLAGS, class_path
-from kafka_44 import CONFIGS, FILE, SUBNETS, add_subnets, carried, fill
-from oauth_tools import error_of, message, validator_settings
 from only_long import ONLY_LONG
-from share_client import ShareConsumer, dead_letters, set_group
-from test_record_size import INVALID_RECORD, batch, send
+from support.clients import kcat
+from support.cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
+from support.exporting import export_all, target_of
+from support.identity_provider import Key, claims, jwks
+from support.kafka_44 import CONFIGS, FILE, SUBNETS, add_subnets, carried, fill
+from support.oauth_tools import error_of, message, validator_settings
+from support.record_size import INVALID_RECORD, batch, send
+from support.share_client import ShareConsumer, dead_letters, set_group
 from transcript import RECORD
 
 pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="needs no referee")]

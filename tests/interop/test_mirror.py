@@ -4,10 +4,10 @@ import os
 import pytest
 from confluent_kafka import Consumer
 
-from clients import Writer, read_all
-from cluster import wait_for
 from jvm import java
 from referee import KafkaCluster
+from support.clients import Writer, read_all
+from support.cluster import wait_for
 
 PARTITIONS, GROUP = 3, "shop"
 MIRROR = {

@@ -8,14 +8,14 @@ import threading
 import confluent_kafka
 import pytest
 
-from clients import Writer, kcat, read_all
-from cluster import CONTROLLER_PORT, GUARD_S, Cluster, Node, wait_for
 from jvm import BUILT, FLAGS, NEW
-from mirror_tools import Mirror, fetched, leader, offsets
 from only_long import ONLY_LONG
 from programs import Java
 from referee import KafkaCluster, KafkaNode
-from schemas import call
+from support.clients import Writer, kcat, read_all
+from support.cluster import CONTROLLER_PORT, GUARD_S, Cluster, Node, wait_for
+from support.mirror_tools import Mirror, fetched, leader, offsets
+from support.schemas import call
 
 pytestmark = ONLY_LONG
 PARTITIONS, KEYS, GROUP = 3, 50, "readers"

@@ -5,14 +5,14 @@ import subprocess
 
 import pytest
 
-from cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Cluster
-from identity_provider import IdentityProvider, claims, unsecured
 from jvm import BUILT, Jvm
-from oauth_tools import (INVALID, LOGIN, MODULE, UNSECURED_VALIDATOR, VALIDATOR, accepted_tokens, error_of, first_messages,
-                         outcome, rejected_tokens, signing_keys, validator_settings)
 from only_long import ONLY_LONG
 from programs import HERE, PYTHON
 from referee import KafkaCluster
+from support.cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Cluster
+from support.identity_provider import IdentityProvider, claims, unsecured
+from support.oauth_tools import (INVALID, LOGIN, MODULE, UNSECURED_VALIDATOR, VALIDATOR, accepted_tokens, error_of, first_messages,
+                                 outcome, rejected_tokens, signing_keys, validator_settings)
 from transcript import TOOLS
 
 PORTS = {"PLAINTEXT": 9092, "CONTROLLER": CONTROLLER_PORT, "OAUTH": 9094, "MANUAL": 9095, "UNSECURED": 9096}

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from cluster import CONTROLLER_PORT, Node, wait_for
+from support.cluster import CONTROLLER_PORT, Node, wait_for
 from transcript import RECORD, TOOLS, Transcript
 
 pytestmark = pytest.mark.skipif(RECORD, reason="a Kafka quorum that was formatted with a list of voters cannot change")

@@ -2,11 +2,11 @@
 do on Apache Kafka (transcript.py)."""
 import pytest
 
-from cluster import CONTROLLER_PORT, PATIENT, Cluster, free_port
 from referee import KafkaCluster
-from test_acls import AUTHORIZER
-from test_calls import BRISK
-from test_sasl import PLAIN
+from support.acls import AUTHORIZER
+from support.cluster import CONTROLLER_PORT, PATIENT, Cluster, free_port
+from support.interop_calls import BRISK
+from support.sasl import PLAIN
 from transcript import RECORD, Transcript
 
 ALONE = {name: 1 for name in ("offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",

@@ -16,12 +16,12 @@ import subprocess
 
 import pytest
 
-from clients import Writer, lines_of
-from cluster import GUARD_S
 from jvm import BUILT
 from only_long import ONLY_LONG
 from programs import HERE, PYTHON
-from registry_tools import RegistryCluster
+from support.clients import Writer, lines_of
+from support.cluster import GUARD_S
+from support.registry_tools import RegistryCluster
 
 HOME = os.path.join(BUILT, "registry")
 CLIENTS = {

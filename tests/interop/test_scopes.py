@@ -8,9 +8,9 @@ import struct
 import pytest
 from kafka.protocol.types import Array, Boolean, Int8, Int16, Int32, Schema, String
 
-from clients import ask, text
-from cluster import GUARD_S
 from jvm import java
+from support.clients import ask, text
+from support.cluster import GUARD_S
 from transcript import RECORD
 
 pytestmark = pytest.mark.skipif(RECORD, reason="needs no referee")

@@ -6,13 +6,13 @@ import subprocess
 import pytest
 
 import names
-from clients import kcat
-from cluster import CONTROLLER_PORT, wait_for
 from jvm import NEW, OLD
 from programs import EAGER, Java
-from test_names import said
-from test_sasl import NODE, PLAIN, SCRAM, alter_users, guarded  # noqa: F401
-from test_tls import Certificates, openssl, users
+from support.clients import kcat
+from support.cluster import CONTROLLER_PORT, wait_for
+from support.interop_names import said
+from support.sasl import NODE, PLAIN, SCRAM, alter_users, guarded  # noqa: F401
+from support.tls import Certificates, openssl, users
 from transcript import TOOLS
 
 

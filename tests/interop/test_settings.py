@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, GUARD_S
-from exporting import kafka_configs
 from jvm import java
+from support.cluster import CAIRN, GUARD_S
+from support.exporting import kafka_configs
 from transcript import RECORD
 
 pytestmark = pytest.mark.skipif(RECORD, reason="needs no referee")

@@ -4,8 +4,8 @@ import collections
 import pytest
 
 import names
-from clients import kcat
-from cluster import wait_for
+from support.clients import kcat
+from support.cluster import wait_for
 from transcript import TOOLS
 
 

@@ -1,10 +1,10 @@
-"""Apache Kafka 4.4 writes the dead-letter records that integration/test_share_dlq.py expects of Cairn."""
+"""Apache Kafka 4.4 writes the dead-letter records that integration/share/test_share_dlq.py expects of Cairn."""
 import pytest
 
-from clients import kcat
 from only_long import ONLY_LONG
 from referee import KafkaCluster
-from share_client import check_dead_letter_records
+from support.clients import kcat
+from support.share_client import check_dead_letter_records
 
 pytestmark = ONLY_LONG
 

@@ -4,9 +4,9 @@ import re
 import pytest
 
 import names
-from clients import kcat
-from cluster import PATIENT, Cluster, wait_for
-from test_names import said, same, same_dump
+from support.clients import kcat
+from support.cluster import PATIENT, Cluster, wait_for
+from support.interop_names import said, same, same_dump
 from transcript import TOOLS
 
 

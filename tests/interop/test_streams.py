@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from cluster import PATIENT, wait_for
-from clients import Writer, kcat
 from jvm import java
-from test_names import same_dump
+from support.clients import Writer, kcat
+from support.cluster import PATIENT, wait_for
+from support.interop_names import same_dump
 from transcript import RECORD, Transcript
 
 PARTITIONS = 3

@@ -1,6 +1,6 @@
 """Kafka's own clients tell of themselves (KIP-714) as soon as somebody subscribes to it."""
-from cluster import wait_for
-from test_metrics import read, total
+from support.cluster import wait_for
+from support.metrics import read, total
 from transcript import TOOLS
 
 RECORDS = 50

@@ -9,22 +9,16 @@ import time
 
 import pytest
 
-from clients import Writer, kcat, read_all
-from cluster import CAIRN, GUARD_S, wait_for
 from jvm import java
+from support.clients import Writer, kcat, read_all
+from support.cluster import CAIRN, GUARD_S, wait_for
+from support.interop_tools import file_of
 from transcript import RECORD, TOOLS, Transcript
 
 
 def create(on, topic, assignment="1:2:3", **config):
     options = [word for name, value in config.items() for word in ("--config", "%s=%s" % (name.replace("_", "."), value))]
     on.ask("kafka-topics", "--create", "--topic", topic, "--replica-assignment", assignment, *options)
-
-
-def file_of(on, name, content):
-    path = os.path.join(on.cluster.directory, name)
-    with open(path, "w") as file:
-        file.write(content if isinstance(content, str) else json.dumps(content))
-    return path
 
 
 def test_topics(on):

@@ -6,10 +6,10 @@ import threading
 
 import pytest
 
-from clients import coordinator_of
-from cluster import GUARD_S, PATIENT, wait_for
 from history import commits
 from jvm import java
+from support.clients import coordinator_of
+from support.cluster import GUARD_S, PATIENT, wait_for
 from transcript import TOOLS
 
 PARTITIONS = 6

@@ -1,8 +1,8 @@
 """Producers of every client and codec go on when their leader dies: what each has written is there once, in its order."""
 import pytest
 
-from cluster import wait_for
 from programs import WRITERS
+from support.cluster import wait_for
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 

@@ -9,7 +9,7 @@ import secrets
 import shutil
 import subprocess
 
-from cluster import GUARD_S, ROOT, free_port, wait_for
+from support.cluster import GUARD_S, ROOT, free_port, wait_for
 
 TOOLS = pathlib.Path(ROOT, "build/kube-tools")
 CHART = os.path.join(ROOT, "deploy/helm/cairn")

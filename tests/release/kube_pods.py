@@ -10,7 +10,7 @@ import shlex
 import shutil
 import subprocess
 
-from cluster import CAIRN, GUARD_S, wait_for
+from support.cluster import CAIRN, GUARD_S, wait_for
 
 HOST_IP = "10.78.0.1"
 HTTP_GET = ("import http.client, sys; c = http.client.HTTPConnection(sys.argv[1], int(sys.argv[2]), timeout=5);"

@@ -4,7 +4,7 @@ import re
 from unittest import mock
 
 from builds import ROOT, one, run
-from clients import kcat
+from support.clients import kcat
 
 CODECS = "gzip", "snappy", "lz4", "zstd"
 

@@ -30,4 +30,4 @@ def test_all_codecs_work(emulated, clusters):
 
 
 def test_tls_works(emulated):
-    run_integration_tests(emulated, "test_tls_configs.py::test_jks_and_pkcs12_keystores_serve_their_whole_chain")
+    run_integration_tests(emulated, "security/test_tls_configs.py::test_jks_and_pkcs12_keystores_serve_their_whole_chain")

@@ -13,7 +13,7 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, GUARD_S, ROOT, free_port
+from support.cluster import CAIRN, GUARD_S, ROOT, free_port
 
 PAGE = pathlib.Path(ROOT, "docs/applications/clients.md").read_text()
 LIBRARIES, INTEROP = pathlib.Path(ROOT, "build/interop"), pathlib.Path(ROOT, "tests/interop")

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 import yaml
-from cluster import CAIRN, ROOT, wait_for
 from kube_api import CHART, ControlPlane
 from kube_pods import HOST_IP, Machine
+from support.cluster import CAIRN, ROOT, wait_for
 
 PASSWORD = "s3cret-Of/the+admin="
 SECURE = {"tls": {"secretName": "tls"}, "sasl": {"secretName": "sasl", "admins": ["admin", "second"], "acls": True},

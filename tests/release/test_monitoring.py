@@ -12,8 +12,8 @@ import urllib.request
 
 import pytest
 import yaml
-from cluster import ADMIN_PORT, CAIRN, GUARD_S, PATIENT, ROOT, Cluster, free_port, wait_for
-from share_client import ShareConsumer, dead_letters, set_group
+from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, PATIENT, ROOT, Cluster, free_port, wait_for
+from support.share_client import ShareConsumer, dead_letters, set_group
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
 PACKAGE = pathlib.Path(ROOT, "build/prometheus")

@@ -4,10 +4,10 @@ import shutil
 import pytest
 
 from builds import make, one, run
-from cluster import CAIRN, GUARD_S
 from roots import Debian, needs_root
-from s3_mock import S3, S3Mock, first_probe
-from stores import Identity, openssl
+from support.cluster import CAIRN, GUARD_S
+from support.s3_mock import S3, S3Mock, first_probe
+from support.stores import Identity, openssl
 from tarballs import run_integration_tests, unpack
 
 
@@ -41,7 +41,7 @@ def serve_in(root, clusters, mock, user):
 
 def test_the_tarball_passes_the_s3_tests(dist, tmp_path):
     """With the system's libcurl and OpenSSL beside its own static OpenSSL."""
-    run_integration_tests(unpack("amd64", tmp_path), "test_s3.py", "test_s3_credentials.py")
+    run_integration_tests(unpack("amd64", tmp_path), "tier/test_s3.py", "tier/test_s3_credentials.py")
 
 
 @needs_root

@@ -8,15 +8,15 @@ import subprocess
 import pytest
 
 from builds import OPT, ROOT, make, one, run
-from cluster import CAIRN, GUARD_S
-from identity_provider import IdentityProvider, Key
-from kdc import SASL_PORT, Kdc
-from oauth_tools import LOGIN, MODULE, validator_settings
 from roots import needs_root
-from stores import Identity
+from support.cluster import CAIRN, GUARD_S
+from support.docker_daemon import dockerd
+from support.identity_provider import IdentityProvider, Key
+from support.kdc import SASL_PORT, Kdc
+from support.oauth_tools import LOGIN, MODULE, validator_settings
+from support.stores import Identity
+from support.unit_file import UNIT, allowed_calls
 from tarballs import unpack
-from test_testcontainers import dockerd
-from test_unit_file import UNIT, allowed_calls
 
 IMAGE = "cairn-sasl-test"
 

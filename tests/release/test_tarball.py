@@ -6,9 +6,9 @@ import subprocess
 import pytest
 
 from builds import GLIBC_2_34, ROOT, conda, make, run
-from cluster import CONTROLLER_PORT
 from roots import in_namespaces, needs_root
-from stores import Identity, jks, openssl
+from support.cluster import CONTROLLER_PORT
+from support.stores import Identity, jks, openssl
 from tarballs import CODECS, check_codecs, check_needs_only_glibc_2_34, run_integration_tests, unpack
 
 LEGACY = "-provider", "legacy", "-provider", "default"
@@ -38,7 +38,7 @@ def test_all_codecs_work(binary, clusters):
 
 
 def test_the_tls_tests_pass(binary):
-    run_integration_tests(binary, "test_tls_configs.py")
+    run_integration_tests(binary, "security/test_tls_configs.py")
 
 
 def test_it_reads_keys_that_are_encrypted_with_old_ciphers(binary, clusters, tmp_path):

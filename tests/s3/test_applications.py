@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from cluster import ROOT
+from support.cluster import ROOT
 
 sys.path.append(os.path.join(ROOT, "tests", "interop"))
 pytest.register_assert_rewrite("applications")

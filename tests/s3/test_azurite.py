@@ -3,13 +3,13 @@ import glob
 
 import pytest
 
-import test_restore
-from azure_client import AZURE, sas_token
-from clients import Writer, check_complete
-from cluster import wait_for
-from fault_proxy import FAULTS
-from real_stores import RealStore, running
-from s3_mock import QUICK, first_probe
+from support import restoring
+from support.azure_client import AZURE, sas_token
+from support.clients import Writer, check_complete
+from support.cluster import wait_for
+from support.fault_proxy import FAULTS
+from support.real_stores import RealStore, running
+from support.s3_mock import QUICK, first_probe
 
 
 @pytest.fixture(scope="module")
@@ -58,15 +58,15 @@ def test_a_cluster_is_restored_from_the_container_twice(store, clusters):
     values = []
     for value in "first", "second":
         values.append(value)
-        test_restore.write(cluster, "t", [value])
-        test_restore.wait_for_cut(cluster.nodes[1])
-        test_restore.lose(cluster)
+        restoring.write(cluster, "t", [value])
+        restoring.wait_for_cut(cluster.nodes[1])
+        restoring.lose(cluster)
 
         store.proxy.plan("GET", "checkpoints", "503", "cut", "reset")
-        test_restore.restore(cluster.nodes[1])
+        restoring.restore(cluster.nodes[1])
         assert not store.proxy.planned
         cluster.start()
-        assert test_restore.values_of(cluster, "t") == values
+        assert restoring.values_of(cluster, "t") == values
 
 
 @pytest.mark.parametrize("credentials", [None, {AZURE + "sas.token": sas_token()}], ids=["key", "sas"])

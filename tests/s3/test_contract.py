@@ -1,12 +1,12 @@
-"""The contract of common/store.h, tests/unit/store_contract_test.c, on each kind of store: make test-s3"""
+"""The contract of common/store.h, tests/unit/tier/store_contract_test.c, on each kind of store: make test-s3"""
 import os
 import subprocess
 
 import pytest
 
-from azure_mock import AzureMock, error
-from cluster import ROOT
-from s3_mock import isolated
+from support.azure_mock import AzureMock, error
+from support.cluster import ROOT
+from support.s3_mock import isolated
 
 PROGRAM = os.environ.get("STORE_CONTRACT") or os.path.join(ROOT, "build/release/store_contract")
 

@@ -12,11 +12,11 @@ import time
 import confluent_kafka
 import pytest
 
-import test_restore
-from cluster import GUARD_S, wait_for
-from fault_proxy import FAULTS, FaultProxy
-from s3_mock import S3, first_probe, isolated
-from seaweed import PREFIX, Seaweed, install
+from support import restoring
+from support.cluster import GUARD_S, wait_for
+from support.fault_proxy import FAULTS, FaultProxy
+from support.s3_mock import S3, first_probe, isolated
+from support.seaweed import PREFIX, Seaweed, install
 
 MB = 1 << 20
 TOTAL = int(os.environ.get("MEGABYTES", 2048)) * MB
@@ -163,9 +163,9 @@ def test_a_cluster_is_restored_from_the_bucket_twice(seaweed, clusters, tmp_path
     values = []
     for value in "first", "second":
         values.append(value)
-        test_restore.write(cluster, "t", [value])
-        test_restore.wait_for_cut(cluster.nodes[1])
-        test_restore.lose(cluster)
-        test_restore.restore(cluster.nodes[1])
+        restoring.write(cluster, "t", [value])
+        restoring.wait_for_cut(cluster.nodes[1])
+        restoring.lose(cluster)
+        restoring.restore(cluster.nodes[1])
         cluster.start()
-        assert test_restore.values_of(cluster, "t") == values
+        assert restoring.values_of(cluster, "t") == values

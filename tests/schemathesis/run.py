@@ -9,9 +9,9 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "integration"))
-from cluster import ADMIN_PORT, GUARD_S, PATIENT, Cluster  # noqa: E402
-from http_api import Api, password_of, start_secured  # noqa: E402
+sys.path.append(str(HERE.parent))
+from support.cluster import ADMIN_PORT, GUARD_S, PATIENT, Cluster  # noqa: E402
+from support.http_api import Api, password_of, start_secured  # noqa: E402
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
 

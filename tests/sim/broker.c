@@ -1,17 +1,17 @@
 /* broker.c - see broker.h. */
 #include "tests/sim/broker.h"
-#include "tests/sim/mirror_groups.h"
+#include "tests/sim/mirror/mirror_groups.h"
 
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
-#include "tests/sim/balancer.h"
-#include "tests/sim/brokers.h"
-#include "tests/sim/deletions.h"
+#include "tests/sim/api/fetch_plan.h"
+#include "tests/sim/balancer/balancer.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/faults.h"
-#include "tests/sim/fetch_plan.h"
 #include "tests/sim/loops.h"
-#include "tests/sim/mistakes.h"
-#include "tests/sim/schemas.h"
+#include "tests/sim/node/mistakes.h"
+#include "tests/sim/registry/schemas.h"
+#include "tests/sim/storage/deletions.h"
 #include "tests/sim/truth.h"
 
 struct arrival {

@@ -20,7 +20,7 @@ plant() {
         $CC -g0 -DBUG="$1" -c -o "${objects[-1]}" "$file" || return 1
     done
     # What is named here comes before what the library has of the same name.
-    $LINK -s -o "$2/sim" "$build"/tests/sim/*.o "${objects[@]}" "$build/libcairn.a" $LIBS
+    $LINK -s -o "$2/sim" "${objects[@]}" "$build/libcairn.a" $LIBS
 }
 
 # BUG SEED

@@ -3,13 +3,13 @@
 
 #include "broker/api/common/envelope.h"
 #include "broker/net/local_call.h"
+#include "tests/sim/api/node_acks.h"
+#include "tests/sim/api/throttles.h"
 #include "tests/sim/broker.h"
-#include "tests/sim/fetch_offsets.h"
 #include "tests/sim/loops.h"
-#include "tests/sim/markers.h"
-#include "tests/sim/node_acks.h"
-#include "tests/sim/proposals.h"
-#include "tests/sim/throttles.h"
+#include "tests/sim/replica/fetch_offsets.h"
+#include "tests/sim/replica/proposals.h"
+#include "tests/sim/txn/markers.h"
 
 struct watched_call {
     struct seen_call seen;

@@ -2,11 +2,11 @@
 #include "tests/sim/client.h"
 
 #include "tests/sim/broker.h"
-#include "tests/sim/brokers.h"
-#include "tests/sim/mirror.h"
-#include "tests/sim/schemas.h"
-#include "tests/sim/tier.h"
-#include "tests/sim/unclean.h"
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/mirror/mirror.h"
+#include "tests/sim/registry/schemas.h"
+#include "tests/sim/replica/unclean.h"
+#include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
 

@@ -3,13 +3,13 @@
 
 #include "broker/coordinator/owners.h"
 #include "broker/txn/txn.h"
-#include "tests/sim/balancer.h"
-#include "tests/sim/blocks.h"
+#include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/late.h"
-#include "tests/sim/log_dirs.h"
-#include "tests/sim/mistakes.h"
+#include "tests/sim/node/blocks.h"
+#include "tests/sim/node/mistakes.h"
+#include "tests/sim/replica/log_dirs.h"
 
 /* ---- starting and starting again ---- */
 

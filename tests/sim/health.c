@@ -2,15 +2,15 @@
  * health.c - is the cluster well? Once nothing goes wrong any more it must become so (P15), and then all
  * nodes must have the same metadata (R6) and all replicas the same bytes (P10).
  */
-#include "tests/sim/backup.h"
+#include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
-#include "tests/sim/brokers.h"
-#include "tests/sim/mirror.h"
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/mirror/mirror.h"
 #include "tests/sim/truth.h"
 
 #include "common/crc32c.h"
-#include "tests/sim/tier.h"
-#include "tests/sim/unclean.h"
+#include "tests/sim/replica/unclean.h"
+#include "tests/sim/tier/tier.h"
 
 static void add_record(void *context, const struct meta_record *record)
 {

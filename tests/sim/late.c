@@ -1,14 +1,14 @@
 /* late.c - see late.h. */
 #include "tests/sim/late.h"
 
-#include "tests/sim/balancer.h"
+#include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
-#include "tests/sim/brokers.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/client.h"
-#include "tests/sim/deletions.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/loops.h"
-#include "tests/sim/markers.h"
+#include "tests/sim/storage/deletions.h"
+#include "tests/sim/txn/markers.h"
 
 enum { COPIES_MAX = 32 /* Of each API. */, COORDINATOR_KILLS_MAX = 3 };
 enum { CALL_MS = 5000, TICK_US = 20000, PHASE_US = 15000000 };

@@ -9,10 +9,10 @@
 
 #include "common/buf.h"
 #include "common/prng.h"
-#include "tests/sim/backup_plan.h"
-#include "tests/sim/balancer_plan.h"
+#include "tests/sim/backup/backup_plan.h"
+#include "tests/sim/balancer/balancer_plan.h"
 #include "tests/sim/features.h"
-#include "tests/sim/tier_plan.h"
+#include "tests/sim/tier/tier_plan.h"
 
 enum { TOPICS_MAX = 4, GROUPS_MAX = 3, SCHEMA_CLIENTS = 3 };
 

@@ -1,6 +1,6 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
 #include "tests/sim/loops.h"
-#include "tests/sim/store.h"
+#include "tests/sim/tier/store.h"
 #include "tests/sim/world.h"
 
 #include <stdio.h>

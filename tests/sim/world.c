@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/sim/mirror_groups.h"
+#include "tests/sim/mirror/mirror_groups.h"
 
 void world_init(struct world *world, const struct trial *trial, bool trace)
 {

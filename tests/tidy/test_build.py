@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from test_install import ROOT, succeed
+from support.make import ROOT, succeed
 
 MAKEFILE = """\
 .SUFFIXES:

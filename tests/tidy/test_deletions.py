@@ -26,7 +26,7 @@ def test_each_file_that_deletes_objects_has_a_row():
 
 def test_each_row_names_its_tests():
     known = set(re.findall(r"^\| ([A-Z]\d+) ", (ROOT / "tests/sim/README.md").read_text(), re.M))
-    for path in *ROOT.glob("tests/unit/*.c"), *ROOT.glob("tests/integration/*.py"):
+    for path in *ROOT.glob("tests/unit/*/*.c"), *ROOT.glob("tests/integration/*/*.py"):
         known.update(re.findall(r"^(?:def |Test\(\w+,\s*)(\w+)", path.read_text(), re.M))
 
     assert {name.strip("` ") for _, _, tests in ROWS for name in tests.split(",")} - known == set()

@@ -9,7 +9,8 @@ SERVED = re.compile(r'\{"([\w.-]+)(?:\|\w)?",\s*(?:NULL|"[^"]*"),\s*"[^!~]')  # 
 
 
 def test_each_flag_is_tried():
-    tests = "".join(path.read_text() for folder in ("integration", "interop") for path in (ROOT / "tests" / folder).glob("*.py"))
+    tests = "".join(path.read_text() for folder in ("integration/*", "interop", "support")
+                    for path in (ROOT / "tests").glob(f"{folder}/*.py"))
     used = set(re.findall(r"--([\w.-]*\w)", tests))
     flags = {(path.name, name) for path in (ROOT / "broker/cli/kafka").glob("*.c")
              for table in TABLE.findall(path.read_text()) for name in SERVED.findall(table)}

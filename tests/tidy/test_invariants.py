@@ -23,7 +23,7 @@ def test_each_is_checked_where_the_page_says():
 
 
 def test_each_that_can_be_reported_is_on_the_page():
-    reported = {name for file in SIM.glob("*.c") for name in re.findall(r'"([A-Z]\d+)"', file.read_text())}
+    reported = {name for file in SIM.rglob("*.c") for name in re.findall(r'"([A-Z]\d+)"', file.read_text())}
     assert reported <= set(listed())
 
 

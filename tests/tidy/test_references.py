@@ -3,7 +3,7 @@ import pathlib
 import sys
 
 import pytest
-from test_wording import FILES, ROOT
+from support.sources import FILES, ROOT
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "docs"))
 

@@ -1,7 +1,7 @@
 """Each log message that docs/operate/troubleshooting.md quotes occurs in a string of the source."""
 import re
 
-from test_wording import FILES, ROOT, strings_of
+from support.sources import FILES, ROOT, strings_of
 
 
 def test_quoted_messages_occur_in_the_source():

@@ -1,26 +1,13 @@
 """What users read is free of the words that broker/GLOSSARY.md translates."""
 
-import pathlib
 import re
 
 import pytest
-from tidy import files_of
+from support.sources import FILES, ROOT, strings_of
 
-ROOT = pathlib.Path(__file__).parents[2]
 WORDS = re.compile(
     r"\b(he|him|his|himself|anew|in\s+good\s+order|new\s+life|turn(s|ed)?\s+away|mend(s|ed|ing)?(?!\.c)|rotten|rotted|whoever|"
     r"somebody|nobody|everybody|anybody|(writes?|written|wrote)\s+down|99\s+of\s+100)\b", re.IGNORECASE)
-LITERAL = r'"(?:\\.|[^"\\\n])*"'
-TOKEN = re.compile(rf"#include.*|/\*[\s\S]*?\*/|'(?:\\.|[^'\\\n])*'|(?P<text>{LITERAL}(?:[\s\\]*{LITERAL})*)")
-FILES = [path for path in files_of(ROOT) if "/corpus/" not in path]
-
-
-def strings_of(source):
-    """(line, text) of each string in C source, with adjacent literals joined."""
-    for match in TOKEN.finditer(source):
-        if match["text"]:
-            text = "".join(part[1:-1] for part in re.findall(LITERAL, match["text"]))
-            yield source.count("\n", 0, match.start()) + 1, re.sub(r"\\[nt]", " ", text)
 
 
 def found_in(path, texts):

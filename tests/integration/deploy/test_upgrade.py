@@ -1,0 +1,314 @@
+"""Stores, checkpoints and mirrors of the release in OTHER open and go on, and newer features wait for its last node.
+
+tests/upgrade.sh runs these tests.
+"""
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+from support.backup_tools import lose_and_restore, wait_for_backup
+from support.cluster import CAIRN, GUARD_S, Node, wait_for
+from support.feature_levels import UNSUPPORTED_VERSION, levels
+from support.mirror_tools import Mirror
+from support.restoring import lose, offsets_of, restore, wait_for_cut
+from support.schemas import call
+from support.tiered_tools import EARLIEST, TieredCluster
+
+OTHER = os.environ.get("OTHER")
+HAS_FEATURES = OTHER and "restore" in subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout
+pytestmark = pytest.mark.skipif(not HAS_FEATURES, reason="OTHER is not a release with tiered storage and mirrors")
+
+
+class ReleasedNode(Node):
+    binary = OTHER
+
+    def command(self, properties):
+        return [self.binary, "server", properties]
+
+
+class ReleasedCluster(TieredCluster):
+    node_class = ReleasedNode
+
+    def __init__(self, nodes, **settings):
+        super().__init__(nodes, num_io_threads=4, **settings)
+
+    def replace_binary(self, node, binary, topic):
+        assert node.stop() == 0
+        node.binary = binary
+        node.start()
+        self.wait_ready()
+        self.wait_in_sync(topic)
+
+    def level(self):
+        return int(re.search(r"cairn.version.*FinalizedVersionLevel: (\d+)", self.cairn("kafka-features", "describe"))[1])
+
+    def level_max(self):
+        return int(re.search(r"cairn.version.*MaxVersion: (\d+)", self.cairn("kafka-features", "describe"))[1])
+
+    def write(self, topic):
+        """Returns the records as records() does."""
+        return [(offset, value) for _, offset, value in self.fill(topic, idempotent=True).acknowledged]
+
+    def wait_healthy(self):
+        wait_for(lambda: self.run("doctor").returncode == 0, "doctor to find no problem")
+
+
+@pytest.fixture
+def cluster_class():
+    return ReleasedCluster
+
+
+def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
+    cluster = clusters()
+    cluster.tiered("t")
+    written = cluster.write("t")
+    cluster.wait_offloaded("t")
+    released_objects = set(cluster.objects("t"))
+    has_claims = cluster.level_max() >= 4
+
+    for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
+        assert cluster.level() == (4 if has_claims else 2)
+        cluster.replace_binary(cluster.nodes[number], binary, "t")
+        written += cluster.write("t")
+        cluster.wait_offloaded("t", len(written) - 100)
+        assert cluster.records("t") == written
+
+    wait_for(lambda: cluster.level() == 8, "the store to be fenced")
+    cluster.wait_healthy()
+
+    cluster.configure("t", retention_ms=1, local_retention_ms=1)
+    wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
+    wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
+
+
+def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 6:
+        pytest.skip("OTHER has the balancer")
+    cluster.create("t")
+    cluster.wait_healthy()
+    assert "balancer" not in cluster.cairn("doctor")
+
+    controller = cluster.controller()
+    cluster.replace_binary(next(node for node in cluster.nodes.values() if node is not controller), CAIRN, "t")
+    said = cluster.run("doctor").stdout
+    assert "Not checked: the balancer" in said and "the balancer could not be checked" not in said
+
+
+def test_a_checkpoint_of_the_release_is_restored(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.tiered("t")
+    written = cluster.write("t")
+    cluster.cairn("consume", "t", "--group", "readers", "--until-end")
+    cluster.wait_offloaded("t")
+    wait_for_cut(node)
+    lose(cluster)
+
+    restore(node)
+    node.binary = CAIRN
+    cluster.start()
+    assert offsets_of(cluster, "readers", ("t", 0)) == [len(written)]
+
+    written += cluster.write("t")
+    cluster.wait_offloaded("t", len(written) - 100)
+    assert cluster.records("t") == written
+
+
+def test_checkpoints_are_encrypted_during_a_rolling_upgrade(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 7:
+        pytest.skip("OTHER encrypts checkpoints")
+    first, *others = cluster.nodes.values()
+    key = "k" * 32
+
+    def upgrade(node):
+        assert node.stop() == 0
+        node.binary = CAIRN
+        node.start(remote_backup_encryption_key=key)
+        cluster.wait_ready()
+        cluster.wait_in_sync("t")
+
+    def released_restore():
+        return subprocess.run([OTHER, "restore", others[0].configure()[-1], "--dry-run"], capture_output=True, text=True, timeout=GUARD_S)
+
+    cluster.tiered("t")
+    cluster.write("t")
+    upgrade(first)
+    wait_for(lambda: "written by a later version of Cairn" in released_restore().stderr, "the release's restore to stop")
+    cluster.wait_offloaded("t", len(cluster.write("t")))
+    wait_for_cut(first, "--override", "remote.backup.encryption.key=" + key)
+    assert cluster.level() < 7 and "others may write clear text" in first.log()
+
+    for node in others:
+        upgrade(node)
+    wait_for(lambda: "all brokers encrypt their checkpoints" in first.log(), "the encryption")
+    assert cluster.level() == 8
+
+
+def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
+    source, target = clusters(nodes=1), clusters()
+    source.create("t")
+    written = source.write("t")
+    mirror = Mirror(target, "m", source.bootstrap)
+    mirror.wait_for_state("t", "MIRRORING")
+
+    for node in target.nodes.values():
+        assert target.level() == 1
+        target.replace_binary(node, CAIRN, "t")
+        written += source.write("t")
+        source.cairn("consume", "t", "--group", "readers", "--until-end")
+        wait_for(lambda end=written[-1][0] + 1: offsets_of(target, "readers", ("t", 0)) == [end], "the group's offset")
+        assert target.records("t") == written
+
+    row, = target.ask("mirror", "verify", "m")
+    assert (row["result"], row["records"]) == ("equal", len(written))
+
+    mirror.run("promote")
+    written += target.write("t")
+    assert target.records("t") == written
+    target.wait_healthy()
+
+
+def check_balancer_refused(cluster):
+    """At an old broker, and at a new one with an old or a new controller."""
+    for node in cluster.nodes.values():
+        for line in "broker remove 3", "broker maintenance 3", "topic set-replication t 2":
+            done = subprocess.run([CAIRN, *line.split(), "--bootstrap-server", node.address], capture_output=True, text=True,
+                                  timeout=GUARD_S, check=False)
+            assert done.returncode == 1 and re.search("upgrade", done.stderr, re.I), f"{line}: {done.stdout}{done.stderr}"
+    assert cluster.level() == 0
+
+
+def test_the_balancer_is_refused_until_the_last_node_is_upgraded(clusters):
+    cluster = clusters(balancer_disk_max_load=1)
+    if cluster.level_max() >= 6:
+        pytest.skip("OTHER has the balancer")
+    cluster.create("t")
+    written, replicas = cluster.write("t"), cluster.partition("t")["replicas"]
+
+    # An old controller stays in office for the first two restarts. Then it rolls once more, under a new one.
+    last = cluster.controller()
+    for node in cluster.nodes.values():
+        if node is not last:
+            cluster.replace_binary(node, CAIRN, "t")
+    check_balancer_refused(cluster)
+    cluster.replace_binary(last, OTHER, "t")
+    check_balancer_refused(cluster)
+
+    cluster.replace_binary(last, CAIRN, "t")
+    assert (cluster.level(), cluster.partition("t")["replicas"]) == (8, replicas)
+    assert call(last, "describe_balancer", 0)["state"] == "off"
+
+    cluster.cairn("topic", "set-replication", "t", 2)
+    wait_for(lambda: len(cluster.partition("t")["replicas"]) == 2, "two replicas")
+    assert cluster.records("t") == written
+
+
+def test_the_levels_of_kafka_4_4_wait_for_the_last_node_to_upgrade(clusters):
+    cluster = clusters()
+    if levels(cluster)[0] != "4.3-IV0":
+        pytest.skip("OTHER has the levels of Kafka 4.4")
+    cluster.create("t")
+    written = cluster.write("t")
+    upgrade = "kafka-features", "upgrade", "--release-version", "4.4"
+
+    # The refusal comes first from an old controller, and then from a new one.
+    last = cluster.controller()
+    for node in cluster.nodes.values():
+        if node is not last:
+            cluster.replace_binary(node, CAIRN, "t")
+            assert call(node, "unregister_controller", 0, controller_id=9)["error_code"] == UNSUPPORTED_VERSION
+    assert "only supports versions 7-30" in cluster.run(*upgrade).stdout
+    cluster.replace_binary(last, OTHER, "t")
+    assert "only supports versions 7-30" in cluster.run(*upgrade).stdout
+
+    cluster.replace_binary(last, CAIRN, "t")
+    assert levels(cluster) == ("4.3-IV0", "1")
+    cluster.cairn(*upgrade)
+    assert levels(cluster) == ("4.4-IV2", "2") and cluster.records("t") == written
+
+
+def test_an_upgrade_applies_confluents_switch_which_the_release_only_stored(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    cluster.cairn("kafka-configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "confluent.balancer.enable=true")
+
+    cluster.replace_binary(node, CAIRN, "t")
+    assert call(node, "describe_balancer", 0)["is_enabled"]
+
+
+def test_the_backup_waits_for_the_last_node_of_an_upgrade(clusters):
+    cluster = clusters()
+    if cluster.level_max() >= 7:
+        pytest.skip("OTHER has the backup")
+    cluster.create("t")
+    written = cluster.write("t")
+    cluster.settings["remote.backup.enable"] = "true"
+
+    for node in cluster.nodes.values():
+        assert cluster.level() < 7 and not list(cluster.store.glob("*/*/*/0/*.log"))
+        cluster.replace_binary(node, CAIRN, "t")
+        written += cluster.write("t")
+
+    wait_for_backup(cluster)
+    lose_and_restore(cluster)
+    assert cluster.level() == 8 and cluster.records("t") == written
+
+
+def test_backup_status_tells_a_release_without_backups_from_one_that_is_off(clusters):
+    cluster = clusters()
+    cluster.create("t")
+    expected = "Backup            OFF" if cluster.level_max() >= 7 else "a Cairn from before cairn.version 7"
+
+    done = cluster.run("backup", "status")
+
+    assert done.returncode == 1 and expected in done.stdout + done.stderr
+    cluster.replace_binary(cluster.nodes[1], CAIRN, "t")
+    assert "Backup            OFF" in cluster.run("backup", "status").stdout
+
+
+def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(clusters):
+    cluster = clusters()
+    node = cluster.nodes[1]
+    cluster.create("t")
+    cluster.place("alone", "1", "min.insync.replicas=1")
+    written = cluster.write("alone")
+
+    for one in cluster.nodes.values():
+        assert cluster.level() < 8
+        cluster.replace_binary(one, CAIRN, "t")
+    wait_for(lambda: cluster.level() == 8, "the level")
+    cluster.wait_healthy()
+
+    assert node.stop() == 0
+    kept = shutil.move(node.disks[0] + "/alone-0", node.directory)
+    node.start()
+    wait_for(lambda: "broker 1 has blank replicas" in cluster.run("doctor").stdout, "doctor's finding")
+
+    assert node.stop() == 0
+    shutil.move(kept, node.disks[0])
+    node.start()
+    cluster.wait_in_sync("alone")
+    assert cluster.records("alone") == written
+
+
+def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
+    cluster = clusters()
+    cluster.create("t")
+    written, level = cluster.write("t"), cluster.level_max()
+    if level < 7:
+        pytest.skip("the manual describes a rollback to 1.1.0")
+
+    for binary in CAIRN, OTHER, CAIRN:
+        if binary == OTHER:
+            cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
+        for node in cluster.nodes.values():
+            cluster.replace_binary(node, binary, "t")
+            written += cluster.write("t")
+        wait_for(lambda binary=binary: cluster.level() == (7 if binary == OTHER else 8), "the level")
+        cluster.wait_healthy()
+    assert cluster.records("t") == written

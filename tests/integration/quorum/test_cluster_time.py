@@ -1,0 +1,146 @@
+"""One node's clock is wrong, and the others outvote it (broker/quorum/clocks.h)."""
+import time
+
+import pytest
+
+from support.bad_clock import SkewedCluster
+from support.clients import commit, coordinator_of, lines_of, metric, read_all
+from support.cluster import CONTROLLER_PORT, PATIENT, OneController, wait_for
+from support.mirror_tools import stored
+
+DAY_S = 86400
+MONTH_S = 30 * DAY_S
+QUICK = {"log_retention_check_interval_ms": 50, "offsets_retention_check_interval_ms": 50, "num_io_threads": 3}
+
+
+class SkewedOneController(SkewedCluster, OneController):
+    """Clients ask all nodes, since the last one may be no broker."""
+
+    @property
+    def bootstrap(self):
+        return ",".join(node.address for node in self.nodes.values())
+
+
+@pytest.fixture
+def cluster_class(request):
+    return SkewedOneController if "only_voter" in request.node.name else SkewedCluster
+
+
+def fill(cluster, topic, assignment, *config):
+    cluster.place(topic, assignment, *config)
+    cluster.cairn("produce", topic, text="a\n")
+
+
+def wait_for_retention(cluster, *nodes):
+    """Each of these nodes deletes an old record of a topic that it alone has."""
+    for node in nodes:
+        topic = "brief-%d" % time.monotonic_ns()
+        fill(cluster, topic, str(node.id), "retention.ms=1")
+        wait_for(lambda node=node, topic=topic: not stored(node, topic), "retention on node %d" % node.id)
+
+
+def wait_for_finding(cluster, text):
+    wait_for(lambda: text in cluster.run("doctor").stdout, repr(text))
+
+
+def offsets_of(cluster, group):
+    return cluster.cairn("kafka-consumer-groups", "--describe", "--group", group)
+
+
+@pytest.mark.parametrize("seconds, words", [(MONTH_S, "30 days ahead of"), (-MONTH_S, "30 days behind"), (8 * 3600, "8 hours ahead of")],
+                         ids=["ahead", "behind", "hours"])
+@pytest.mark.parametrize("role", ["controller", "follower"])
+def test_a_jump_is_outvoted_and_named(clusters, role, seconds, words):
+    cluster = clusters(**QUICK, **PATIENT)
+    controller = cluster.controller()
+    node = controller if role == "controller" else cluster.nodes[controller.id % 3 + 1]
+    others = [other for other in cluster.nodes.values() if other is not node]
+    fill(cluster, "kept", ":".join(str(one.id) for one in (node, *others)), "retention.ms=3600000", "message.timestamp.type=LogAppendTime")
+
+    cluster.turn(node, seconds)
+    wait_for_finding(cluster, "the clock of node %d is %s the other nodes'" % (node.id, words))
+    assert [metric(one, "cairn_clock_doubted") for one in (node, *others)] == [1, 0, 0]
+    cluster.cairn("produce", "kept", text="b\n")
+    wait_for_retention(cluster, *cluster.nodes.values())
+    ages_s = [time.time() - int(stamp) / 1000 for stamp in lines_of(cluster, "kept", "%T")]
+    assert len(ages_s) == 2 and all(-DAY_S < age_s < 600 for age_s in ages_s)
+
+    cluster.turn(node, 0)
+    wait_for(lambda: "clock" not in cluster.run("doctor").stdout, "the finding to go")
+
+
+def test_offsets_of_a_coordinator_that_is_behind_do_not_expire(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    fill(cluster, "t", "1:2:3")
+    cluster.cairn("consume", "t", "--group", "first", "--until-end")
+    node = coordinator_of(cluster, "g")
+    cluster.turn(node, -MONTH_S)
+    wait_for(lambda: commit(node, "g", "", -1, "t") == 0, "the commit")
+
+    cluster.turn(node, 0)
+    wait_for_retention(cluster, node)
+    assert ["g", "t", "0", "5"] in [line.split()[:4] for line in offsets_of(cluster, "g").splitlines()]
+
+
+def test_two_voters_that_disagree_go_by_the_earlier_clock(clusters):
+    cluster = clusters(**QUICK)
+    first, second, third = cluster.nodes.values()
+    fill(cluster, "kept", "1:2")
+    for node in third, second, first:
+        node.kill()
+
+    cluster.boot(first, MONTH_S)
+    second.start()
+    wait_for_finding(cluster, "the clock of node 1 is 30 days ahead of another node's")
+    wait_for(first.answers, "node 1")
+    wait_for_retention(cluster, first, second)
+    assert len(stored(first, "kept")) == len(stored(second, "kept")) == 1
+
+
+def test_the_only_voter_is_outvoted_by_the_brokers(clusters):
+    cluster = clusters(start=False, **QUICK, default_replication_factor=2, min_insync_replicas=1)
+    first, second, voter = cluster.nodes.values()
+    cluster.boot(voter, MONTH_S, process_roles="controller", listeners="CONTROLLER://%s:%d" % (voter.host, CONTROLLER_PORT))
+    first.start()
+    second.start()
+
+    wait_for(lambda: first.answers() and second.answers(), "the brokers")
+    fill(cluster, "kept", "1:2")
+    wait_for_finding(cluster, "the clock of node 3 is 30 days ahead of the other nodes'")
+    wait_for_retention(cluster, first, second)
+    assert read_all(cluster, "kept")[0] == [(0, b"a")]
+
+
+@pytest.mark.parametrize("seconds", [0, MONTH_S])
+def test_the_only_voter_goes_on_from_the_recorded_time_while_the_others_are_down(clusters, seconds):
+    cluster = clusters(nodes=2, **QUICK)
+    broker, voter = cluster.nodes.values()
+    fill(cluster, "kept", "2")
+    broker.stop()
+    voter.stop()
+
+    cluster.boot(voter, seconds)
+    wait_for(voter.answers, "the voter")
+    wait_for_retention(cluster, voter)
+    assert read_all(cluster, "kept")[0] == [(0, b"a")]
+
+
+@pytest.mark.parametrize("cluster_class", [SkewedCluster])
+def test_the_only_node_waits_a_day_before_it_believes_a_clock_that_is_ahead_at_its_start(clusters):
+    cluster = clusters(1, log_retention_check_interval_ms=50)
+    node, day_s = cluster.nodes[1], 86400
+    cluster.create("kept")
+    cluster.cairn("produce", "kept", text="one\n")
+
+    def kept_after_boot(days):
+        """A topic that expires by size shows that retention has run."""
+        assert node.stop() == 0
+        cluster.boot(node, days * day_s)
+        cluster.wait_ready()
+        name = f"short-{node.process.pid}"
+        cluster.create(name, retention_bytes=0, segment_ms=1)
+        wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
+        assert ("ahead of the time that it last knew" in cluster.run("doctor").stdout) == (days == 30)
+        return cluster.cairn("consume", "kept", "--until-end")
+
+    assert [kept_after_boot(days) for days in (30, 30, 0, 30, 32)] == ["one\n"] * 4 + [""]

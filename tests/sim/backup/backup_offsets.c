@@ -1,0 +1,121 @@
+/* backup_offsets.c - V5: the restored group offsets against all that were committed; see backup.h. */
+#include "broker/coordinator/coordinator.h"
+#include "messages.h"
+#include "protocol/record_iter.h"
+#include "tests/sim/backup/backup.h"
+#include "tests/sim/tier/store.h"
+
+#include <stdio.h>
+
+static struct str name_of(struct arena *arena, struct str group, struct str topic, int32_t index)
+{
+    return arena_printf(arena, "%.*s %.*s %d", STR_ARG(group), STR_ARG(topic), index);
+}
+
+static void note_commit(struct noted_log *noted, const struct record *record, struct arena *arena)
+{
+    if (get_be16(record->key.data) > offset_commit_key_message.max_version)
+        return;
+
+    const struct offset_commit_key *key = coordinator_decode(&offset_commit_key_message, record->key, arena);
+    const struct offset_commit_value *value =
+        record->value.size > 0 ? coordinator_decode(&offset_commit_value_message, record->value, arena)
+                               : NULL;
+    struct str name = name_of(arena, key->group, key->topic, key->partition);
+    struct noted_commits *commits = map_get_str(&noted->commits, name);
+    if (!commits) {
+        commits = mem_zalloc(sizeof *commits);
+        snprintf(commits->topic, sizeof commits->topic, "%.*s", STR_ARG(key->topic));
+        commits->index = key->partition;
+        map_put_str(&noted->commits, name, commits);
+    }
+
+    vec_push(&commits->all, ((struct noted_commit){noted->batches.count, value ? value->offset : -1,
+                                                   value ? value->topic_id : UUID_ZERO}));
+}
+
+void backup_note_commits(struct noted_log *noted, const struct record_batch *batch)
+{
+    struct arena arena = {0};
+    struct record_iter iter;
+    struct record record;
+
+    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    while (!err && record_next(&iter, &record))
+        note_commit(noted, &record, &arena);
+    record_iter_free(&iter);
+    arena_free(&arena);
+}
+
+/* -1 also if it is of a partition that is not restored. */
+static int64_t offset_in_restore(const struct restored_log *log, const struct noted_commits *commits,
+                                 size_t i)
+{
+    const struct noted_commit *commit = &commits->all.items[i];
+    const struct topic *topic = image_topic(log->restoring->cut.settings.image, str_of(commits->topic));
+    bool is_of_topic = topic_partition(topic, commits->index) &&
+                       (uuid_is_zero(commit->topic_id) || uuid_eq(commit->topic_id, topic->id));
+    return is_of_topic ? commit->offset : -1;
+}
+
+/* A commit outside transactions that was under way at the cut may be restored or not. */
+static void check_offset(const struct restored_log *log, struct str name, const struct noted_commits *commits,
+                         int64_t restored)
+{
+    const struct world *world = log->restoring->world;
+    int64_t cut_ms = log->restoring->cut.cut_ms;
+    int64_t expected = -1;
+
+    for (size_t i = commits->all.count; i-- > 0;) {
+        size_t index = commits->all.items[i].batch;
+        const struct noted_batch *batch = &log->noted->batches.items[index];
+        bool is_transactional = batch->producer_id >= 0;
+        bool is_late = !is_transactional && log->history->batches.items[index].max_timestamp >= cut_ms;
+        bool is_due = batch->at_ms + world->plan.skew_ms < log->restoring->due_ms;
+        if ((is_late && !is_due) || !backup_batch_counts(log, index))
+            continue;
+
+        if (offset_in_restore(log, commits, i) == restored)
+            return;
+        if (is_transactional || is_due) {
+            expected = offset_in_restore(log, commits, i);
+            break;
+        }
+    }
+
+    if (restored != expected)
+        world_fail(world, "V5", "the offset of \"%.*s\" is restored as %lld, and was %lld at the cut",
+                   STR_ARG(name), (long long)restored, (long long)expected);
+}
+
+void backup_check_offsets(const struct restored_log *log)
+{
+    struct restoring *self = log->restoring;
+    struct checkpoint_groups groups = {0};
+    struct map restored = {0};
+    struct buf why = {0};
+    if (log->end < log->known->end)
+        return; /* It has records that are not known to be committed. */
+
+    if (cut_group_offsets(&self->cut, store_direct(self->world), log->place.index, &groups, &why))
+        world_fail(self->world, "V5", "%s cannot be replayed: %.*s", log->history->name, WHY_ARG(why));
+    for (size_t i = 0; i < groups.offsets.count; i++) {
+        struct checkpoint_offset *offset = &groups.offsets.items[i];
+        const struct topic *topic = image_topic_by_id(self->cut.settings.image, offset->topic_id);
+        struct str name = name_of(&self->arena, offset->group, str_of(topic->name), offset->index);
+        if (!map_get_str(&log->noted->commits, name))
+            world_fail(self->world, "V5", "\"%.*s\" gets an offset, and never committed one", STR_ARG(name));
+        map_put_str(&restored, name, offset);
+    }
+
+    const struct noted_commits *commits;
+    struct str name;
+    for (size_t at = 0; map_next_key(&log->noted->commits, &at, &name, &commits);) {
+        const struct checkpoint_offset *offset = map_get_str(&restored, name);
+        check_offset(log, name, commits, offset ? offset->offset : -1);
+    }
+
+    map_free(&restored);
+    vec_free(&groups.offsets);
+    buf_free(&why);
+}

@@ -1,0 +1,336 @@
+/* store.c - see store.h. */
+#include "tests/sim/tier/store.h"
+
+#include "common/crc32c.h"
+#include "tests/sim/broker.h"
+#include "tests/sim/tier/tier.h"
+
+enum { CALL_US = 20000, SLOW_US = 15000000, OUTAGE_US = 12000000 };
+
+struct object {
+    char *key;
+    struct buf bytes;
+};
+
+struct store_change { /* A put or a remove. */
+    struct object object;
+    bool removes;
+    int machine;
+    int64_t at_us;
+};
+
+struct store_client {
+    struct store store; /* First. */
+    struct world *world;
+    struct machine *machine; /* NULL: a checker. */
+    int64_t down_until_us;
+};
+
+struct sim_store {
+    struct world *world;
+    struct prng prng;
+    struct store_client clients[MACHINES_MAX + 1];
+    VEC(struct object) objects; /* By key. */
+    VEC(struct store_change) late;
+    VEC(struct store_change) checkpoints; /* Each put of one, without its bytes, by the time of the call. */
+    struct timer tick;
+    int64_t spent_us;
+    bool dead;
+};
+
+static int64_t draw(struct sim_store *self, int64_t limit)
+{
+    return (int64_t)prng_below(&self->prng, (uint64_t)limit);
+}
+
+static bool strikes(struct sim_store *self, int percent)
+{
+    return !self->world->mended && draw(self, 100) < percent;
+}
+
+/* ---- objects ---- */
+
+/* The first one whose key is not before this one. */
+static size_t object_at(const struct sim_store *self, const char *key)
+{
+    size_t low = 0, high = self->objects.count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (strcmp(self->objects.items[middle].key, key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+const struct buf *store_peek(const struct world *world, const char *key)
+{
+    const struct sim_store *self = world->store;
+    size_t at = object_at(self, key);
+    bool found = at < self->objects.count && strcmp(self->objects.items[at].key, key) == 0;
+    return found ? &self->objects.items[at].bytes : NULL;
+}
+
+bool store_had_successor(const struct world *world, const char *key, const char *after, int64_t at_us)
+{
+    const struct sim_store *self = world->store;
+    size_t folder_size = (size_t)(strrchr(key, '/') + 1 - key);
+
+    for (size_t i = self->checkpoints.count; i-- > 0;) {
+        const char *other = self->checkpoints.items[i].object.key;
+        if (self->checkpoints.items[i].at_us <= at_us && strncmp(other, key, folder_size) == 0 &&
+            strcmp(other, after) > 0 && strcmp(other, key) != 0 && text_ends_with(other, strrchr(key, '.')))
+            return true;
+    }
+    return false;
+}
+
+static void object_free(struct object *object)
+{
+    mem_free(object->key);
+    buf_free(&object->bytes);
+}
+
+static void apply(struct sim_store *self, struct store_change change)
+{
+    size_t at = object_at(self, change.object.key);
+    world_say(self->world, "the store %s %s for n%d", change.removes ? "removes" : "puts", change.object.key,
+              change.machine);
+    if (store_peek(self->world, change.object.key)) {
+        tier_on_object_lost(self->world, change.object.key, change.machine, change.removes);
+        object_free(&self->objects.items[at]);
+        vec_remove(&self->objects, at);
+    }
+    if (change.removes) {
+        object_free(&change.object);
+        return;
+    }
+    vec_push(&self->objects, change.object);
+    memmove(self->objects.items + at + 1, self->objects.items + at,
+            (self->objects.count - 1 - at) * sizeof change.object);
+    self->objects.items[at] = change.object;
+}
+
+/* `err`: how its call ends. */
+static void submit_change(struct store_client *client, enum err err, const char *key, const struct buf *bytes)
+{
+    struct sim_store *self = client->world->store;
+    int64_t fate = err ? draw(self, 4) : 0;
+    if (fate > 1 || (err && self->dead))
+        return;
+    struct store_change change = {{mem_copy_text(key, strlen(key)), {0}}, !bytes, client->machine->number, 0};
+    if (bytes && strstr(key, "/checkpoints/"))
+        vec_push(&self->checkpoints, ((struct store_change){.object.key = mem_copy_str(str_of(key)),
+                                                            .at_us = self->world->now_us}));
+    if (!bytes)
+        tier_check_delayed(self->world, key, client->machine);
+    if (bytes)
+        buf_put(&change.object.bytes, bytes->data, bytes->size);
+    change.at_us = self->world->now_us + draw(self, SLOW_US);
+    if (fate == 0)
+        apply(self, change);
+    else
+        vec_push(&self->late, change);
+}
+
+/* ---- calls ---- */
+
+static struct store_client *client_of(struct store *store)
+{
+    return container_of(store, struct store_client, store);
+}
+
+static enum err begin_call(struct store_client *client, struct buf *why)
+{
+    static const enum err errors[] = {ERR_IO, ERR_TIMEOUT, ERR_CLOSED, ERR_SCARCE};
+    struct sim_store *self = client->world->store;
+    const struct tier_plan *plan = &client->world->plan.tier;
+    if (!client->machine)
+        return OK;
+    bool down = self->dead || (!self->world->mended && client->down_until_us > self->world->now_us);
+    bool slow = down ? draw(self, 2) : strikes(self, plan->slow_percent);
+    self->spent_us += draw(self, slow ? SLOW_US : plan->call_us);
+    if (!down && !client->machine->process->dead && !strikes(self, plan->error_percent))
+        return OK;
+    buf_printf(why, "%s does not answer", client->store.url);
+    return errors[draw(self, countof(errors))];
+}
+
+static enum err put(struct store *store, const char *key, const struct store_body *body, struct buf *why)
+{
+    struct buf bytes = {0};
+    enum err err = OK;
+    buf_reserve(&bytes, (size_t)body->size);
+    if (body->data)
+        buf_put(&bytes, body->data, (size_t)body->size);
+    else
+        err = body->file->ops->read(body->file, body->pos, bytes.data, (size_t)body->size, &bytes.size);
+    if (!err && ((int64_t)bytes.size != body->size || crc32c(0, bytes.data, bytes.size) != body->crc))
+        err = ERR_CORRUPT;
+    if (!err) {
+        err = begin_call(client_of(store), why);
+        submit_change(client_of(store), err, key, &bytes);
+    }
+    buf_free(&bytes);
+    return err;
+}
+
+static enum err get(struct store *store, const char *key, int64_t pos, const struct iovec *parts, int count,
+                    struct buf *why)
+{
+    struct store_client *client = client_of(store);
+    struct sim_store *self = client->world->store;
+    const struct buf *bytes = store_peek(client->world, key);
+    enum err err = begin_call(client, why);
+    if (err || !bytes)
+        return err ? err : ERR_MISSING;
+    bool wrong = client->machine && strikes(self, client->world->plan.tier.wrong_percent);
+    bool swapped = wrong && draw(self, 2);
+    if (swapped)
+        bytes = &self->objects.items[draw(self, (int64_t)self->objects.count)].bytes;
+    for (int i = 0; i < count; pos += (int64_t)parts[i++].iov_len) {
+        if ((size_t)pos + parts[i].iov_len > bytes->size)
+            return ERR_RANGE;
+        memcpy(parts[i].iov_base, bytes->data + pos, parts[i].iov_len);
+    }
+    if (wrong && !swapped) {
+        const struct iovec *part = &parts[draw(self, count)];
+        int64_t bit = draw(self, 8 * (int64_t)part->iov_len);
+        ((uint8_t *)part->iov_base)[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+    return OK;
+}
+
+static enum err list(struct store *store, const char *prefix, const char *after,
+                     bool (*each)(void *context, const struct store_object *object), void *context,
+                     struct buf *why)
+{
+    struct sim_store *self = client_of(store)->world->store;
+    enum err err = begin_call(client_of(store), why);
+    int64_t left = err ? draw(self, 20) : INT64_MAX;
+    for (size_t at = object_at(self, prefix); at < self->objects.count && left > 0; at++) {
+        const struct object *object = &self->objects.items[at];
+        if (strncmp(object->key, prefix, strlen(prefix)) != 0)
+            break;
+        if (strcmp(object->key, after) <= 0)
+            continue;
+        left--;
+        if (!each(context, &(struct store_object){object->key, (int64_t)object->bytes.size}))
+            break;
+    }
+    return err;
+}
+
+static enum err remove_keys(struct store *store, const char *const *keys, size_t count, struct buf *why)
+{
+    enum err err = begin_call(client_of(store), why);
+    verify(count <= STORE_REMOVE_MAX);
+    for (size_t i = 0; i < count; i++)
+        submit_change(client_of(store), err, keys[i], NULL);
+    return err;
+}
+
+/* ---- time ---- */
+
+int64_t store_wait_us(const struct process *process, const struct job *job)
+{
+    struct sim_store *self = process->world->store;
+    const struct node *node = self ? broker_node(process->machine) : NULL;
+    if (!node || (uintptr_t)job->lane - (uintptr_t)&node->tiers >= sizeof node->tiers)
+        return 0;
+    return strikes(self, process->world->plan.tier.slow_percent) ? draw(self, SLOW_US) : 0;
+}
+
+int64_t store_spent_us(const struct world *world)
+{
+    int64_t spent_us = world->store ? world->store->spent_us : 0;
+    if (spent_us)
+        world->store->spent_us = 0;
+    return spent_us < 2 * SLOW_US ? spent_us : 2 * SLOW_US;
+}
+
+static void on_tick(struct timer *timer)
+{
+    struct sim_store *self = container_of(timer, struct sim_store, tick);
+    struct world *world = self->world;
+    for (size_t i = self->late.count; i-- > 0;) {
+        struct store_change change = self->late.items[i];
+        if (change.at_us > world->now_us)
+            continue;
+        vec_remove(&self->late, i);
+        apply(self, change);
+    }
+    if (strikes(self, world->plan.tier.outage_percent)) {
+        int64_t one = draw(self, world->plan.nodes + 1), until_us = world->now_us + draw(self, OUTAGE_US);
+        world_say(world, "--- the store is down for n%lld (0: all) until %.3f", (long long)one,
+                  (double)until_us / 1e6);
+        for (int i = 1; i <= world->plan.nodes; i++)
+            if (!one || i == one)
+                self->clients[i].down_until_us = until_us;
+    }
+    timer_set(&world->events, timer, world->now_us + 1 + draw(self, 20 * CALL_US));
+}
+
+void store_set_dead(struct world *world, bool dead)
+{
+    world_say(world, "--- the store is %s", dead ? "down for all" : "back");
+    world->store->dead = dead;
+}
+
+bool store_is_settled(const struct world *world)
+{
+    return world->store->late.count == 0;
+}
+
+void store_settle(struct world *world)
+{
+    struct sim_store *self = world->store;
+    for (size_t i = 0; i < self->late.count; i++)
+        apply(self, self->late.items[i]);
+    self->late.count = 0;
+}
+
+/* ---- life ---- */
+
+void store_begin(struct world *world)
+{
+    static const struct store_ops ops = {.put = put, .get = get, .list = list, .remove = remove_keys};
+    if (!world->plan.tier.seed)
+        return;
+    struct sim_store *self = world->store = mem_zalloc(sizeof *self);
+    self->world = world;
+    self->prng.state = world->plan.tier.seed;
+    for (int i = 0; i <= world->plan.nodes; i++)
+        self->clients[i] = (struct store_client){{&ops, "sim://"}, world, i ? &world->machines[i] : NULL, 0};
+    self->tick.fire = on_tick;
+    timer_set(&world->events, &self->tick, 1);
+}
+
+void store_end(struct world *world)
+{
+    struct sim_store *self = world->store;
+    if (!self)
+        return;
+    for (size_t i = 0; i < self->objects.count; i++)
+        object_free(&self->objects.items[i]);
+    for (size_t i = 0; i < self->late.count; i++)
+        object_free(&self->late.items[i].object);
+    for (size_t i = 0; i < self->checkpoints.count; i++)
+        object_free(&self->checkpoints.items[i].object);
+    vec_free(&self->objects);
+    vec_free(&self->checkpoints);
+    vec_free(&self->late);
+    mem_free(self);
+}
+
+struct store *store_of(const struct machine *machine)
+{
+    struct sim_store *self = machine->world->store;
+    return self && machine->number <= self->world->plan.nodes ? &self->clients[machine->number].store : NULL;
+}
+
+struct store *store_direct(const struct world *world)
+{
+    return &world->store->clients[0].store;
+}

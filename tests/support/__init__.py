@@ -1,0 +1,1 @@
+"""The helpers, fixtures, mocks and data that test modules and suites share."""

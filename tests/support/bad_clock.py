@@ -1,0 +1,28 @@
+"""Clocks that are wrong when they are told to be."""
+import os
+import struct
+import subprocess
+
+from support.cluster import ROOT, Cluster
+
+
+class SkewedCluster(Cluster):
+    """The wall clock of one node at a time can be turned (bad_clock.c)."""
+
+    def __init__(self, nodes=3, **settings):
+        super().__init__(nodes, **settings)
+        library, self.control = os.path.join(self.directory, "bad_clock.so"), os.path.join(self.directory, "clock")
+        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, os.path.join(ROOT, "tests/support/bad_clock.c")], check=True)
+        with open(self.control, "wb") as file:
+            file.write(bytes(16))
+        self.environment = {"LD_PRELOAD": library, "BAD_CLOCK": self.control, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+    def turn(self, node, seconds):
+        with open(self.control, "r+b") as file:
+            file.write(struct.pack("=qq", node.process.pid, seconds))
+
+    def boot(self, node, seconds, **settings):
+        """Starts a node whose clock is already turned."""
+        self.environment["BAD_CLOCK_SECONDS"] = str(seconds)
+        node.start(**settings)
+        del self.environment["BAD_CLOCK_SECONDS"]
