@@ -102,9 +102,6 @@ static inline bool tier_is_loss(enum err err)
     return err == ERR_MISSING || err == ERR_RANGE || err == ERR_CORRUPT;
 }
 
-/* Lists the store for the nearest earlier index of that generation. *found: a reference, or NULL for none. */
-NODISCARD enum err tier_find_before(struct tier_access *access, const struct remote_segment *lost,
-                                    struct tier_index **found);
 /*
  * For the walk.get_list of a struct tier_access, with which its uploads, retention and sweeps pass lost
  * objects. For a lost index it yields a substitute, which lists that segment and names the nearest earlier

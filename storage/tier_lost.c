@@ -108,12 +108,6 @@ static enum err search_listing(struct tier_access *access, struct candidates *ca
     return tier_is_loss(err) ? ERR_IO : err;
 }
 
-enum err tier_find_before(struct tier_access *access, const struct remote_segment *lost,
-                          struct tier_index **found)
-{
-    return search_listing(access, &(struct candidates){.lost = lost}, found);
-}
-
 static enum err make_substitute(struct tier_access *access, const struct remote_segment *lost, enum err loss)
 {
     struct candidates candidates = {.lost = lost};

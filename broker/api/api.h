@@ -28,7 +28,7 @@ struct api_parts {
     struct replication *replication;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
-    struct tiers *tiers;
+    struct remote_store *remote;
     struct mirrors *mirrors;
     struct registry *registry;
     struct node_describer describer;

@@ -80,7 +80,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .auth = parts->auth,
                                     .replicas = parts->replicas,
                                     .telemetry = parts->telemetry,
-                                    .tiers = parts->tiers,
+                                    .remote = parts->remote,
                                     .mirrors = parts->mirrors,
                                     .registry = parts->registry,
                                     .describer = parts->describer};

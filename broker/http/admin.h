@@ -45,7 +45,7 @@ struct admin {
     struct replicas *replicas;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
-    struct tiers *tiers;
+    struct remote_store *remote;
     struct mirrors *mirrors;
     const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);

@@ -90,8 +90,8 @@ static bool awaits_metadata(const struct admin *admin)
 
 bool health_awaits_store(const struct admin *admin)
 {
-    return admin->tiers->store && admin->runtime->roles.broker && !admin->tiers->probe.has_run &&
-           !tiers_problem(admin->tiers);
+    return admin->remote->store && admin->runtime->roles.broker && !admin->remote->probe.has_run &&
+           !remote_problem(admin->remote);
 }
 
 int64_t health_stalled_loop_ms(const struct admin *admin)
@@ -261,8 +261,8 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check_oauth(&report, admin);
     if (health_awaits_store(admin))
         check(&report, "store", false, not_checked);
-    else if (admin->tiers->store || tiers_lack_store(admin->tiers))
-        check(&report, "store", false, tiers_problem(admin->tiers) ? tiers_problem(admin->tiers) : "");
+    else if (admin->remote->store || remote_lacks_store(admin->remote))
+        check(&report, "store", false, remote_problem(admin->remote) ? remote_problem(admin->remote) : "");
     if (query.isr)
         check_isr(&report, admin);
     if (json) {

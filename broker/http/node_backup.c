@@ -1,14 +1,14 @@
 /* node_backup.c - see node_backup.h. */
 #include "broker/http/node_backup.h"
 
-#include "broker/tier/stuck.h"
+#include "broker/remote/stuck.h"
 
 static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
                               struct describe_node_response_backup *facts)
 {
     const struct partition *partition;
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
-        const char *why = tiers_why_stuck(partition, STUCK_UPLOAD);
+        const char *why = remote_why_stuck(partition, STUCK_UPLOAD);
         if (!why)
             continue;
 
@@ -26,7 +26,7 @@ static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
 void node_backup_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response_backup *facts)
 {
-    const char *problem = tiers_problem(admin->tiers);
+    const char *problem = remote_problem(admin->remote);
     backup_facts_collect(&admin->view->settings, arena, facts);
 
     if (problem)

@@ -251,10 +251,10 @@ static void describe_tiers(const struct admin *admin, struct arena *arena,
     struct describe_node_response_tiered_topic *topic;
     const struct partition *partition;
     struct map topics = {0};
-    response->store_problem = arena_str(arena, str_of(tiers_problem(admin->tiers)));
+    response->store_problem = arena_str(arena, str_of(remote_problem(admin->remote)));
     wire_array(arena, &response->store_operations, describe_node_response_store_operation, TIER_OPERATIONS);
     for (int i = 0; i < TIER_OPERATIONS; i++) {
-        struct tier_counts counts = tier_counts_read(&admin->tiers->counts[i]);
+        struct tier_counts counts = tier_counts_read(&admin->remote->counts[i]);
         response->store_operations.items[i] = (struct describe_node_response_store_operation){
             str_of(names[i]), (int64_t)counts.requests, (int64_t)counts.errors, (int64_t)counts.bytes};
     }
@@ -281,7 +281,7 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
     response->version = STR(CAIRN_VERSION);
     response->console_url = consoles_describe(admin->consoles, arena);
     response->now_ms = env_wall(admin->runtime->env);
-    response->has_store = admin->tiers->store != NULL;
+    response->has_store = admin->remote->store != NULL;
     describe_certificate(admin, response);
     if (request->include_health)
         node_health_describe(admin, arena, response);
@@ -291,7 +291,7 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
         samples_describe(admin->report->samples, arena, response);
     if (request->include_failovers)
         describe_failovers(admin->report, arena, response);
-    if (request->include_tiers && (response->has_store || tiers_lack_store(admin->tiers)))
+    if (request->include_tiers && (response->has_store || remote_lacks_store(admin->remote)))
         describe_tiers(admin, arena, response);
     if (request->include_backup) {
         node_backup_describe(admin, arena, &response->backup);

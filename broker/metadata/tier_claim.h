@@ -11,7 +11,7 @@
  *
  * Claim 0 alone is written before its commit. It only says which store is the cluster's.
  *
- * PURE. tier/fence.h runs the protocol.
+ * PURE. remote/fence.h runs the protocol.
  */
 #ifndef BROKER_METADATA_TIER_CLAIM_H
 #define BROKER_METADATA_TIER_CLAIM_H

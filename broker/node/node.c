@@ -20,6 +20,7 @@
 #include "broker/net/migration.h"
 #include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
+#include "broker/node/node_remote.h"
 #include "broker/quorum/watchman.h"
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
@@ -149,20 +150,20 @@ static void on_running(void *owner)
     api_on_running(node->apis);
     mirrors_refresh(&node->mirrors);
     replicas_pause_all(&node->replicas);
-    tiers_refresh(&node->tiers);
+    node_remote_refresh(node->remote);
 }
 
 /* The final checkpoint takes group offsets and coverage from what the broker still leads. */
 static bool may_leave(void *owner, bool ends)
 {
     struct node *node = owner;
-    return tiers_stop(&node->tiers) >= (ends ? FINAL_DONE : FINAL_WRITING);
+    return node_remote_stop(node->remote) >= (ends ? FINAL_DONE : FINAL_WRITING);
 }
 
 static bool may_part(void *owner)
 {
     struct node *node = owner;
-    return closing_go_on(&node->tiers);
+    return closing_go_on(&node->remote->backups);
 }
 
 /* ---- the beginning ---- */
@@ -192,12 +193,7 @@ static void wire_components(struct node *node)
                                      .peers = &node->peers,
                                      .replicas = &node->replicas,
                                      .quorum = &node->quorum};
-    node->tiers = (struct tiers){.runtime = runtime,
-                                 .view = view,
-                                 .loops = &node->loops,
-                                 .replicas = &node->replicas,
-                                 .quorum = &node->quorum,
-                                 .coordinators = &node->coordinators};
+    node->remote = node_remote_new(node);
     node->registration = (struct registration){.runtime = runtime,
                                                .view = view,
                                                .log_dirs = &node->log_dirs,
@@ -232,7 +228,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->on_flushed = fetcher_flushed;
     replicas->on_rot = on_rot;
     mender_init(&node->replication);
-    tiers_init(&node->tiers);
+    node_remote_init(node->remote);
     for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
         vec_push(&replicas->dirs, node->log_dirs.dirs.items[i]);
     replicas->dir_apart = node->log_dirs.metadata_apart ? node->log_dirs.metadata_dir : NULL;
@@ -282,7 +278,7 @@ static struct apis *new_apis(struct node *node)
                                        .replication = &node->replication,
                                        .coordinators = &node->coordinators,
                                        .telemetry = &node->telemetry,
-                                       .tiers = &node->tiers,
+                                       .remote = &node->remote->remote,
                                        .mirrors = &node->mirrors,
                                        .registry = node->registry,
                                        .describer = {node->admin, node_report_describe}});
@@ -300,7 +296,7 @@ static struct admin *new_admin(struct node *node)
                                      .replicas = &node->replicas,
                                      .coordinators = &node->coordinators,
                                      .telemetry = &node->telemetry,
-                                     .tiers = &node->tiers,
+                                     .remote = &node->remote->remote,
                                      .mirrors = &node->mirrors,
                                      .routes = rest_route_tables,
                                      .answer_metrics = metrics_answer});
@@ -381,7 +377,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         snprintf(path, sizeof path, "%s/%s-0", node->log_dirs.metadata_dir->path, METADATA_TOPIC);
         limits_apply(&node->view, &node->server);
         channel_init(&node->quorum);
-        node->registry = node->tiers.registry = new_registry(node);
+        node->registry = node->remote->backups.registry = new_registry(node);
         node->admin = new_admin(node);
         err = init_replicas(node, &trusted, why);
         if (!err)
@@ -403,6 +399,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
             return OK;
         }
     }
+    mem_free(node->remote);
     mem_free(node); /* The process ends now: what was opened goes with it. */
     return err;
 }
@@ -424,7 +421,7 @@ void node_save(struct node *node)
                   "waited_ms=%d", PAUSE_MS);
         return;
     }
-    checkpoints_log_end(&node->tiers);
+    checkpoints_log_end(&node->remote->backups);
     quorum_last_look(&node->quorum);
     int64_t left = node->registration.leaving_ms + END_MS - env_now(node->runtime.env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);
@@ -450,7 +447,7 @@ void node_destroy(struct node *node)
     matches_free(&node->coordinators);
     data_loops_fail_calls(node);
     replicas_free(&node->replicas);
-    tiers_free(&node->tiers);
+    node_remote_deinit(node->remote);
     data_loops_free(node);
     quorum_close(&node->quorum);
     channel_free(&node->quorum);
@@ -464,6 +461,7 @@ void node_destroy(struct node *node)
     api_free(node->apis);
     registry_free(node->registry);
     runtime_free(&node->runtime);
+    mem_free(node->remote);
     mem_free(node);
 }
 

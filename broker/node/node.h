@@ -15,14 +15,16 @@
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/lifecycle/lifecycle.h"
+#include "broker/metadata/tiers.h"
 #include "broker/mirror/mirrors.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/tiered.h"
 #include "broker/replication/replication.h"
 #include "broker/telemetry/telemetry.h"
-#include "broker/tier/tiers.h"
 
 struct admin;
 struct apis;
+struct node_remote;
 struct registry;
 
 struct node {
@@ -40,7 +42,7 @@ struct node {
     struct coordinators coordinators;
     struct telemetry telemetry;
     struct mirrors mirrors;
-    struct tiers tiers;
+    struct node_remote *remote;
     struct registry *registry;
     struct apis *apis;
     struct admin *admin; /* Answers over HTTP. */

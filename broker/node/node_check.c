@@ -7,6 +7,7 @@
 #include "broker/net/local_call.h"
 #include "broker/net/migration.h"
 #include "broker/node/node.h"
+#include "broker/node/node_remote.h"
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/txn/txn_check.h"
@@ -34,7 +35,7 @@ void node_check(const struct node *node)
     groups_check(&node->coordinators);
     txns_check(&node->coordinators);
     mirrors_check(&node->mirrors);
-    tiers_check(&node->tiers);
+    node_remote_check(node->remote);
     registry_check(node->registry);
     api_check(node->apis);
     admin_check(node->admin);

@@ -10,6 +10,7 @@
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/rules.h"
 #include "broker/node/data_loop.h"
+#include "broker/node/node_remote.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
 #include "common/bugs.h"
@@ -43,7 +44,7 @@ static void configure(struct node *node)
     replicas_configure(&node->replicas, STR_NULL);
     limits_apply(&node->view, &node->server);
     data_loops_configure(node);
-    tiers_refresh(&node->tiers);
+    node_remote_refresh(node->remote);
 }
 
 void node_take_settings(struct node *node)
@@ -163,7 +164,7 @@ static void apply_paused(struct node *node, const struct meta_record *record)
         }
         api_on_metadata(node->apis, record);
         mirrors_on_record(&node->mirrors, record);
-        tiers_on_record(&node->tiers, record);
+        node_remote_on_record(node->remote, record);
     }
     topic_unref(gone);
 }

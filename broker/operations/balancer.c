@@ -197,12 +197,3 @@ struct factor_progress factor_progress_of(const struct describe_balancer_respons
     progress.state = progress.stall && !progress.stall->is_temporary ? FACTOR_STALLED : FACTOR_CHANGING;
     return progress;
 }
-
-const char *factor_state_name(enum factor_state state)
-{
-    static const char *const names[] = {
-        [FACTOR_SETTLED] = "settled", [FACTOR_CHANGING] = "changing", [FACTOR_STALLED] = "stalled"};
-
-    verify(state < countof(names));
-    return names[state];
-}

@@ -100,6 +100,5 @@ struct factor_progress {
 };
 
 struct factor_progress factor_progress_of(const struct describe_balancer_response *status, struct str topic);
-const char *factor_state_name(enum factor_state state); /* settled, changing or stalled. */
 
 #endif

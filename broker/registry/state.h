@@ -76,8 +76,6 @@ typedef void registry_version_visit(void *context, const struct registry_version
 
 /* In the order of subjects and then of versions, with the soft-deleted ones. */
 void registry_state_each(const struct registry_state *state, registry_version_visit *visit, void *context);
-void registry_state_each_of(const struct registry_state *state, struct str subject,
-                            registry_version_visit *visit, void *context);
 
 /* It begins at 0 and grows whenever a version is added, deleted or replaced. */
 uint64_t registry_state_changes(const struct registry_state *state);

@@ -17,12 +17,6 @@ void registry_state_each(const struct registry_state *state, registry_version_vi
         visit_subject(subject, visit, context);
 }
 
-void registry_state_each_of(const struct registry_state *state, struct str subject,
-                            registry_version_visit *visit, void *context)
-{
-    visit_subject(state_subject(state, subject_split(subject)), visit, context);
-}
-
 uint64_t registry_state_changes(const struct registry_state *state)
 {
     return state->changes;

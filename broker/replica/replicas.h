@@ -126,7 +126,7 @@ struct replicas {
     struct cluster_time time;
     _Atomic bool wall_known;
     bool wall_compared;   /* With that of the controller. */
-    bool is_frozen;       /* No log grows any more: see tier/closing.h. Set with all loops paused. */
+    bool is_frozen;       /* No log grows any more: see backup/closing.h. Set with all loops paused. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
     bool logs_untold;     /* The controller wants to know how a log ends: meta_needs_logs(). */

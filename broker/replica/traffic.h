@@ -23,7 +23,7 @@ struct topic_traffic {
     uint64_t produces, fetches; /* Of partitions: a request may name many. */
     uint64_t failed_produces, failed_fetches;
     uint64_t replica_records_in, replica_bytes_in, replica_bytes_out;
-    struct tier_counts remote[TIER_OPERATIONS]; /* Not in any sum: struct tiers has the broker's. */
+    struct tier_counts remote[TIER_OPERATIONS]; /* Not in any sum: struct remote_store has the broker's. */
 };
 
 struct traffics {

@@ -17,14 +17,6 @@ void job_queue_put(struct job_queue *queue, struct job *job)
     queue->last = &job->next;
 }
 
-struct job *job_queue_take(struct job_queue *queue)
-{
-    struct job *job = queue->first;
-    if (job && !(queue->first = job->next))
-        queue->last = &queue->first;
-    return job;
-}
-
 void mailbox_put(struct mailbox *box, struct job *job)
 {
     pthread_mutex_lock(&box->lock);

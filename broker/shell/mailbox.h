@@ -27,7 +27,6 @@ struct mailbox {
 
 void job_queue_init(struct job_queue *queue);
 void job_queue_put(struct job_queue *queue, struct job *job);
-struct job *job_queue_take(struct job_queue *queue); /* NULL: it is empty. */
 
 void note_wake(int64_t *woke_ns); /* Sets it to the time, if it is 0. */
 

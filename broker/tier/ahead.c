@@ -150,7 +150,7 @@ static void visit_segment(struct window *window, const struct remote_segment *se
     verify(window->offset < segment->end);
 
     if (item && item->index) {
-        item->serial = reader->partition->tier->work->serial;
+        item->serial = reader->partition->tier->work->base.serial;
         visit_chunks(window, item->index);
         return;
     }

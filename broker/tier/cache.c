@@ -281,9 +281,9 @@ static void on_downloaded(struct job *job)
     }
     const struct tier_place *place = &self->access.place;
     struct partition *partition = replicas_peek(cache->tiers->replicas, place->topic_id, place->index);
-    tiers_count_for(cache->tiers, partition, TIER_FETCH, self->err, bytes);
+    remote_count_for(cache->tiers->remote, partition, TIER_FETCH, self->err, bytes);
     bool is_current = partition && partition->loop == cache->loop->number && partition->tier &&
-                      partition->tier->work->serial == self->serial;
+                      partition->tier->work->base.serial == self->serial;
     if (is_current)
         work_suspect(partition->tier->work, &self->access.suspect, self->access.suspect_chunk);
     if (self->err && !self->ahead && server_may_complain(server))
@@ -365,17 +365,17 @@ bool cache_download(struct tier_cache *cache, const struct download_want *want)
         return false;
     }
     struct download *self = mem_alloc(sizeof *self);
-    struct tier_place place = tiers_place(tiers, want->partition->topic_id, want->partition->index);
+    struct tier_place place = remote_place(tiers->remote, want->partition->topic_id, want->partition->index);
     *self = (struct download){.job = {.work = run_download, .done = on_downloaded},
                               .cache = cache,
                               .ahead = !want->pending,
                               .with_chunks = want->with_chunks,
-                              .serial = want->partition->tier->work->serial,
+                              .serial = want->partition->tier->work->base.serial,
                               .segment = *want->segment,
                               .index = want->index ? tier_index_ref(want->index) : NULL,
                               .first = want->first,
                               .count = count};
-    tier_access_init(&self->access, tiers->store, &place, &want->partition->tier->state);
+    tier_access_init(&self->access, tiers->remote->store, &place, &want->partition->tier->state);
     for (int i = 0; i < count; i++) {
         size_t size = (size_t)want->index->chunks.items[want->first + i].size;
         self->items[i] = add(cache, self->segment.id, want->first + i);

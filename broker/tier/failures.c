@@ -7,12 +7,10 @@
  *     (none) --a download fails--> SUSPECT --TASK_SUSPECT keeps failing--> LOST
  *     SUSPECT, LOST --TASK_SUSPECT reads it, or the log start offset passes it--> (none)
  */
-#include "broker/tier/backup_work.h"
-#include "broker/tier/stuck.h"
 #include "broker/tier/task.h"
 
 enum { LOSS_ATTEMPTS = 2, LOSS_MS = 1000, RESUME_LOSS_MS = 5000 };
-enum { STUCK_MS = 3000, RETRY_LATE_MS = 3000, UNFINISHED_MS = 300000 };
+enum { RETRY_LATE_MS = 3000 };
 
 static int64_t now_of(const struct tier_work *work)
 {
@@ -23,29 +21,15 @@ static int64_t now_of(const struct tier_work *work)
 
 void work_fail(struct tier_work *work, enum tier_task kind, struct str why)
 {
-    struct tier_failure *failure = &work->failures[kind];
-    if (!failure->why)
-        failure->first_ms = now_of(work);
-    failure->last_ms = now_of(work);
-    mem_free(failure->why);
-    failure->why = mem_copy_str(why);
-
-    work->backoff_ms[kind] = tiers_next_backoff_ms(work->tiers, work->backoff_ms[kind]);
-    work->due_ms[kind] = now_of(work) + work->backoff_ms[kind];
-}
-
-void work_forget_failure(struct tier_work *work, enum tier_task kind)
-{
-    mem_free(work->failures[kind].why);
-    work->failures[kind] = (struct tier_failure){0};
-    work->backoff_ms[kind] = 0;
+    task_note_failure(&work->base, kind, why);
+    work->due_ms[kind] = work->base.failures[kind].due_ms;
 }
 
 /* ---- lost objects ---- */
 
 static bool has_suspect(const struct tier_work *work)
 {
-    return tier_covers(&work->partition->tier->state, work->suspect.segment.end - 1);
+    return tier_covers(&work->base.partition->tier->state, work->suspect.segment.end - 1);
 }
 
 void work_suspect(struct tier_work *work, const struct remote_segment *segment, int64_t chunk)
@@ -58,12 +42,12 @@ void work_suspect(struct tier_work *work, const struct remote_segment *segment, 
 bool suspect_plan(struct tier_work *work, struct task *task)
 {
     if (work->suspects_newest)
-        work_suspect(work, &work->partition->tier->state.head, -1);
+        work_suspect(work, &work->base.partition->tier->state.head, -1);
     work->suspects_newest = false;
 
     if (work->reported.segment.end > work->suspect.segment.end) {
         work->suspect = work->reported;
-        work_forget_failure(work, TASK_SUSPECT);
+        task_forget_failure(&work->base, TASK_SUSPECT);
     }
     work->reported = (struct tier_suspect){0};
 
@@ -73,8 +57,8 @@ bool suspect_plan(struct tier_work *work, struct task *task)
 
 bool work_passes_lost(const struct tier_work *work, enum tier_task kind)
 {
-    const struct tier_failure *failure = &work->failures[kind];
-    if (!fence_may_write(work->tiers)) /* Under a wrong prefix all objects are missing. */
+    const struct task_failure *failure = &work->base.failures[kind];
+    if (!fence_may_write(work->base.remote)) /* Under a wrong prefix all objects are missing. */
         return false;
     if (kind == TASK_RETENTION && has_suspect(work) && work->suspect.is_lost)
         return true;
@@ -84,7 +68,7 @@ bool work_passes_lost(const struct tier_work *work, enum tier_task kind)
 
 static void judge_suspect(struct tier_work *work, enum err err)
 {
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     struct tier_suspect *suspect = &work->suspect;
     if (!err)
         *suspect = (struct tier_suspect){0};
@@ -96,53 +80,50 @@ static void judge_suspect(struct tier_work *work, enum err err)
         partition->replicas->logger, LOG_ERROR, "tier",
         "a remote segment is missing or damaged; put its objects back, or delete the records before its end",
         "topic=%s partition=%d base=%lld end=%lld error=\"%s\"", partition->topic, partition->index,
-        (long long)suspect->segment.base, (long long)suspect->segment.end, work->failures[TASK_SUSPECT].why);
+        (long long)suspect->segment.base, (long long)suspect->segment.end,
+        work->base.failures[TASK_SUSPECT].why);
 }
 
 void work_note_result(struct tier_work *work, const struct task *task)
 {
-    struct tier_failure *failure = &work->failures[task->kind];
-    struct str why = {(char *)task->access.why.data, (int32_t)task->access.why.size};
-    if (task->upload.local_fault)
-        why = STR(TIER_LOCAL_FAULT);
-
-    if (task->err)
-        work_fail(work, task->kind, why.size ? why : str_of(err_text(task->err)));
+    struct task_failure *failure = &work->base.failures[task->kind];
+    if (task->base.err)
+        work_fail(work, task->kind, task_error(&task->base));
     else
-        work_forget_failure(work, task->kind);
+        task_forget_failure(&work->base, task->kind);
 
-    if (!tier_is_loss(task->err) || !task->access.suspect.sequence)
+    if (!tier_is_loss(task->base.err) || !task->base.access.suspect.sequence)
         failure->losses = 0;
     else if (failure->losses++ == 0)
         failure->loss_ms = now_of(work);
 
     if (task->kind != TASK_SUSPECT)
-        work_suspect(work, &task->access.suspect, task->access.suspect_chunk);
+        work_suspect(work, &task->base.access.suspect, task->base.access.suspect_chunk);
     else
-        judge_suspect(work, task->err);
+        judge_suspect(work, task->base.err);
 }
 
 /* ---- what is stuck ---- */
 
 static const char *why_task_is_stuck(const struct tier_work *work, enum tier_task kind)
 {
-    const struct tier_failure *failure = &work->failures[kind];
+    const struct task_failure *failure = &work->base.failures[kind];
     int64_t now = now_of(work);
-    bool is_overdue = work->last_task == kind && now - work->begun_ms >= UNFINISHED_MS;
-    if (is_overdue && work->busy)
-        return "a request to the remote store does not end; check the store or its mount";
-    if (is_overdue && work->proposed.version > work->partition->tier->state.version)
-        return "the controller does not commit the result; check the controller quorum";
+    const char *overdue = task_why_overdue(&work->base, kind);
+    if (overdue)
+        return overdue;
 
     /* A task that is not retried is no longer needed. */
-    bool is_retried = (work->busy && work->last_task == kind) || now - RETRY_LATE_MS < work->due_ms[kind] ||
-                      (work->in_due.next && tiers_problem(work->tiers)) ||
+    bool is_retried = (work->base.busy && work->base.last_purpose == (int)kind) ||
+                      now - RETRY_LATE_MS < work->due_ms[kind] ||
+                      (work->base.in_due.next && remote_problem(work->base.remote)) ||
                       (kind == TASK_UPLOAD && work->in_quota.next);
-    return is_retried && failure->last_ms - failure->first_ms >= STUCK_MS ? failure->why : NULL;
+    return is_retried && failure->last_ms - failure->first_ms >= TASK_STUCK_MS ? failure->why : NULL;
 }
 
-const char *work_why_stuck(const struct tier_work *work, enum tier_stuck what)
+const char *work_why_stuck(const struct remote_work *base, enum tier_stuck what)
 {
+    const struct tier_work *work = tier_work_of(base);
     const char *why;
     switch (what) {
     case STUCK_UPLOAD: return why_task_is_stuck(work, TASK_UPLOAD);
@@ -150,52 +131,6 @@ const char *work_why_stuck(const struct tier_work *work, enum tier_stuck what)
         why = why_task_is_stuck(work, TASK_RETENTION);
         return why ? why : why_task_is_stuck(work, TASK_EXPIRED);
     case STUCK_RESUME: return why_task_is_stuck(work, TASK_RESUME);
-    default: return has_suspect(work) && work->suspect.is_lost ? work->failures[TASK_SUSPECT].why : NULL;
-    }
-}
-
-const char *tiers_why_stuck(const struct partition *partition, enum tier_stuck what)
-{
-    if (partition->tier)
-        return work_why_stuck(partition->tier->work, what);
-
-    bool applies = partition->backup && (what == STUCK_UPLOAD || what == STUCK_RETENTION);
-    return applies ? backup_why_stuck(partition, what == STUCK_UPLOAD) : NULL;
-}
-
-static int64_t stuck_offset(const struct partition *partition, enum tier_stuck what)
-{
-    if (!partition->tier)
-        return backup_end(&partition->backup->state);
-    return what == STUCK_LOST ? partition->tier->work->suspect.segment.end : partition->tier->state.head.end;
-}
-
-static void count_if_stuck(const struct partition *partition, struct arena *arena,
-                           struct describe_log_dirs_response_stuck_tier *row)
-{
-    enum tier_stuck what = (enum tier_stuck)row->kind;
-    const char *why = tiers_why_stuck(partition, what);
-    if (!why || row->partitions++ > 0)
-        return;
-
-    row->topic = arena_str(arena, str_of(partition->topic));
-    row->partition = partition->index;
-    row->offset = stuck_offset(partition, what);
-    row->error = arena_str(arena, str_of(why));
-}
-
-void tiers_describe_stuck(const struct tiers *tiers, struct arena *arena,
-                          struct describe_log_dirs_response *response)
-{
-    wire_array(arena, &response->stuck_tiers, describe_log_dirs_response_stuck_tier, STUCK_KINDS);
-    response->stuck_tiers.count = 0;
-    for (enum tier_stuck what = 0; what < STUCK_KINDS; what++) {
-        struct describe_log_dirs_response_stuck_tier row = {.kind = (int8_t)what};
-        list_each(&tiers->all, link)
-            count_if_stuck(container_of(link, struct tier_work, in_all)->partition, arena, &row);
-        list_each(&tiers->backups.all, link)
-            count_if_stuck(container_of(link, struct backup_work, in_all)->partition, arena, &row);
-        if (row.partitions)
-            response->stuck_tiers.items[response->stuck_tiers.count++] = row;
+    default: return has_suspect(work) && work->suspect.is_lost ? work->base.failures[TASK_SUSPECT].why : NULL;
     }
 }

@@ -25,7 +25,7 @@ static enum err get_part(struct reader *reader, const struct remote_segment *seg
     if (item->state == CACHED_FAILED)
         return tier_is_loss(item->err) ? item->err : ERR_IO;
 
-    item->serial = reader->partition->tier->work->serial;
+    item->serial = reader->partition->tier->work->base.serial;
     *index = reader->index = item->index;
     return OK;
 }
@@ -59,7 +59,7 @@ static bool has_offset(const struct remote_segment *segment, int64_t offset)
 
 bool reader_is_index_of(const struct reader *reader, const struct cached *item, int64_t offset)
 {
-    return item->index && item->serial == reader->partition->tier->work->serial &&
+    return item->index && item->serial == reader->partition->tier->work->base.serial &&
            has_offset(tier_index_segment(item->index), offset);
 }
 
@@ -182,7 +182,7 @@ void cache_read(void *owner, struct partition *partition, const struct read_want
     struct tiers *tiers = owner;
     struct reader reader = reader_of(tiers, partition);
     struct cached *chunk = NULL;
-    enum err err = tiers->store ? find_chunk(&reader, want->offset, &chunk) : ERR_UNSUPPORTED;
+    enum err err = tiers->remote->store ? find_chunk(&reader, want->offset, &chunk) : ERR_UNSUPPORTED;
     if (!err && chunk && chunk->state == CACHED_READY) {
         read_chunk(&reader, chunk, want, result);
         return;

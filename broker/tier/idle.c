@@ -11,13 +11,14 @@
 
 static bool has_open_work(const struct tier_work *work)
 {
-    const struct tiered *tier = work->partition->tier;
-    const struct plog *log = work->partition->log;
+    const struct tiered *tier = work->base.partition->tier;
+    const struct plog *log = work->base.partition->log;
     for (enum tier_task kind = 0; kind < TIER_TASKS; kind++)
-        if (work->backoff_ms[kind])
+        if (work->base.failures[kind].backoff_ms)
             return true;
 
-    bool is_queued = work->busy || work->in_due.next || work->in_quota.next || work_has_report(work);
+    bool is_queued =
+        work->base.busy || work->base.in_due.next || work->in_quota.next || work_has_report(work);
     bool resumes = tier->behind || tier->resume_at || log->producers.unknown_before;
     bool trims = tier->wanted_local_start || tier->state.start > log->start_offset;
     bool suspects = tier_covers(&tier->state, work->suspect.segment.end - 1);
@@ -26,7 +27,8 @@ static bool has_open_work(const struct tier_work *work)
 
 static bool store_is_usable(const struct tiers *tiers)
 {
-    return !tiers_problem(tiers) && fence_may_write(tiers) && replicas_are_informed(tiers->replicas);
+    return !remote_problem(tiers->remote) && fence_may_write(tiers->remote) &&
+           replicas_are_informed(tiers->replicas);
 }
 
 /* Local retention begins with the first segment. false: it is not known when that expires. */
@@ -55,7 +57,7 @@ static bool note_local_limits(const struct partition *partition, struct tier_idl
 
 void work_note_if_idle(struct tier_work *work)
 {
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     if (partition->loop == CONTROL_LOOP || !work->idle.was_visited)
         return;
 
@@ -67,7 +69,7 @@ void work_note_if_idle(struct tier_work *work)
 /* The local size stands for the bytes that are not uploaded, which it is never below. */
 static bool remote_may_expire(const struct tier_work *work, int64_t local_size)
 {
-    const struct tiered *tier = work->partition->tier;
+    const struct tiered *tier = work->base.partition->tier;
     const struct tier_state *state = &tier->state;
     if (tier_segment_count(state) == 0 || (tier->retention_ms < 0 && tier->retention_bytes < 0))
         return false;
@@ -84,7 +86,7 @@ static bool remote_may_expire(const struct tier_work *work, int64_t local_size)
 
 static bool leader_is_idle(struct tier_work *work, const struct partition_figures *figures)
 {
-    const struct tiered *tier = work->partition->tier;
+    const struct tiered *tier = work->base.partition->tier;
     int64_t now = env_now(work->tiers->runtime->env);
     if (now >= work->due_ms[TASK_EXPIRED] || now >= work->due_ms[TASK_ORPHANS] ||
         remote_may_expire(work, figures->size))
@@ -94,13 +96,13 @@ static bool leader_is_idle(struct tier_work *work, const struct partition_figure
         work->waiting_ms = now;
         return true;
     }
-    return !tier->copies || lag_still_holds(work->partition, figures->size) ||
+    return !tier->copies || lag_still_holds(work->base.partition, figures->size) ||
            (!figures->copy_lag_segments && now - work->waiting_ms < work_upload_wait_ms(work));
 }
 
 bool work_stays_idle(struct tier_work *work)
 {
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     const struct tier_idle *idle = &work->idle;
     if (!idle->holds || !partition->log || !store_is_usable(work->tiers))
         return false;

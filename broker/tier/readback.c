@@ -50,8 +50,8 @@ static void note_failure(struct tier_work *work, const struct reading *self)
     const struct runtime *runtime = work->tiers->runtime;
     buf_printf(&readback->problem,
                "%s-%d keeps its local segments, as offset %lld cannot be read from the store: ",
-               work->partition->topic, work->partition->index, (long long)self->offset);
-    tiers_describe_error(self->err, &self->access.why, &readback->problem);
+               work->base.partition->topic, work->base.partition->index, (long long)self->offset);
+    remote_describe_error(self->err, &self->access.why, &readback->problem);
     if (tier_is_loss(self->err))
         buf_printf(&readback->problem,
                    ". If the object is lost for good, copy the records that you need, and delete those "
@@ -70,12 +70,12 @@ static void note_failure(struct tier_work *work, const struct reading *self)
 
 static void take_result(struct tier_work *work, const struct reading *self)
 {
-    struct partition *partition = work->partition;
+    struct partition *partition = work->base.partition;
     struct readback *readback = &work->readback;
     readback->serial = 0;
     readback->next_offset = self->offset < self->end ? self->offset : 0;
     readback->problem.size = 0;
-    if (!partition->log || partition_dir_failed(partition) || !fence_has_lease(work->tiers))
+    if (!partition->log || partition_dir_failed(partition) || !fence_has_lease(work->base.remote))
         return;
 
     /* Retention may have deleted the segment while it was read. */
@@ -107,13 +107,13 @@ static void on_read(struct job *job)
 
     tier_access_free(&self->access);
     mem_free(self);
-    tiers_go_soon(tiers);
+    remote_go_soon(tiers->remote);
 }
 
 static void start_reading(struct tier_work *work)
 {
     struct tiers *tiers = work->tiers;
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     const struct tier_state *state = &partition->tier->state;
     int64_t end = partition->tier->wanted_local_start;
     int64_t offset =
@@ -124,13 +124,13 @@ static void start_reading(struct tier_work *work)
         return;
 
     struct reading *self = mem_alloc(sizeof *self);
-    struct tier_place place = tiers_place(tiers, partition->topic_id, partition->index);
+    struct tier_place place = remote_place(tiers->remote, partition->topic_id, partition->index);
     *self = (struct reading){.job = {.work = run_reading, .done = on_read},
                              .tiers = tiers,
-                             .serial = ++tiers->next_serial,
+                             .serial = ++tiers->remote->next_serial,
                              .offset = offset,
                              .end = end};
-    tier_access_init(&self->access, tiers->store, &place, state);
+    tier_access_init(&self->access, tiers->remote->store, &place, state);
     self->access.walk.get_list = tier_get_list;
 
     work->readback.serial = self->serial;
@@ -140,10 +140,10 @@ static void start_reading(struct tier_work *work)
 
 void readbacks_start(struct tiers *tiers)
 {
-    while (!list_empty(&tiers->readbacks) && tiers->readback_slots.count < tiers->slot_limit) {
+    while (!list_empty(&tiers->readbacks) && tiers->readback_slots.count < tiers->remote->slot_limit) {
         struct tier_work *work = container_of(tiers->readbacks.next, struct tier_work, readback.in_waiting);
         list_unlink(&work->readback.in_waiting);
-        if (partition_try_pause(work->partition) && work->partition->log)
+        if (partition_try_pause(work->base.partition) && work->base.partition->log)
             start_reading(work);
     }
 }
@@ -152,15 +152,15 @@ void readback_review(struct tier_work *work)
 {
     struct tiers *tiers = work->tiers;
     struct readback *readback = &work->readback;
-    bool is_restorable = checkpoints_require(work);
-    if (!work->partition->tier->wanted_local_start) {
+    bool is_restorable = tiers->remote->hooks.require_checkpoint(&work->base);
+    if (!work->base.partition->tier->wanted_local_start) {
         readback->problem.size = 0;
         readback->next_offset = 0;
         return;
     }
 
     bool is_idle = !readback->serial && !readback->in_waiting.next;
-    if (is_idle && is_restorable && fence_has_lease(tiers) &&
+    if (is_idle && is_restorable && fence_has_lease(tiers->remote) &&
         env_now(tiers->runtime->env) >= readback->due_ms)
         list_push(&tiers->readbacks, &readback->in_waiting);
 }

@@ -13,7 +13,7 @@
 static void restart_log(struct tier_work *work, int64_t offset, const struct tier_index *index,
                         const struct buf *snapshot)
 {
-    struct partition *partition = work->partition;
+    struct partition *partition = work->base.partition;
     bool done = true;
     replicas_pause_all(partition->replicas);
 
@@ -34,13 +34,13 @@ static void restart_log(struct tier_work *work, int64_t offset, const struct tie
 
 bool resume_plan(struct tier_work *work, struct task *task)
 {
-    const struct tiered *tier = work->partition->tier;
+    const struct tiered *tier = work->base.partition->tier;
     const struct tier_state *state = &tier->state;
     bool skips =
         broker_setting_bool(&work->tiers->view->settings, "follower.fetch.last.tiered.offset.enable");
     task->resume_at = tier->behind || skips ? state->head.end : tier->resume_at;
     if (tier_covers(state, task->resume_at - 1))
-        return work->tiers->store != NULL;
+        return work->base.remote->store != NULL;
 
     /* All remote segments have expired. */
     if (loops_try_pause(work->tiers->loops, ALL_LOOPS))
@@ -51,7 +51,7 @@ bool resume_plan(struct tier_work *work, struct task *task)
 
 enum err resume_load(struct task *task)
 {
-    struct tier_access *access = &task->access;
+    struct tier_access *access = &task->base.access;
     struct remote_segment segment;
     const struct tier_index *index;
     enum err err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
@@ -67,7 +67,7 @@ enum err resume_load(struct task *task)
 
 static void learn_producers(struct tier_work *work, const struct task *task)
 {
-    struct partition *partition = work->partition;
+    struct partition *partition = work->base.partition;
     replicas_pause_all(partition->replicas);
 
     if (task->resume_index && task->resume_producers.size) {
@@ -87,13 +87,13 @@ static void learn_producers(struct tier_work *work, const struct task *task)
 
 void resume_take(struct tier_work *work, const struct task *task)
 {
-    const struct tiered *tier = work->partition->tier;
+    const struct tiered *tier = work->base.partition->tier;
     int64_t offset = task->resume_index ? tier_index_segment(task->resume_index)->end : task->resume_at;
     bool wanted =
         tier->behind ? offset == tier->state.head.end : tier->resume_at && tier->resume_at <= offset;
 
     if (wanted)
         restart_log(work, offset, task->resume_index, &task->resume_producers);
-    if (!tier->behind && !tier->resume_at && tiered_lacks_producers(work->partition))
+    if (!tier->behind && !tier->resume_at && tiered_lacks_producers(work->base.partition))
         learn_producers(work, task);
 }

@@ -19,7 +19,7 @@ static int64_t bytes_not_uploaded(const struct partition *partition)
 
 bool retention_plan(struct tier_work *work, struct task *task)
 {
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     struct tiered *tier = partition->tier;
     const struct tier_state *state = &tier->state;
     struct tier_retention *retention = &task->retention;
@@ -27,7 +27,7 @@ bool retention_plan(struct tier_work *work, struct task *task)
     if (start < partition->isr.high_watermark && epochs_at(&partition->log->epochs, start) >= 0)
         tier->start_epoch = (struct epoch_start){epochs_at(&partition->log->epochs, start), start};
     task->start_epoch = tier->start_epoch;
-    partition_publish(work->partition);
+    partition_publish(work->base.partition);
     if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
         return false;
     retention->before_ms =
@@ -50,7 +50,7 @@ bool retention_plan(struct tier_work *work, struct task *task)
 /* Retention must be able to pass a damaged index, so a failure to read it only leaves the epoch unknown. */
 enum err retention_load(struct task *task)
 {
-    struct tier_access *access = &task->access;
+    struct tier_access *access = &task->base.access;
     const struct tier_retention *retention = &task->retention;
     const struct tier_index *index;
     enum err err = tier_plan_retention(access, &task->retention);
@@ -66,14 +66,14 @@ void retention_take(struct tier_work *work, const struct task *task)
 {
     work->oldest = task->retention.oldest;
     work->newest_ms = task->retention.newest_ms;
-    work->partition->tier->start_epoch = task->start_epoch;
-    partition_publish(work->partition);
+    work->base.partition->tier->start_epoch = task->start_epoch;
+    partition_publish(work->base.partition);
     work->proposed = task->retention.next;
 }
 
 static bool remote_has_expired(const struct tier_work *work, int64_t wall_ms)
 {
-    const struct partition *partition = work->partition;
+    const struct partition *partition = work->base.partition;
     const struct tiered *tier = partition->tier;
     if (partition_start_offset(partition) >= partition->log->start_offset)
         return true;
@@ -85,9 +85,9 @@ static bool remote_has_expired(const struct tier_work *work, int64_t wall_ms)
 
 void retention_without_store(struct tier_work *work)
 {
-    struct partition *partition = work->partition;
+    struct partition *partition = work->base.partition;
     const struct tiered *tier = partition->tier;
-    bool uploads_fail = tiers_problem(work->tiers) || work->backoff_ms[TASK_UPLOAD];
+    bool uploads_fail = remote_problem(work->base.remote) || work->base.failures[TASK_UPLOAD].backoff_ms;
     if (!uploads_fail || partition_check_leader(partition, -1) || !replicas_are_informed(partition->replicas))
         return;
 

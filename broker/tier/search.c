@@ -77,14 +77,14 @@ static void on_searched(struct job *job)
     struct partition *partition = replicas_find(tiers->replicas, search->key.id, search->key.index);
     tier_slot_return(&tiers->search_slots, search->slot);
     enum err of_store = search->err == ERR_RECORD_SIZE ? OK : search->err;
-    tiers_count_for(tiers, partition, TIER_FETCH, of_store, 0);
+    remote_count_for(tiers->remote, partition, TIER_FETCH, of_store, 0);
     if (!tier_is_loss(of_store))
-        tiers_note_result(tiers, of_store, &search->access.why);
+        remote_note_result(tiers->remote, of_store, &search->access.why);
     search->step = SEARCH_DONE;
     search->until_ms = env_now(tiers->runtime->env) + (search->err ? ERROR_MS : RESULT_MS);
     if (partition && partition->tier)
         partition->tier->searching = false;
-    if (partition && partition->tier && partition->tier->work->serial == search->serial)
+    if (partition && partition->tier && partition->tier->work->base.serial == search->serial)
         work_suspect(partition->tier->work, &search->access.suspect, search->access.suspect_chunk);
     if (!tiers->runtime->closing)
         start_queued(tiers);
@@ -112,7 +112,7 @@ static struct search *find_or_add(struct tiers *tiers, const struct partition *p
     int count = 0;
     list_each_safe(&tiers->searches, link) {
         struct search *search = search_of(link);
-        bool same = search->serial == partition->tier->work->serial && search->timestamp == timestamp;
+        bool same = search->serial == partition->tier->work->base.serial && search->timestamp == timestamp;
         if (same && !is_outdated(search, partition))
             return search;
         if (same) {
@@ -127,14 +127,14 @@ static struct search *find_or_add(struct tiers *tiers, const struct partition *p
     if (count >= SEARCHES_MAX)
         search_free(done);
     struct search *search = mem_alloc(sizeof *search);
-    struct tier_place place = tiers_place(tiers, partition->topic_id, partition->index);
+    struct tier_place place = remote_place(tiers->remote, partition->topic_id, partition->index);
     *search = (struct search){.job = {.work = run_search, .done = on_searched},
                               .tiers = tiers,
                               .key = {partition->topic_id, partition->index},
-                              .serial = partition->tier->work->serial,
+                              .serial = partition->tier->work->base.serial,
                               .timestamp = timestamp,
                               .begun_ms = env_now(tiers->runtime->env)};
-    tier_access_init(&search->access, tiers->store, &place, &partition->tier->state);
+    tier_access_init(&search->access, tiers->remote->store, &place, &partition->tier->state);
     search->access.walk.get_list = tier_get_list;
     search->access.record_max = partition->record_max;
     list_push(&tiers->searches, &search->link);
@@ -146,7 +146,7 @@ bool search_time(void *owner, struct partition *partition, int64_t timestamp, st
                  int16_t *error)
 {
     struct tiers *tiers = owner;
-    const struct search *search = tiers->store ? find_or_add(tiers, partition, timestamp) : NULL;
+    const struct search *search = tiers->remote->store ? find_or_add(tiers, partition, timestamp) : NULL;
     *error = KE_KAFKA_STORAGE_ERROR;
     if (search && search->step != SEARCH_DONE) {
         *error = KE_REQUEST_TIMED_OUT;

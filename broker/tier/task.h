@@ -10,16 +10,8 @@
 #include "broker/tier/work.h"
 
 struct task {
-    struct job job;
-    struct tiers *tiers;
-    struct partition_key key;
-    uint64_t serial, number;
+    struct remote_task base;
     enum tier_task kind;
-    int slot;
-    int64_t begun_ms;
-    struct tier_access access;
-    enum err err;
-    struct tier_upload upload;
     struct tier_retention retention;
     struct epoch_start start_epoch; /* Found along with that. */
     struct tier_sweep sweep;
@@ -46,7 +38,6 @@ void retention_take(struct tier_work *work, const struct task *task);
 
 /* Puts off the next task of this kind. `why` is for `cairn doctor`. */
 void work_fail(struct tier_work *work, enum tier_task kind, struct str why);
-void work_forget_failure(struct tier_work *work, enum tier_task kind);
 void work_note_result(struct tier_work *work, const struct task *task);
 bool work_passes_lost(const struct tier_work *work, enum tier_task kind);
 bool suspect_plan(struct tier_work *work, struct task *task);

@@ -31,7 +31,7 @@ def broker(*names):
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("balancer", "controller", "quorum")
 PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "registry", "replication",
-                        "share", "telemetry", "tier", "txn")
+                        "remote", "share", "telemetry", "tier", "txn")
 HTTP = PARTS | broker("diagnosis", "http", "operations")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
@@ -68,7 +68,9 @@ MAY_SEE = {
     "broker/lifecycle": QUORUM,
     "broker/checkpoint": DATA | broker("registry"),
     "broker/restore": CLUSTER | broker("checkpoint", "config", "controller", "coordinator", "registry", "share"),
-    "broker/tier": QUORUM | broker("checkpoint", "coordinator", "group", "registry", "restore", "share", "txn"),
+    "broker/remote": QUORUM | broker("checkpoint"),
+    "broker/tier": CLUSTER | broker("remote"),
+    "broker/backup": QUORUM | broker("checkpoint", "coordinator", "group", "registry", "remote", "restore", "share", "txn"),
     "broker/registry": QUORUM,
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/operations": DATA | broker("group", "sasl"),
@@ -79,7 +81,8 @@ MAY_SEE = {
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,
-    "broker/node": PARTS | broker("api", "api/common", "checkpoint", "http", "http/metrics", "http/registry", "http/routes"),
+    "broker/node": PARTS | broker("api", "api/common", "backup", "checkpoint",
+                                  "http", "http/metrics", "http/registry", "http/routes"),
     "broker/server": CLUSTER | broker("config", "http", "http/registry", "node", "shell", "shell/store"),
     "broker/client": CLIENT,
     "broker/cli": CLI,

@@ -13,7 +13,7 @@ struct admin_api {
     struct listener_auth *auth;
     struct replicas *replicas;
     struct telemetry *telemetry;
-    struct tiers *tiers;
+    struct remote_store *remote;
     struct mirrors *mirrors;
     struct registry *registry;
     struct node_describer describer;

@@ -3,9 +3,10 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/cluster/dirs.h"
+#include "broker/remote/remote.h"
+#include "broker/remote/stuck.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
-#include "broker/tier/tiers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,10 +106,10 @@ void handle_describe_log_dirs(struct admin_api *api, struct request *request)
                      &request->arena, &response->results.items[i]);
     map_free(&wanted);
     /* Only on request: some clients fail on a tagged field that they do not know. */
-    if (asked->check_store && tiers_problem(api->tiers))
-        response->store_problem = arena_str(&request->arena, str_of(tiers_problem(api->tiers)));
+    if (asked->check_store && remote_problem(api->remote))
+        response->store_problem = arena_str(&request->arena, str_of(remote_problem(api->remote)));
     if (asked->check_store)
-        tiers_describe_stuck(api->tiers, &request->arena, response);
+        remote_describe_stuck(api->remote, &request->arena, response);
     request_reply(request, response);
 }
 

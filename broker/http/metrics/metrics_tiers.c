@@ -5,9 +5,9 @@
  * that is backed up has one only while it is stuck, as a backup usually has all topics.
  */
 #include "broker/http/metrics/metrics.h"
+#include "broker/remote/stuck.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
-#include "broker/tier/stuck.h"
 
 struct values {
     struct tier_counts counts[TIER_OPERATIONS];
@@ -73,10 +73,10 @@ static void read_counts(struct values *values, const struct tier_counts *counts)
 static void collect(const struct admin *admin, struct arena *arena, struct map *topics, struct values *total)
 {
     const struct partition *partition;
-    read_counts(total, admin->tiers->counts);
+    read_counts(total, admin->remote->counts);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
-        if (!partition->tier && !tiers_why_stuck(partition, STUCK_UPLOAD) &&
-            !tiers_why_stuck(partition, STUCK_RETENTION))
+        if (!partition->tier && !remote_why_stuck(partition, STUCK_UPLOAD) &&
+            !remote_why_stuck(partition, STUCK_RETENTION))
             continue;
         struct values *values = map_get_str(topics, str_of(partition->topic));
         if (!values) {
@@ -91,21 +91,21 @@ static void collect(const struct admin *admin, struct arena *arena, struct map *
     }
 }
 
-static void put_store_problems(const struct tiers *tiers, struct buf *out)
+static void put_store_problems(const struct remote_store *remote, struct buf *out)
 {
+    const struct remote_problems others = remote->hooks.problems(remote);
     const char *name = "cairn_remote_store_problem";
     const struct {
         const char *reason;
         bool holds;
     } problems[] = {
-        {"not_configured", tiers_lack_store(tiers)},
-        {"check_failed", tiers->probe.problem != NULL},
-        {"other_store", tiers->fence.view.state == FENCE_OTHER_STORE},
-        {"other_copy", tiers->fence.view.state == FENCE_OTHER_COPY},
-        {"source_running", tiers->fence.view.inherited_is_live},
-        {"unreadable", tiers_unreadable_count(tiers) > 0},
-        {"checkpoint_failed",
-         tiers->checkpoints.problem.size > 0 || tiers->backups.survey.key_problem.size > 0},
+        {"not_configured", remote_lacks_store(remote)},
+        {"check_failed", remote->probe.problem != NULL},
+        {"other_store", remote->fence.view.state == FENCE_OTHER_STORE},
+        {"other_copy", remote->fence.view.state == FENCE_OTHER_COPY},
+        {"source_running", remote->fence.view.inherited_is_live},
+        {"unreadable", others.readback != NULL},
+        {"checkpoint_failed", others.checkpoint || others.keys},
     };
     struct buf labels = {0};
 
@@ -126,9 +126,9 @@ void metrics_of_tiers(const struct admin *admin, struct buf *out)
     struct values total = {0};
     const struct values *values;
     struct str topic;
-    if (admin->tiers->store || tiers_lack_store(admin->tiers))
-        put_store_problems(admin->tiers, out);
-    if (!admin->tiers->store)
+    if (admin->remote->store || remote_lacks_store(admin->remote))
+        put_store_problems(admin->remote, out);
+    if (!admin->remote->store)
         return;
     collect(admin, &arena, &topics, &total);
     for (size_t i = 0; i < countof(metrics); i++) {

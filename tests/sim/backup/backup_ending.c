@@ -1,4 +1,5 @@
 /* backup_ending.c - what the backup of a healed cluster has to achieve; see backup.h. */
+#include "broker/node/node_remote.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
@@ -110,8 +111,8 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 static bool lacks_claim(const struct machine *machine)
 {
     const struct node *node = broker_node(machine);
-    return node && node->runtime.roles.broker && node->tiers.is_stopping &&
-           node->tiers.fence.view.match == CLAIM_UNKNOWN;
+    return node && node->runtime.roles.broker && node->remote->remote.is_stopping &&
+           node->remote->remote.fence.view.match == CLAIM_UNKNOWN;
 }
 
 /* With the smallest segments, steady uploads may take longer than remote.backup.shutdown.timeout.ms. */
@@ -121,7 +122,7 @@ static bool lacks_time(const struct machine *machine)
     if (!node || machine->world->plan.tier.segment_bytes > SEGMENT_BYTES_MIN)
         return false;
 
-    const struct closing *closing = &node->tiers.closing;
+    const struct closing *closing = &node->remote->backups.closing;
     int64_t timeout_ms = broker_setting_int(&node->view.settings, "remote.backup.shutdown.timeout.ms");
     return closing->phase == CLOSING_DONE &&
            !(list_empty(&closing->waiting) && list_empty(&closing->running)) &&

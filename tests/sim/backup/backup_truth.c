@@ -1,8 +1,8 @@
 /* backup_truth.c - when things were committed, V7 and V11; see backup.h. */
+#include "broker/backup/backup_work.h"
 #include "broker/metadata/cut_topics.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/ownership.h"
-#include "broker/tier/backup_work.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

@@ -1,6 +1,7 @@
 /* store.c - see store.h. */
 #include "tests/sim/tier/store.h"
 
+#include "broker/node/node_remote.h"
 #include "common/crc32c.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/tier/tier.h"
@@ -237,7 +238,7 @@ int64_t store_wait_us(const struct process *process, const struct job *job)
 {
     struct sim_store *self = process->world->store;
     const struct node *node = self ? broker_node(process->machine) : NULL;
-    if (!node || (uintptr_t)job->lane - (uintptr_t)&node->tiers >= sizeof node->tiers)
+    if (!node || (uintptr_t)job->lane - (uintptr_t)node->remote >= sizeof *node->remote)
         return 0;
     return strikes(self, process->world->plan.tier.slow_percent) ? draw(self, SLOW_US) : 0;
 }

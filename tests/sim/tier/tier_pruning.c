@@ -1,5 +1,6 @@
 /* tier_pruning.c - O6: checkpoints and claims leave the store only for newer ones, and in time; see tier.h.
  */
+#include "broker/metadata/backups.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/tier/tier.h"

@@ -1,0 +1,37 @@
+/* checkpoint_shares.c - see checkpoint_shares.h. */
+#include "broker/backup/checkpoint_shares.h"
+
+#include "broker/coordinator/owners.h"
+#include "broker/metadata/levels.h"
+#include "broker/share/ledger.h"
+
+static void add_ledgers(const struct ledgers *ledgers, struct checkpoint_groups *out)
+{
+    const struct ledger *ledger;
+
+    for (size_t at = 0; map_next(&ledgers->by_key, &at, &ledger);)
+        if (ledger->partition >= 0 && strlen(ledger->group) <= INT16_MAX)
+            vec_push(&out->offsets, ((struct checkpoint_offset){.group = str_of(ledger->group),
+                                                                .metadata = STR(""),
+                                                                .topic_id = ledger->topic_id,
+                                                                .index = ledger->partition,
+                                                                .offset = ledger->start}));
+}
+
+void checkpoint_add_shares(const struct coordinators *coordinators, const struct image *image,
+                           struct tier_checkpoint *state)
+{
+    const struct shard *shard;
+    if (image_feature(image, CAIRN_FEATURE) < CAIRN_BACKUP)
+        return;
+
+    for (struct shard_cursor at = {0}; (shard = coordinators_next(coordinators, COORDINATOR_SHARE, &at));) {
+        if (shard->loading || shard->lost)
+            continue;
+
+        struct checkpoint_groups *out = vec_add(&state->shares);
+        out->index = shard->partition->index;
+        out->leader_epoch = shard->leader_epoch;
+        add_ledgers(shard->state, out);
+    }
+}
