@@ -9,6 +9,7 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_TIMED_ROLL] = "I5: a wrong clock rolls no segment in a plan without compaction",
     [EXCUSE_UNEVEN_FILES] = "B1: no differing min.insync.replicas beside the balancer",
     [EXCUSE_STALE_COORDINATOR] = "L4: a read waited for the broker's metadata",
+    [EXCUSE_UNREACHABLE_LEADER] = "U1: an unreachable leader handed over to a replica as it joined the ISR",
     [EXCUSE_WANTED_DIR] = "B4: a broker forgot the log directories that a client had asked for",
     [EXCUSE_DELETED_START] = "P9: the log start offset was that of a leader that had died",
     [EXCUSE_SLOW_UPLOADS] = "P15: the recovery got more time while the backup made progress",

@@ -2,9 +2,11 @@
 #include "tests/sim/controller/decisions.h"
 
 #include "broker/cluster/replay.h"
+#include "broker/metadata/reach.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/replication.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/tier.h"
@@ -211,7 +213,14 @@ bool decisions_hand_over(const struct image *image, const struct meta_partition 
     const struct meta_broker *leader = image_broker(image, old->leader);
     if (old->leader >= 0 && !ids_has(&next->replicas, old->leader))
         return true;
-    return leader && leader->in_maintenance && next->leader != leader->id && ids_has(&next->isr, leader->id);
+    if (!leader || next->leader == leader->id || !ids_has(&next->isr, leader->id))
+        return false;
+
+    /* The controller treats a leader that other brokers cannot reach like one in maintenance. */
+    bool is_unreachable = broker_reach(image, leader->id) == REACH_NO;
+    if (is_unreachable && !is_complete(old, next->leader))
+        excuses_note(EXCUSE_UNREACHABLE_LEADER);
+    return leader->in_maintenance || is_unreachable;
 }
 
 static void check_partition(struct decisions *decisions, const struct meta_partition *next)
