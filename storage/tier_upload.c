@@ -22,8 +22,13 @@ static void note_producer(const struct tier_upload *upload, const struct record_
                           int32_t *last_epoch, struct producers *producers)
 {
     struct ended_txn ended;
-    if (upload->promoted_epoch && batch->leader_epoch >= upload->promoted_epoch &&
-        *last_epoch < upload->promoted_epoch)
+    bool is_promoted = upload->promoted_epoch && batch->leader_epoch >= upload->promoted_epoch &&
+                       *last_epoch < upload->promoted_epoch;
+
+    /* If the earlier epoch is not known, an open transaction may be one of this cluster. */
+    if (is_promoted && *last_epoch >= 0)
+        producers_clear(producers);
+    else if (is_promoted)
         producers_expire(producers, INT64_MAX, INT64_MAX);
 
     *last_epoch = batch->leader_epoch;
