@@ -8,8 +8,8 @@
  * candidate's, only if enough other voters have shown one that is no better. Enough are so many that every
  * majority has one of them: both others of three voters, and three of five.
  *
- * Voters show their logs by pre-votes, as in rollback.c. One that answers that it cannot vote, as with an
- * empty disk, has no log to wait for.
+ * Voters show their logs by pre-votes, as in rollback.c. One that cannot vote, as with an empty disk, shows
+ * it by its fetches. The directory does not matter: a voter may have been replaced since the snapshot.
  */
 #include "raft/raft.h"
 

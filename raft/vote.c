@@ -65,8 +65,7 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
     if (raft_has_forgotten(raft) ||
         (!named && (!uuid_is_zero(vote->to_directory) || !raft_is_voter(raft) || !may_stand(raft, vote))))
         return RAFT_NOT_VOTER;
-    if (may_stand(raft, vote))
-        raft_note_log(raft, vote->id, (struct raft_log_end){vote->last_epoch, vote->last_offset});
+    raft_note_log(raft, vote->id, (struct raft_log_end){vote->last_epoch, vote->last_offset});
     if (vote->epoch < raft->durable.epoch)
         return RAFT_FENCED;
     if (raft_lacks_committed(raft) && may_stand(raft, vote))

@@ -123,6 +123,11 @@ static enum err take_copy(struct quorum *quorum, struct buf *why)
     struct committed_batch *mark = quorum->committed_batch;
     const char *path;
     struct batch_mark copy = committed_copies_latest(mark->copies, &path);
+
+    /* A default copy shows that there have been other voters, of which this log may know nothing. */
+    if (copy.offset < quorum->log->end_offset && quorum->raft.voters.count == 1 &&
+        raft_is_voter(&quorum->raft))
+        copy = committed_copies_default(mark->copies, &path);
     if (copy.offset < quorum->log->end_offset)
         return OK;
 

@@ -76,8 +76,6 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
             raft_on_epoch(raft, now, partition->leader_epoch,
                           mistaken ? sent->message.to : partition->leader_id);
         raft_on_recalled(raft, sent->message.to);
-        if (partition->error_code == KE_INVALID_VOTER_KEY)
-            raft_note_log(raft, sent->message.to, (struct raft_log_end){0});
         if (partition->error_code == KE_INVALID_VOTER_KEY || partition->leader_id == raft->config.node_id)
             introduce_itself(sent);
         granted = partition->vote_granted || (has_bug(BUG_REFUSAL_COUNTS) && sent->message.pre_vote);

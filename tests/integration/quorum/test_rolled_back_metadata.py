@@ -219,6 +219,27 @@ def test_a_voter_without_a_current_copy_waits_for_both_others(clusters, start, c
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
 
 
+def test_an_unverified_voter_compares_its_log_with_a_voter_that_was_replaced_since(clusters):
+    cluster = clusters(controller_quorum_auto_join_enable="true", **SETTINGS)
+    replaced, rolled, behind = cluster.nodes.values()
+    path = default_copy(rolled)
+    copy_running(rolled, rolled.disks[0])
+    replaced.kill()
+    hide(replaced.disks[0])
+    replaced.start()
+    wait_for(lambda: cluster.run("doctor").returncode == 0 and replaced.answers(), "the replacement")
+    assert behind.stop() == 0
+    cluster.place("t", "1:2")
+    cluster.cairn("produce", "t", text="one\n")
+    rolled.kill()
+    replaced.kill()
+
+    roll_back(rolled.disks[0])
+    path.unlink()
+    cluster.start()
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+
+
 def test_unverified_voters_do_not_wait_for_one_with_an_empty_disk(clusters):
     cluster = clusters(**SETTINGS)
     nodes = list(cluster.nodes.values())
