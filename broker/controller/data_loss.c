@@ -67,7 +67,11 @@ struct str data_loss_describe(const struct controller *controller, const struct 
 {
     const idle_log *log = controller_reported_log(controller, before, leader);
     if (!log)
-        return arena_printf(arena, "Broker %d leads. The records that its log lacks are lost.", leader);
+        return arena_printf(arena, "Broker %d leads. The records that its log lacks are lost.%s", leader,
+                            meta_damaged(before) == leader
+                                ? " Its log ends at the corruption; `cairn doctor` names the later segments, "
+                                  "which it sets aside."
+                                : "");
 
     /* A leader continues a tiered topic after its last remote segment. */
     struct str topic = str_of(image_topic_by_id(controller->image, before->topic_id)->name);

@@ -125,8 +125,9 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
             diagnosis, TEXT("broker %d has corrupt records in %d logs", broker, node->corrupt_logs),
             "It cannot serve those records until it has fetched them from another replica.",
             TEXT("/readyz of broker %d names the partitions. Start their other replicas, and check the disk. "
-                 "Without another replica, put removed files back, or give the records up with "
-                 "kafka-delete-records",
+                 "Without another replica, put removed files back, or give up those and all earlier records "
+                 "with "
+                 "kafka-delete-records, which needs a cleanup.policy with delete",
                  broker));
     if (node->stalled_loop_ms > 0)
         diagnosis_add(diagnosis,

@@ -178,7 +178,7 @@ struct aside_manifest aside_describe(const struct partition *partition, int64_t 
 }
 
 /* A log that is not open is known by the checkpoints and by its list of epochs. */
-static struct aside_manifest describe_closed(const struct partition *partition, const char *name, char *path)
+struct aside_manifest aside_describe_closed(const struct partition *partition, const char *name, char *path)
 {
     const struct log_dir *dir = partition->dir;
     const struct logger *logger = partition->replicas->logger;
@@ -209,7 +209,7 @@ enum err aside_replace_log(struct partition *partition, bool is_duplicate)
 
     const struct plog *log = partition->log;
     struct aside_manifest manifest =
-        log ? aside_describe(partition, log->start_offset) : describe_closed(partition, name, from);
+        log ? aside_describe(partition, log->start_offset) : aside_describe_closed(partition, name, from);
     snprintf(manifest.directory, sizeof manifest.directory, "%s", strrchr(to, '/') + 1);
 
     /* No election has chosen between duplicates, so any record of this one may have been acknowledged. */

@@ -56,6 +56,11 @@ bool aside_allows_restart(struct partition *partition);
 /* After a truncation that was allowed, whatever its result. */
 void aside_note_truncation(struct partition *partition);
 
+/* ---- aside_corrupt.c ---- */
+
+/* Opens a corrupt log up to its corruption, and sets its later segments aside. */
+enum err aside_open_corrupt(struct partition *partition, const char *name, char *path);
+
 /* ---- aside.c ---- */
 
 /*
@@ -81,8 +86,9 @@ static inline bool aside_is_reported(const struct aside *aside)
     return aside->manifest.state == ASIDE_LOST;
 }
 
-/* ---- between these two files ---- */
+/* ---- between these files ---- */
 
+struct aside_manifest aside_describe_closed(const struct partition *partition, const char *name, char *path);
 /* All but the state and the directory, for the records of the partition's log from `first_offset` on. */
 struct aside_manifest aside_describe(const struct partition *partition, int64_t first_offset);
 struct aside *aside_add(struct replicas *replicas, struct log_dir *dir, const char *path,

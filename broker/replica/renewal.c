@@ -116,8 +116,7 @@ void partition_salvage(struct partition *partition)
     map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
     map_remove_str(&partition->dir->offsets[CHECKPOINT_WATERMARK], str_of(name));
     replicas_checkpoint(partition->replicas, true);
-    if (partition->dir->points_unsaved || partition->dir->failed ||
-        segment_range_remove(partition->dir->disk, path) || partition_open_log(partition))
+    if (partition->dir->points_unsaved || partition->dir->failed || aside_open_corrupt(partition, name, path))
         return;
     log_event(partition->replicas->logger, LOG_WARN, "replica",
               "recovered a corrupt log up to the corruption; continuing from that offset",
