@@ -132,6 +132,8 @@ static bool is_garbage(struct sweeping *sweeping, const struct remote_segment *o
     struct remote_segment listed;
     if (sweep->is_own && object->leader_epoch > sweep->leader_epoch && !has_bug(BUG_SWEEP_UNFENCED))
         return false;
+    if (sweep->is_own && object->leader_epoch < sweep->first_epoch)
+        return false;
     if (object->base >= state->head.end)
         return !sweep->is_own || object->leader_epoch != sweep->leader_epoch;
     if (object->base < state->first_base)

@@ -449,6 +449,9 @@ static void plan_sweep(struct backup_work *work, struct backup_task *task)
                                         .generations = task->generations.ids,
                                         .leader_epoch = work->base.leader_epoch,
                                         .removes = may_remove(work)};
+
+    int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id);
+    task->sweep.state.kept_epoch = later(task->sweep.state.kept_epoch, delayed_epoch);
 }
 
 static void plan_promotion(const struct backup_work *work, struct backup_task *task)

@@ -2,6 +2,7 @@
 #include "broker/backup/backup_work.h"
 
 #include "broker/metadata/cut_topics.h"
+#include "broker/metadata/drill.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 
@@ -279,7 +280,8 @@ bool backups_delay_stop(struct backups *backups)
     int64_t now = env_now(backups->runtime->env);
     bool is_unreported = asks_for_default(backups) && default_differs(backups);
     bool lacks_claim = image_backup_since_ms(image) && image_tier_claim(image).number < 0;
-    if (backups->remote->is_stopping || !backups->remote->store || !(is_unreported || lacks_claim))
+    if (backups->remote->is_stopping || !backups->remote->store || !(is_unreported || lacks_claim) ||
+        image_is_drill(image))
         return false;
 
     if (!backups->stop_ms) {

@@ -8,6 +8,7 @@
 #include "broker/controller/encryption.h"
 #include "broker/metadata/copy_lag.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/remote_deletions.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
@@ -145,10 +146,16 @@ void controller_ensure_generation(struct controller *controller)
 
 /* ---- deleting ---- */
 
-static void note_deletion(struct controller *controller, struct uuid topic_id, int32_t below_epoch)
+static void note_deletion(struct controller *controller, struct uuid topic_id, int32_t below_epoch,
+                          bool ends_backup)
 {
     char id[UUID_TEXT], text[3 * NUMBER_TEXT];
-    snprintf(text, sizeof text, "%d %lld %d", below_epoch, (long long)controller->wall_ms,
+    const char *earlier = image_deletion_of(controller->image, topic_id);
+    bool is_of_backup = ends_backup || image_backup_since_ms(controller->image) ||
+                        (earlier && strstr(earlier, DELETION_OF_BACKUP));
+
+    snprintf(text, sizeof text, "%d %lld%s %d", below_epoch, (long long)controller->wall_ms,
+             is_of_backup ? DELETION_OF_BACKUP : "",
              image_topic_by_id(controller->image, topic_id)->partition_count);
     controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), str_of(uuid_print(topic_id, id)),
                           str_of(text));
@@ -163,7 +170,15 @@ void controller_delete_remote(struct controller *controller, const struct topic 
 {
     if (controller_is_tiered(controller, str_of(topic->name)) ||
         image_is_backed_up(controller->image, str_of(topic->name)))
-        note_deletion(controller, topic->id, INT32_MAX);
+        note_deletion(controller, topic->id, INT32_MAX, false);
+}
+
+static void drop_states(struct controller *controller, struct str name, int32_t resource_type)
+{
+    char key[TIER_INDEX_KEY];
+    for (int32_t i = 0; i < image_topic(controller->image, name)->partition_count; i++)
+        if (image_config(controller->image, resource_type, name, tier_index_key(i, key).data))
+            controller_set_config(controller, resource_type, name, str_of(key), STR_NULL);
 }
 
 /* All partitions get one new leader epoch, which sets the old objects apart from any that come later. */
@@ -172,6 +187,8 @@ void controller_drop_remote(struct controller *controller, struct str name, int3
     const struct topic *topic = image_topic(controller->image, name);
     struct uuid id = topic->id;
     int32_t count = topic->partition_count, epoch = 0;
+    bool keeps_former = resource_type == RESOURCE_BACKUP && image_is_tiered(controller->image, name) &&
+                        image_checks_nodes(controller->image);
     char key[TIER_INDEX_KEY];
     for (int32_t i = 0; i < count; i++)
         epoch = topic->partitions[i].leader_epoch >= epoch ? topic->partitions[i].leader_epoch + 1 : epoch;
@@ -180,17 +197,30 @@ void controller_drop_remote(struct controller *controller, struct str name, int3
         next.leader_epoch = epoch;
         next.partition_epoch++;
         controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = next});
-        if (image_config(controller->image, resource_type, name, tier_index_key(i, key).data))
+        if (!keeps_former &&
+            image_config(controller->image, resource_type, name, tier_index_key(i, key).data))
             controller_set_config(controller, resource_type, name, str_of(key), STR_NULL);
     }
-    note_deletion(controller, id, epoch);
+    note_deletion(controller, id, epoch, resource_type == RESOURCE_BACKUP);
 }
 
 void controller_end_tiering(struct controller *controller, struct str name)
 {
+    drop_states(controller, name, RESOURCE_BACKUP);
     controller_drop_remote(controller, name, RESOURCE_TIER);
     log_event(controller->logger, LOG_INFO, "tier",
               "disabled tiered storage; the remote segments are deleted", "topic=%.*s", STR_ARG(name));
+}
+
+static void forget_deletion(struct controller *controller, struct str id)
+{
+    struct uuid topic_id;
+    const struct topic *topic =
+        uuid_parse(id, &topic_id) ? image_topic_by_id(controller->image, topic_id) : NULL;
+
+    if (topic && image_is_tiered(controller->image, str_of(topic->name)))
+        drop_states(controller, str_of(topic->name), RESOURCE_BACKUP);
+    controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), id, STR_NULL);
 }
 
 /* ---- claims ---- */
@@ -307,7 +337,7 @@ void controller_update_tier(struct controller *controller, const struct update_t
         const struct config_set *set = image_config_set(controller->image, RESOURCE_TIER_DELETED, STR(""));
         const char *deletion = set ? map_get_str(&set->values, swept->topic_id) : NULL;
         if (deletion && str_is(swept->deletion, deletion))
-            controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), swept->topic_id, STR_NULL);
+            forget_deletion(controller, swept->topic_id);
     }
     controller_update_backups(controller, request);
     controller_update_encryption(controller, request);

@@ -2,6 +2,7 @@
 #include "broker/diagnosis/backup_status.h"
 
 #include "broker/metadata/copy_lag.h"
+#include "broker/metadata/drill.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/tiers.h"
 #include "common/sort.h"
@@ -53,7 +54,7 @@ void backup_facts_collect(const struct settings *settings, struct arena *arena,
         .is_asked = broker_setting_bool(settings, BACKUP_ENABLE),
         .is_default = image_config(image, RESOURCE_BACKUP, STR(""), BACKUP_KEY_DEFAULT) != NULL,
         .interval_ms = broker_setting_int(settings, "remote.log.upload.interval.ms"),
-        .since_ms = image_backup_since_ms(image),
+        .since_ms = image_is_drill(image) ? 0 : image_backup_since_ms(image),
         .examined_ms = point.examined_ms,
         .cut_ms = point.cut_ms,
         .bytes = point.bytes,

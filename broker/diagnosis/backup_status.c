@@ -254,7 +254,7 @@ static void explain(const struct judging *self)
 {
     struct backup_status *status = self->status;
     if (status->health == BACKUP_HEALTH_OFF) {
-        status->reason = STR("no broker and no topic has " BACKUP_ENABLE "=true");
+        status->reason = STR("no broker and no topic has " BACKUP_ENABLE "=true, or the cluster is a drill");
         status->remedy = STR("configure a remote store, and set " BACKUP_ENABLE "=true on the brokers");
         return;
     }

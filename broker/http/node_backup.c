@@ -1,7 +1,10 @@
 /* node_backup.c - see node_backup.h. */
 #include "broker/http/node_backup.h"
 
+#include "broker/http/node_health.h"
+#include "broker/metadata/remote_deletions.h"
 #include "broker/remote/stuck.h"
+#include "broker/replica/backed_up.h"
 
 static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
                               struct describe_node_response_backup *facts)
@@ -32,4 +35,91 @@ void node_backup_describe(const struct admin *admin, struct arena *arena,
     if (problem)
         facts->store_problem = arena_str(arena, str_of(problem));
     add_stuck_uploads(admin, arena, facts);
+}
+
+/* ---- findings ---- */
+
+enum { LISTED_MAX = 10 }; /* Of each kind, so that the node's other findings have room. */
+
+static struct str objects_of(const struct remote_store *remote, struct uuid topic_id, int32_t index,
+                             struct arena *arena)
+{
+    struct tier_place place = remote_place(remote, topic_id, index);
+    char prefix[STORE_KEY_MAX];
+
+    tier_prefix(&place, image_tier_generations(remote->view->image).ids[0], prefix);
+    return arena_printf(arena, "%s/%s", remote->store->url, prefix);
+}
+
+static void add_lost_records(const struct admin *admin, struct arena *arena,
+                             struct describe_node_response *response)
+{
+    const struct image *image = admin->view->image;
+    const struct partition *partition;
+    int listed = 0;
+
+    for (size_t at = 0; listed < LISTED_MAX && map_next(&admin->replicas->partitions, &at, &partition);) {
+        const struct topic *topic = partition->backup ? image_topic_by_id(image, partition->topic_id) : NULL;
+        if (!topic || !partition->backup->state.kept_epoch ||
+            !image_keeps_lost_records(image, topic, partition->index))
+            continue;
+
+        listed++;
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "%s-%d has lost records that only the remote store has", topic->name,
+                         partition->index),
+            STR("Consumers do not get them, and a restore does not bring them back."),
+            arena_printf(arena,
+                         "read the .log objects from before leader epoch %lld under %s with kafka-dump-log. "
+                         "To give them up, set " BACKUP_ENABLE " to false on the topic, and then to true",
+                         (long long)partition->backup->state.kept_epoch,
+                         objects_of(admin->remote, topic->id, partition->index, arena).data));
+    }
+}
+
+/* A deletion waits for a checkpoint, which a full store does not take. */
+static void add_held_deletions(const struct admin *admin, struct arena *arena,
+                               struct describe_node_response *response)
+{
+    const struct image *image = admin->view->image;
+    const struct config_set *set = image_config_set(image, RESOURCE_TIER_DELETED, STR(""));
+    struct uuid topic_id;
+    const char *text;
+    struct str id;
+    int listed = 0;
+
+    for (size_t at = 0; set && listed < LISTED_MAX && map_next_key(&set->values, &at, &id, &text);) {
+        if (!uuid_parse(id, &topic_id))
+            continue;
+
+        const struct topic *topic = image_topic_by_id(image, topic_id);
+        if (topic &&
+            (image_is_tiered(image, str_of(topic->name)) || image_is_backed_up(image, str_of(topic->name))))
+            continue;
+
+        listed++;
+        node_health_add_finding(arena, response,
+                                arena_printf(arena,
+                                             "the objects of the topic with id %.*s wait for their deletion, "
+                                             "and the remote store takes no checkpoint",
+                                             STR_ARG(id)),
+                                STR("The topic is deleted or no longer uploaded. A full store stays full."),
+                                arena_printf(arena, "if the store is full, delete all objects under %s",
+                                             objects_of(admin->remote, topic_id, -1, arena).data));
+    }
+}
+
+void node_backup_add_findings(const struct admin *admin, struct arena *arena,
+                              struct describe_node_response *response)
+{
+    const struct remote_store *remote = admin->remote;
+    if (!remote->store)
+        return;
+
+    add_lost_records(admin, arena, response);
+
+    /* Without the claim, another copy of the cluster may still use the objects. */
+    if (fence_may_write(remote) && remote->hooks.problems(remote).checkpoint)
+        add_held_deletions(admin, arena, response);
 }

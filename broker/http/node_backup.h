@@ -12,5 +12,8 @@
 /* Sets all but `excluded_topics`. */
 void node_backup_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response_backup *facts);
+/* Adds the findings about objects in the store on which an operator has to decide. */
+void node_backup_add_findings(const struct admin *admin, struct arena *arena,
+                              struct describe_node_response *response);
 
 #endif

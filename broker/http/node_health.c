@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/owners.h"
 #include "broker/http/aside_health.h"
+#include "broker/http/node_backup.h"
 #include "broker/http/owner_health.h"
 #include "broker/http/rule_findings.h"
 #include "broker/replica/ownership.h"
@@ -141,6 +142,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     describe_coordinators(admin, arena, response);
     directory_health_describe(admin, arena, response);
     aside_health_describe(admin, arena, response);
+    node_backup_add_findings(admin, arena, response);
     rule_findings_describe(admin->view, arena, response);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/cluster/identity.h"
 #include "broker/controller/owners.h"
+#include "broker/metadata/drill.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
 
@@ -86,6 +87,10 @@ void second_cluster_describe(const struct quorum *quorum, const struct quorum_pe
 {
     caller->founded_ms = founded_ms(quorum);
     caller->is_second_cluster = quorum->second_cluster->is_stopping;
+
+    /* A drill that was given the original's addresses must not pass for an older cluster. */
+    if (image_is_drill(quorum->view->image))
+        return;
 
     /* Before the directory has a cluster id, the first batch may be one that is never committed. */
     if (!to || !quorum->voter_sets.count || !quorum->log_dirs->metadata_dir->cluster_id ||

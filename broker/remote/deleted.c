@@ -3,9 +3,10 @@
  *
  * One broker sweeps them: at once, and again at growing intervals, because an upload that was under way may
  * still arrive. After a sweep that began GRACE_MS after the first, the controller forgets the topic. With a
- * backup, the first sweep waits for a metadata checkpoint that has the deletion.
+ * backup, the first sweep waits for a metadata checkpoint that has the deletion, and for the delete delay.
  */
 #include "broker/metadata/encryption.h"
+#include "broker/metadata/remote_deletions.h"
 #include "broker/remote/task.h"
 
 #include <stdlib.h>
@@ -93,7 +94,7 @@ static void start_sweep(struct remote_store *remote, struct str id, const struct
 /* A restore from earlier metadata would miss the objects, and move the cut of all other topics back. */
 static bool require_checkpoint(struct remote_store *remote, const struct tier_deletion *deletion)
 {
-    if (!image_backup_since_ms(remote->view->image))
+    if (!image_backup_since_ms(remote->view->image) && !strstr(deletion->text, DELETION_OF_BACKUP))
         return true;
     if (remote->hooks.stored_offset(remote) < deletion->metadata_offset) {
         remote->hooks.hurry_checkpoint(remote);
@@ -108,6 +109,18 @@ static bool require_checkpoint(struct remote_store *remote, const struct tier_de
 bool deletions_are_pending(const struct remote_store *remote)
 {
     return image_config_set(remote->view->image, RESOURCE_TIER_DELETED, STR("")) != NULL;
+}
+
+int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id)
+{
+    const char *text = image_deletion_of(remote->view->image, topic_id);
+    return text && strstr(text, DELETION_OF_BACKUP) ? (int32_t)strtol(text, NULL, 10) : 0;
+}
+
+static bool is_still_needed(const struct image *image, struct str id)
+{
+    struct uuid topic_id;
+    return uuid_parse(id, &topic_id) && image_needs_former_backup(image, image_topic_by_id(image, topic_id));
 }
 
 void deletions_review(struct remote_store *remote)
@@ -127,6 +140,8 @@ void deletions_review(struct remote_store *remote)
             forget(remote, id);
     for (size_t at = 0; set && map_next_key(&set->values, &at, &id, &text);) {
         deletion = map_get_str(&remote->deletions, id);
+        if (!deletion && is_still_needed(image, id))
+            continue;
         if (!deletion) {
             deletion = mem_alloc(sizeof *deletion);
             *deletion = (struct tier_deletion){

@@ -1,4 +1,5 @@
 /* fence.c - see fence.h. */
+#include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/quorum/channel.h"
@@ -429,7 +430,8 @@ void fence_refresh(struct remote_store *remote)
     struct fence *self = &remote->fence;
     struct fence_view *view = &self->view;
     struct tier_generations generations = image_tier_generations(remote->view->image);
-    if (!remote->store || !generations.count || remote->runtime->closing)
+    if (!remote->store || !generations.count || remote->runtime->closing ||
+        image_is_drill(remote->view->image))
         return;
 
     struct tier_claim claim = image_tier_claim(remote->view->image);

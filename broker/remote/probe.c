@@ -10,6 +10,7 @@
 #include "broker/metadata/encryption.h"
 #include "broker/remote/task.h"
 
+#include "broker/metadata/drill.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
@@ -175,8 +176,17 @@ void probe_begin(struct remote_store *remote)
     const char *cluster_id = remote->view->image->cluster_id;
     if (!remote->store || remote->probe.timer.fire || !cluster_id || !*cluster_id || remote->runtime->closing)
         return;
+
     remote->probe.timer.fire = on_tick;
-    start_probe(remote);
+    if (!image_is_drill(remote->view->image)) {
+        start_probe(remote);
+        return;
+    }
+
+    remote->probe.has_run = true;
+    log_event(&remote->runtime->logger, LOG_WARN, "backup",
+              "this cluster is a drill: it has no backup, and only reads the remote store",
+              "original_cluster=%s", image_store_cluster_id(remote->view->image));
 }
 
 bool remote_lacks_store(const struct remote_store *remote)

@@ -1,5 +1,6 @@
 /* remote.c - see remote.h. */
 #include "broker/remote/remote.h"
+#include "broker/metadata/drill.h"
 
 enum { PASS_MS_MIN = 50, PASS_MS_MAX = 1000, COPIERS = 4, COMPLAIN_MS = 30000 };
 
@@ -8,7 +9,7 @@ enum { PASS_MS_MIN = 50, PASS_MS_MAX = 1000, COPIERS = 4, COMPLAIN_MS = 30000 };
 struct tier_place remote_place(const struct remote_store *remote, struct uuid topic_id, int32_t index)
 {
     struct tier_place place = {.topic_id = topic_id, .index = index};
-    tier_place_cluster(&place, remote->view->image->cluster_id);
+    tier_place_cluster(&place, image_store_cluster_id(remote->view->image));
     return place;
 }
 

@@ -2,6 +2,7 @@
 #include "broker/replica/backed_up.h"
 
 #include "broker/metadata/backups.h"
+#include "broker/metadata/drill.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
@@ -21,7 +22,7 @@ void backed_up_refresh(struct partition *partition)
 {
     const struct tier_hooks *hooks = partition->replicas->tier_hooks;
     const struct image *image = partition->replicas->settings->image;
-    if (!hooks || !image_is_backed_up(image, str_of(partition->topic))) {
+    if (!hooks || image_is_drill(image) || !image_is_backed_up(image, str_of(partition->topic))) {
         if (partition->backup)
             backed_up_move_start(partition);
         backed_up_free(partition);

@@ -181,10 +181,11 @@ static bool plan_sweep(struct tier_work *work, struct task *task)
     /* Expired segments go oldest first, or a restore from an earlier checkpoint would take them for lost. */
     if (orphans && work->orphans_from < work->base.partition->tier->state.first_base)
         work->orphans_from = 0;
-    task->sweep =
-        (struct tier_sweep){.leader_epoch = work->base.leader_epoch,
-                            .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,
-                            .to = orphans ? INT64_MAX : work->base.partition->tier->state.first_base};
+    task->sweep = (struct tier_sweep){
+        .leader_epoch = work->base.leader_epoch,
+        .first_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id),
+        .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,
+        .to = orphans ? INT64_MAX : work->base.partition->tier->state.first_base};
     return remote_sweep_generations(work->base.remote, &task->generations) > 0;
 }
 
