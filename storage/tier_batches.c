@@ -20,12 +20,12 @@ enum err tier_get_some_chunks(struct tier_access *access, const struct tier_inde
     return err;
 }
 
-enum err tier_each_chunk(struct tier_access *access,
-                         enum err (*each)(void *context, const struct buf *batches), void *context)
+enum err tier_each_chunk_from(struct tier_access *access, int64_t offset,
+                              enum err (*each)(void *context, const struct buf *batches), void *context)
 {
     const struct tier_state *state = &access->state;
     const struct tier_index *index = NULL;
-    struct remote_segment segment = {.end = state->first_base};
+    struct remote_segment segment = {.end = offset > state->first_base ? offset : state->first_base};
     struct buf bytes = {0};
     enum err err = OK;
 
@@ -41,4 +41,10 @@ enum err tier_each_chunk(struct tier_access *access,
 
     buf_free(&bytes);
     return err;
+}
+
+enum err tier_each_chunk(struct tier_access *access,
+                         enum err (*each)(void *context, const struct buf *batches), void *context)
+{
+    return tier_each_chunk_from(access, 0, each, context);
 }

@@ -17,5 +17,9 @@ NODISCARD enum err tier_get_some_chunks(struct tier_access *access, const struct
 /* Of access->state. `each` gets whole batches, whose chunks have their checksums; its error ends the walk. */
 NODISCARD enum err tier_each_chunk(struct tier_access *access,
                                    enum err (*each)(void *context, const struct buf *batches), void *context);
+/* The same without the segments that end at `offset` or before. */
+NODISCARD enum err tier_each_chunk_from(struct tier_access *access, int64_t offset,
+                                        enum err (*each)(void *context, const struct buf *batches),
+                                        void *context);
 
 #endif

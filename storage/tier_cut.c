@@ -403,7 +403,7 @@ static enum err copy_run(struct copying *self)
     if (!err && state->head.sequence && !state->head.index_size)
         return copy_without_index(self, &state->head);
 
-    return err ? err : tier_each_chunk(access, copy_batches, self);
+    return err ? err : tier_each_chunk_from(access, self->log->end_offset, copy_batches, self);
 }
 
 /* The log of a backup begins at its start offset, even without a batch there or within one. */
@@ -420,7 +420,7 @@ enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, stru
 {
     struct copying self = {.access = access, .tail = tail, .log = log};
     int64_t start = access->state.start;
-    verify(log->end_offset == 0);
+    verify(log->end_offset == 0 || tail->is_backup);
     enum err err = tail->kept.head.sequence ? resume_log(access, tail, log) : OK;
     err = err ? err : copy_run(&self);
     for (size_t i = 0; !err && i < tail->later.count; i++) {

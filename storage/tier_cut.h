@@ -61,7 +61,10 @@ struct tier_tail {
     bool local_fault; /* The error is of the log, not of the store. */
 };
 
-/* access->state is the `tail` of a cut, and the log is empty. The result is the same on every replica. */
+/*
+ * access->state is the `tail` of a cut. The log is empty, or has what an interrupted call has copied of a
+ * backup without gaps. The result is the same on every replica.
+ */
 NODISCARD enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, struct plog *log);
 
 #endif

@@ -273,13 +273,21 @@ static const struct help_details details[] = {
     {"quorum remove", NULL, "", "cairn quorum remove 4\n"},
     {"import", NULL, HELP_MIGRATION, "cairn import server.properties --dry-run --to /var/lib/cairn\n"},
     {"backup status", NULL, "", "cairn backup status\n"},
-    {"backup verify", NULL, HELP_GENERATION HELP_OVERRIDE, "cairn backup verify server.properties\n"},
+    {"backup verify", NULL,
+     "--max-age DURATION\tFail if the cut is older, as in 15m, 2h or 1d\n" HELP_GENERATION
+     "--ignore-topic TOPIC\tDo not let this topic hold the cut back; can be repeated\n" HELP_OVERRIDE,
+     "cairn backup verify server.properties\n"},
     {"restore", NULL,
      "--dry-run\tCheck and report, and write nothing\n" HELP_GENERATION
      "--brokers IDS\tAll new brokers, as in 1,2,3, if their ids or their number differ\n"
      "--new\tMake a new plan, instead of using that of an earlier restore\n"
      "--after-gaps\tBegin a partition after its missing objects\n"
      "--latest-cut\tKeep the latest cut, although a backup that has begun again then lacks records\n"
+     "--keep-plan\tUse the plan of an earlier restore, although the store has later records\n"
+     "--drill\tMake a cluster with an id of its own that writes nothing to the store\n"
+     "--plan DIR\tWhere the nodes of a drill share their plan\n"
+     "--ignore-topic TOPIC\tDo not let this topic hold the cut back; can be repeated\n"
+     "--topic-config TOPIC:KEY=VALUE\tChange a topic's config before the start; can be repeated\n"
      "--allow-weaker-security\tRestore although FILE protects less than the lost cluster did\n" HELP_OVERRIDE,
      "cairn restore server.properties --dry-run\n"},
     {"export", NULL, HELP_MIGRATION, "cairn export server.properties --dry-run --to /var/lib/kafka\n"},

@@ -186,11 +186,13 @@ const struct command commands[] = {
     {"backup status", cli_backup_status, "",
      "Show the age of the newest restorable point, what holds it back, and the topics that are not backed\n"
      "      up; exits with status 1 unless the backup is current"},
-    {"backup verify", cli_backup_verify, "FILE [--from GENERATION] [--override KEY=VALUE]...",
+    {"backup verify", cli_backup_verify,
+     "FILE [--max-age DURATION] [--from GENERATION] [--ignore-topic TOPIC]... [--override KEY=VALUE]...",
      "Download and check all that a restore would need, from the remote store that a node's\n"
      "      server.properties FILE names; exits with status 1 unless all of it was read and is intact"},
     {"restore", cli_restore,
      "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--latest-cut] "
+     "[--keep-plan] [--drill] [--plan DIR] [--ignore-topic TOPIC]... [--topic-config TOPIC:KEY=VALUE]... "
      "[--allow-weaker-security] [--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
      "      while its directories are empty"},

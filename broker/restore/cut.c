@@ -178,6 +178,8 @@ static int compare_entries(const void *a, const void *b)
 
 const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *topic)
 {
+    if (cut->ignored && map_get_str(cut->ignored, str_of(topic->name)))
+        return CUT_IGNORED;
     return topic_reason_outside_cut(&cut->settings, str_of(topic->name));
 }
 

@@ -24,6 +24,7 @@
 #include "storage/tier_cut.h"
 
 #define CUT_MISSING "MISSING: " /* Begins each note that is about a lost object. */
+#define CUT_IGNORED "is named by --ignore-topic"
 
 enum { CUT_INTERVALS_RECENT = 3 };
 
@@ -49,6 +50,7 @@ struct cut_partition { /* One that is tiered or backed up. */
     tier_runs runs;           /* All that is copied into its local log, one after another. */
     int64_t start, end;       /* Its offsets, without the abort markers that are appended. */
     int64_t lost_offset;      /* From here on its newest backup lacks an object; -1: it does not. */
+    bool has_former_backup;   /* It is tiered, and its runs are those of its former backup. */
     bool has_moved_cut;       /* Its backup has begun again, and the cut has gone back to the one before. */
     bool is_doubtful;         /* No backup of it fits the cut, so it may not agree with other partitions. */
 };
@@ -59,6 +61,7 @@ struct cut {
     struct checkpoint_stamp stamp; /* Of that metadata. */
     bool after_gaps;               /* See struct tier_cut. */
     bool is_latest;                /* It does not go back for a backup that has begun again. */
+    const struct map *ignored;     /* Its keys are the topics of --ignore-topic. May be NULL. */
 
     struct arena arena;
     struct map topics; /* Topic id -> struct cut_partition, one for each partition. */
@@ -82,7 +85,7 @@ struct cut {
 int64_t cut_margin_ms(int64_t interval_ms);
 bool image_is_uploaded(const struct image *image, const struct topic *topic); /* Tiered, or backed up. */
 
-/* The first five fields are set, and the others zero. The set and the metadata must outlive the cut. */
+/* The first six fields are set, and the others zero. The set and the metadata must outlive the cut. */
 void cut_choose_time(struct cut *cut);
 /* After that. Its cut_ms is 0 unless the checkpoints have a fitting backup of every partition. */
 struct restore_point cut_restore_point(const struct cut *cut);
@@ -114,6 +117,8 @@ bool cut_takes_newer(const struct cut *cut); /* Segments that were uploaded afte
 /* Appends the partition's tail to its runs. *is_whole: they then have all that its broker had. */
 NODISCARD enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, bool *is_whole);
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs);
+/* Replaces a tiered partition's result, if its former backup has more (metadata/remote_deletions.h). */
+NODISCARD enum err cut_former_backup(struct cut *cut, const struct topic *topic, struct tier_access *access);
 /* Chooses for cut->cut_ms. If only an earlier cut has a backup that fits, it lowers *whole_ms to that. */
 NODISCARD enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_access *access,
                               int64_t *whole_ms);

@@ -7,6 +7,7 @@
  */
 #include "broker/restore/cut.h"
 
+#include "broker/metadata/remote_deletions.h"
 #include "common/bugs.h"
 
 struct lost_part { /* No state with this base is complete if it goes beyond this offset. */
@@ -248,5 +249,36 @@ enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_acce
         err = choose_newest(&self, has_part ? cut->cut_ms : INT64_MAX);
 
     vec_free(&self.lost);
+    return err;
+}
+
+enum err cut_former_backup(struct cut *cut, const struct topic *topic, struct tier_access *access)
+{
+    struct cut_partition *known = cut_partition_of(cut, topic->id, access->place.index);
+    struct backup_state state = image_former_backup(cut->settings.image, topic, access->place.index);
+    known->has_former_backup = false;
+    if (backup_end(&state) <= known->end)
+        return OK;
+
+    struct cut_partition former = {0};
+    struct choosing self = {.cut = cut, .known = &former, .access = access, .is_closed = true};
+    int64_t lost = 0;
+    state.start = known->state.start > state.start ? known->state.start : state.start;
+    enum err err = plan_option(&self, &(struct backup_option){&state, &state.base, cut->cut_ms}, &lost);
+
+    if (!err && lost == INT64_MAX) {
+        tier_cut_free(&known->segments);
+        known->segments = (struct tier_cut){.kept.start = former.start, .end = former.end};
+        known->runs.count = 0;
+        for (size_t i = 0; i < former.runs.count; i++)
+            vec_push(&known->runs, former.runs.items[i]);
+        known->start = former.start;
+        known->end = former.end;
+        known->has_former_backup = true;
+    }
+
+    tier_cut_free(&former.segments);
+    tier_cut_free(&former.base);
+    vec_free(&former.runs);
     return err;
 }

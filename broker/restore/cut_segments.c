@@ -2,6 +2,7 @@
 #include "broker/restore/cut.h"
 
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/remote_deletions.h"
 
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs)
 {
@@ -114,8 +115,8 @@ static enum err add_tail(struct cut *cut, const struct topic *topic, struct tier
     bool is_whole;
     enum err err = cut_add_tail(known, access, &is_whole);
 
-    /* Tails, and bases that were being uploaded, continue no list. */
-    if (known->tail || known->is_backup)
+    /* Tails, bases that were being uploaded, and a former backup continue no list. */
+    if (known->tail || known->is_backup || image_deletion_of(cut->settings.image, topic->id))
         known->segments.survey.unreachable = 0;
 
     if (err || !cut->is_shut_down || (is_whole && !known->is_doubtful) || cut_reason_to_pass_over(cut, topic))
@@ -147,6 +148,8 @@ static enum err cut_topic(struct cut *cut, struct store *store, const struct top
                                : cut_tiered(cut, topic, &access, whole_ms);
         if (!err)
             err = add_tail(cut, topic, &access, whole_ms);
+        if (!err && !known->is_backup)
+            err = cut_former_backup(cut, topic, &access);
         if (err && access.why.size)
             buf_put(why, access.why.data, access.why.size);
 

@@ -1,14 +1,18 @@
 /* logs.c - from a plan to a broker's logs; see plan.h. */
+#include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/restore/restore_shares.h"
 #include "storage/log_dir.h"
 #include "storage/partition_metadata.h"
+
+#include <stdio.h>
 
 enum { SEGMENT_BYTES = 64 << 20, BATCH_BYTES = 256 * 1024, OFFSET_VALUE_VERSION = 4 };
 
 struct target {
     struct disk *disk;
     const char *path;
+    int64_t bytes; /* Of the partitions that it has got so far. */
     VEC(struct checkpoint_entry) starts, ends;
 };
 
@@ -17,13 +21,43 @@ struct local_log {
     const struct topic *topic;
     int32_t index;
     const char *path;
+    bool resumes; /* What an interrupted restore has written of it is kept. */
     struct plog *log;
+    enum err removal;
 };
+
+static void remove_file(void *context, const char *name)
+{
+    struct local_log *local = context;
+    struct disk *disk = local->target->disk;
+    char path[SEGMENT_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/%s", local->path, name);
+    if (!local->removal)
+        local->removal = disk->ops->remove(disk, path);
+}
+
+/* Without a recovery point, each batch that is kept is checked. */
+static enum err open_directory(struct local_log *local, const struct plog_config *config)
+{
+    static const struct logger silent;
+    struct disk *disk = local->target->disk;
+
+    enum err err = disk->ops->make_dir(disk, local->path);
+    if (!err && !local->resumes)
+        err = disk->ops->list(disk, local->path, remove_file, local);
+    if (!err)
+        err = local->removal ? local->removal : partition_metadata_write(disk, local->path, local->topic->id);
+    if (!err)
+        err = plog_open(
+            &(struct plog_how){.disk = disk, .logger = &silent, .dir = local->path, .config = config},
+            &local->log);
+    return err;
+}
 
 /* local->log stays NULL if this node has no such replica. */
 static bool open_log(struct restore *restore, struct local_log *local)
 {
-    static const struct logger silent;
     const struct meta_partition *partition = topic_partition(local->topic, local->index);
     if (!partition || !ids_has(&partition->replicas, restore->node_id) ||
         topic_name_fault(str_of(local->topic->name)))
@@ -39,14 +73,12 @@ static bool open_log(struct restore *restore, struct local_log *local)
             image_mirrored_topic(restore->plan.metadata.image, str_of(local->topic->name)).promoted_epoch};
     local->path =
         arena_printf(&restore->arena, "%s/%s-%d", local->target->path, local->topic->name, local->index).data;
-    enum err err = local->target->disk->ops->make_dir(local->target->disk, local->path);
-    if (!err)
-        err = partition_metadata_write(local->target->disk, local->path, local->topic->id);
-    if (!err)
-        err = plog_open(
-            &(struct plog_how){
-                .disk = local->target->disk, .logger = &silent, .dir = local->path, .config = &config},
-            &local->log);
+
+    enum err err = open_directory(local, &config);
+    if (err && local->resumes) {
+        local->resumes = false;
+        err = open_directory(local, &config);
+    }
     return restore_check_write(restore, err, local->path);
 }
 
@@ -65,6 +97,21 @@ static bool close_log(struct restore *restore, struct local_log *local, enum err
     return restore_check_write(restore, err, local->path);
 }
 
+static bool is_copied_whole(const struct image *image, const struct topic *topic, int32_t index)
+{
+    return topic && (image_is_backed_up(image, str_of(topic->name)) ||
+                     image_backup_state(image, str_of(topic->name), index).version);
+}
+
+/* After a gap, the local log alone does not show which transactions have to be aborted. */
+static bool has_gap(const struct checkpoint_partition *entries, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        if (entries[i].state.first_base > entries[i - 1].state.head.end)
+            return true;
+    return false;
+}
+
 /* The `count` entries are of one partition. */
 static bool write_tail(struct restore *restore, struct target *target,
                        const struct checkpoint_partition *entry, size_t count)
@@ -73,6 +120,9 @@ static bool write_tail(struct restore *restore, struct target *target,
     struct local_log local = {.target = target,
                               .topic = image_topic_by_id(plan->metadata.image, entry->topic_id),
                               .index = entry->index};
+    bool is_whole = is_copied_whole(plan->metadata.image, local.topic, entry->index);
+    local.resumes = is_whole && !has_gap(entry, count);
+
     bool good = open_log(restore, &local);
     if (!good || !local.log)
         return good;
@@ -82,9 +132,9 @@ static bool write_tail(struct restore *restore, struct target *target,
         .cut_ms = plan->cut_ms,
         .leader_epoch = plan->leader_epoch,
         .committing = plan->committing,
-        .is_backup = image_is_backed_up(plan->metadata.image, str_of(local.topic->name))};
+        .is_backup = is_whole};
     struct tier_access access;
-    tier_place_cluster(&place, plan->metadata.image->cluster_id);
+    tier_place_cluster(&place, image_store_cluster_id(plan->metadata.image));
     tier_access_init(&access, restore->store, &place, &entry->state);
     for (size_t i = 1; i < count; i++) {
         vec_push(&tail.later, entry[i].state);
@@ -265,18 +315,34 @@ static bool write_offsets_files(struct restore *restore, const struct target *ta
     return restore_check_write(restore, err, target->path);
 }
 
+/* Each partition goes where the fewest bytes are. Among small ones, their number decides. */
+static bool write_tails(struct restore *restore, struct target *targets, size_t count)
+{
+    enum { PARTITION_BYTES = 1 << 20 };
+    const struct tier_checkpoint *locals = &restore->plan.locals;
+    bool good = true;
+
+    for (size_t i = 0; good && i < locals->partitions.count; i += count_entries(locals, i)) {
+        struct target *emptiest = targets;
+        for (struct target *other = targets; other < targets + count; other++)
+            emptiest = other->bytes < emptiest->bytes ? other : emptiest;
+
+        int64_t before = restore->tail_bytes + restore->tail_count * PARTITION_BYTES;
+        good = write_tail(restore, emptiest, &locals->partitions.items[i], count_entries(locals, i));
+        emptiest->bytes += restore->tail_bytes + restore->tail_count * PARTITION_BYTES - before;
+    }
+    return good;
+}
+
 bool restore_logs_write(struct restore *restore, struct disk *disk, const char *const *dirs, size_t count)
 {
     const struct tier_checkpoint *locals = &restore->plan.locals;
     struct target *targets = arena_alloc(&restore->arena, count * sizeof *targets);
-    bool good = true;
     verify(count > 0);
     for (size_t i = 0; i < count; i++)
         targets[i] = (struct target){.disk = disk, .path = dirs[i]};
 
-    for (size_t i = 0; good && i < locals->partitions.count; i += count_entries(locals, i))
-        good =
-            write_tail(restore, &targets[i % count], &locals->partitions.items[i], count_entries(locals, i));
+    bool good = write_tails(restore, targets, count);
     for (size_t i = 0; good && i < locals->groups.count; i++)
         good = write_groups(restore, &targets[i % count], &locals->groups.items[i]);
     for (size_t i = 0; good && i < locals->shares.count; i++)

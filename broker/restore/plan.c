@@ -2,10 +2,14 @@
 #include "broker/restore/plan.h"
 
 #include "broker/checkpoint/encryption.h"
+#include "common/siphash.h"
+
+enum { DAY_MS = 86400000 };
 
 bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft)
 {
-    if (!restore_source_choose(restore, source))
+    if (!restore_source_choose(restore, source) ||
+        !restore_topics_check(restore, source->set.metadata->image))
         return false;
 
     bool adds_registry = restore_schemas_add_topic(restore, source);
@@ -53,10 +57,42 @@ static bool can_protect(struct restore *restore, const struct checkpoint_set *so
     return false;
 }
 
+/* Nodes that share no plan get the same one from the same objects and options, and otherwise another id. */
+static void derive_generation(const struct restore *restore, struct restore_draft *draft)
+{
+    static const uint64_t no_secret[2];
+    struct restore_plan *plan = &draft->plan;
+    struct buf inputs = {0};
+    uint64_t hash[2];
+
+    /* The retention of group offsets counts from this time, so that of an old copy of the store is too early.
+     */
+    int64_t newest_ms = draft->source->set.newest_ms;
+    plan->made_ms = newest_ms + (restore->now_ms - newest_ms) / DAY_MS * DAY_MS;
+
+    checkpoint_encode(&(struct tier_checkpoint){.kind = CHECKPOINT_METADATA, .image = draft->image}, &inputs);
+    checkpoint_encode(&plan->locals, &inputs);
+    wire_encode(&voters_record_message, 0, restore->voters, &inputs, NULL);
+    buf_printf(&inputs, "%lld %lld %lld", (long long)plan->made_ms, (long long)plan->cut_ms,
+               (long long)draft->image->next_offset);
+    for (size_t i = 0; i < restore->brokers.count; i++)
+        buf_put_u32(&inputs, (uint32_t)restore->brokers.items[i]);
+    if (draft->schemas.size)
+        buf_put(&inputs, draft->schemas.data, draft->schemas.size);
+
+    siphash128(no_secret, inputs.data, inputs.size, hash);
+    plan->generation = hash[0] | 1;
+    buf_free(&inputs);
+}
+
 bool restore_plan_make(struct restore *restore, struct restore_draft *draft)
 {
     const struct checkpoint_set *set = &draft->source->set;
     verify(!restore->plan.bytes.size);
+
+    restore_topics_change(restore, draft);
+    if (!restore->generation)
+        derive_generation(restore, draft);
     if (!can_protect(restore, set) || !restore_image_make(restore, draft))
         return false;
 
@@ -72,6 +108,9 @@ void restore_free(struct restore *restore)
 {
     restore_plan_free(&restore->plan);
     vec_free(&restore->brokers);
+    vec_free(&restore->options.topic_configs);
+    map_free(&restore->options.ignored_topics);
+    vec_free(&restore->owner.directories);
     vec_free(&restore->warnings);
     arena_free(&restore->arena);
 }

@@ -12,6 +12,8 @@
  *   restore_guards.c   the protection that listeners, users and ACLs had
  *   restore_history.c  what has happened since the last plan
  *   restore_format.c   the plan's bytes
+ *   topic_options.c    --topic-config and --ignore-topic
+ *   expiry.c           the records that retention is about to delete
  *   logs.c             a node's logs
  *   notes.c            errors of the store, and times, in words
  *
@@ -65,9 +67,20 @@ struct restore_plan {
     struct buf bytes;               /* All of it, encoded. */
 };
 
+struct topic_change { /* One --topic-config. */
+    const char *topic, *key, *value;
+};
+
 struct restore_options { /* Each is the flag of that name. */
     const char *from;    /* NULL: it is not given. */
-    bool after_gaps, latest_cut, allow_weaker_security;
+    bool after_gaps, latest_cut, allow_weaker_security, drill;
+    struct map ignored_topics; /* By their names. */
+    VEC(struct topic_change) topic_configs;
+};
+
+struct restore_owner { /* The node whose own backup is checked. All zero: any backup will do. */
+    const char *cluster_id;
+    VEC(struct uuid) directories; /* Its log directories, if it is a broker. */
 };
 
 struct restore {
@@ -79,9 +92,11 @@ struct restore {
     struct voters_record *voters;
     VEC(int32_t) brokers; /* Of --brokers. */
     int64_t now_ms;
-    uint64_t generation; /* A random one, for a new plan. */
+    uint64_t generation;      /* A random one, for a new plan. 0: it derives from what the plan is made of. */
+    uint64_t last_generation; /* Of the last plan for these voters; 0: there is none. */
     struct restore_options options;
     bool only_verifies; /* It is part of `cairn backup verify`. */
+    struct restore_owner owner;
     struct findings *findings;
 
     /* The result, which is all zero at first: */
@@ -110,8 +125,19 @@ void restore_draft_free(struct restore_draft *draft);
 bool restore_plan_make(struct restore *restore, struct restore_draft *draft);
 void restore_free(struct restore *restore);
 
+/* ---- topic_options.c ---- */
+bool restore_topics_check(struct restore *restore, const struct image *source);
+void restore_topics_change(const struct restore *restore, struct restore_draft *draft);
+bool restore_topics_fit_plan(const struct restore *restore); /* Does `plan` have all that the options ask? */
+
+/* ---- expiry.c ---- */
+void restore_warn_of_expiry(struct restore *restore); /* By `plan`, and this node's defaults. */
+
 /* ---- logs.c ---- */
-/* Writes this broker's replicas of `plan` into empty log directories, as after a clean shutdown. */
+/*
+ * Writes this broker's replicas of `plan`, as after a clean shutdown. The log directories are empty, or have
+ * what an interrupted call with the same plan and directories has written.
+ */
 bool restore_logs_write(struct restore *restore, struct disk *disk, const char *const *dirs, size_t count);
 
 /* ---- notes.c ---- */

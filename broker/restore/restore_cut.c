@@ -1,4 +1,5 @@
 /* restore_cut.c - the result of the cut (broker/restore/cut.h) goes into the plan; see plan.h. */
+#include "broker/metadata/remote_deletions.h"
 #include "broker/restore/plan.h"
 #include "broker/restore/restore_shares.h"
 
@@ -33,6 +34,12 @@ static void note_losses(const struct restore *restore, struct restore_draft *dra
 
     restore_missing_segments(&draft->findings, &partition, &known->base);
     restore_missing_segments(&draft->findings, &partition, &known->segments);
+
+    if (image_keeps_lost_records(draft->cut.settings.image, topic, index))
+        findings_differ(&draft->findings,
+                        RESTORE_MISSING "%s-%d has lost records that only the store has, and they are not "
+                                        "restored. See 'Records that only the store has' in the manual",
+                        topic->name, index);
 }
 
 /* The restored cluster backs a partition up again from its local log, so it needs no object of its source. */
@@ -42,9 +49,10 @@ static void add_partition(struct restore_draft *draft, const struct topic *topic
     struct restore_plan *plan = &draft->plan;
     char key[TIER_INDEX_KEY];
 
-    if (known->is_backup) {
+    /* The state of a former backup stays, and tells logs.c that the partition is copied whole. */
+    if (!known->has_former_backup)
         restore_image_set(draft->image, RESOURCE_BACKUP, topic->name, tier_index_key(index, key).data, NULL);
-    } else {
+    if (!known->is_backup) {
         plan->has_gaps |= known->segments.later.count > 0;
         set_tier_state(draft, topic, index, &known->segments.kept);
     }
@@ -69,7 +77,8 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
                         .settings = {restore->config, set->metadata->image, -1},
                         .stamp = set->metadata->stamp,
                         .after_gaps = restore->options.after_gaps,
-                        .is_latest = restore->options.latest_cut};
+                        .is_latest = restore->options.latest_cut,
+                        .ignored = &restore->options.ignored_topics};
 
     restore_missing_checkpoints(&draft->findings, draft->source);
     cut_choose_time(cut);

@@ -4,6 +4,7 @@
  * A cluster takes a new generation when it loses its claim or is restored elsewhere. So the generations that
  * descend from the plan's count as its cluster, and the others that descend from its source as that source.
  */
+#include "broker/metadata/drill.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/restore/plan.h"
 
@@ -61,7 +62,7 @@ bool restore_history_read(struct restore *restore, struct restore_history *histo
 {
     source_list all = {0};
     struct tier_place place;
-    tier_place_cluster(&place, restore->plan.metadata.image->cluster_id);
+    tier_place_cluster(&place, image_store_cluster_id(restore->plan.metadata.image));
 
     bool good = restore_source_list(restore, &all);
     for (size_t i = 0; good && i < all.count; i++)

@@ -5,6 +5,7 @@
  * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
 #include "broker/controller/roster.h"
+#include "broker/metadata/drill.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
@@ -58,8 +59,11 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
         vec_push(brokers, id);
         fits &= !restore->roles.broker || !roster_has(old, id) || is_voter(restore, id);
     }
-    fits &= brokers->count > 0 && (!restore->roles.broker || has_id(brokers, restore->node_id));
-    if (!fits && restore->brokers.count)
+    fits &= brokers->count > 0 && restore->roles.broker == has_id(brokers, restore->node_id);
+    if (!fits && restore->brokers.count && !restore->roles.broker)
+        findings_refuse(restore->findings, "--brokers names node %d, whose process.roles has no broker",
+                        restore->node_id);
+    else if (!fits && restore->brokers.count)
         findings_refuse(restore->findings, "--brokers does not name this broker, whose node.id is %d",
                         restore->node_id);
     else if (!fits)
@@ -265,6 +269,16 @@ static void set_generations(struct restore_draft *draft)
     suspend_listener_marks(draft);
 }
 
+static void make_drill(struct restore_draft *draft)
+{
+    struct meta_record record = {.type = META_CLUSTER, .cluster.fresh_epoch = draft->image->fresh_epoch};
+    char id[UUID_TEXT];
+
+    restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_DRILL_OF, draft->image->cluster_id);
+    record.cluster.id = str_of(uuid_print(restored_id(draft->plan.generation, -1, "cluster"), id));
+    image_apply(draft->image, &record);
+}
+
 bool restore_image_make(struct restore *restore, struct restore_draft *draft)
 {
     broker_list brokers = {0};
@@ -280,6 +294,8 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         review_topics(draft);
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
+        if (restore->options.drill)
+            make_drill(draft);
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {
             struct voters_record_voter *voter = &restore->voters->voters.items[i];
             voter->voter_directory_id =

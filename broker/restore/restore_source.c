@@ -124,7 +124,8 @@ static bool is_spelled(const char *cluster_id, const char *spelling)
 
 bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation)
 {
-    const char *given = config_given(restore->config, "cluster.id");
+    const char *given =
+        restore->owner.cluster_id ? restore->owner.cluster_id : config_given(restore->config, "cluster.id");
     const char *from = restore->options.from;
     char digits[GENERATION_DIGITS + 1];
     snprintf(digits, sizeof digits, "%016llx", (unsigned long long)generation);
@@ -194,11 +195,41 @@ static bool has_whole_backup(const struct restore *restore, const struct restore
     return !original->set.metadata || !image_backup_since_ms(original->set.metadata->image);
 }
 
+static bool has_address(const struct meta_broker *broker, const struct endpoint *address)
+{
+    for (int32_t i = 0; broker && i < broker->endpoint_count; i++)
+        if (address->port && broker->endpoints[i].port == address->port &&
+            str_eq(broker->endpoints[i].host, address->host))
+            return true;
+    return false;
+}
+
+/*
+ * A restore on other addresses may have been a test, unless its operator has given the original up, or is
+ * restoring those very nodes.
+ */
+static bool has_taken_place(const struct restore *restore, const struct restore_source *source,
+                            const struct restore_source *original)
+{
+    const struct image *image = source->set.metadata->image;
+    const char *deletes =
+        image_config(image, RESOURCE_BROKER, STR(""), "remote.log.storage.delete.restored.enable");
+    const struct image_broker *broker;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        for (int32_t i = 0; i < broker->info.endpoint_count; i++)
+            if (has_address(image_broker(original->set.metadata->image, broker->info.id),
+                            &broker->info.endpoints[i]))
+                return true;
+    return str_is_any_case(str_of(deletes), "true") || source->generation == restore->last_generation;
+}
+
 /* A restored cluster replaces an original that had stopped. An original replaces a copy that it outlived. */
 static bool replaces(const struct restore *restore, const struct restore_source *source,
                      const struct restore_source *other)
 {
-    return (restored_ms(source, other) >= other->set.newest_ms && has_whole_backup(restore, source, other)) ||
+    return (restored_ms(source, other) >= other->set.newest_ms && has_whole_backup(restore, source, other) &&
+            has_taken_place(restore, source, other)) ||
            (restored_ms(other, source) >= 0 && source->set.newest_ms > other->set.newest_ms &&
             source->set.newest_ms - other->set.newest_ms > source->set.metadata->stamp.interval_ms);
 }
@@ -227,15 +258,35 @@ static const char *describe_unread(const struct restore_source *source)
     return source->set.lacks_key ? "encrypted with another key" : "no intact metadata checkpoint";
 }
 
+static bool knows_directory(const struct image *image, struct uuid directory)
+{
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        for (int32_t i = 0; i < broker->info.directory_count; i++)
+            if (uuid_eq(broker->info.directories[i], directory))
+                return true;
+    return false;
+}
+
+/* A restored cluster has the id of its source, and other directories. */
+static bool may_be_chosen(const struct restore *restore, const struct restore_source *source)
+{
+    const struct restore_owner *owner = &restore->owner;
+    for (size_t i = 0; source->set.metadata && i < owner->directories.count; i++)
+        if (knows_directory(source->set.metadata->image, owner->directories.items[i]))
+            return true;
+    return source->set.metadata && !owner->directories.count;
+}
+
 static bool is_candidate(const struct restore *restore, const source_list *sources,
                          const struct restore_source *source)
 {
-    if (!source->set.metadata)
+    if (!may_be_chosen(restore, source))
         return false;
     bool is_empty = remote_bytes(restore, source) == 0;
     for (const struct restore_source *other = sources->items; other < sources->items + sources->count;
          other++) {
-        if (other == source || !other->set.metadata)
+        if (other == source || !may_be_chosen(restore, other))
             continue;
         if (replaces(restore, other, source))
             return false;
@@ -265,6 +316,10 @@ static const char *describe_standing(struct restore *restore, const source_list 
             lacked = other;
     }
 
+    struct tier_generations own = image_tier_generations(source->set.metadata->image);
+    if (!lacked && own.count > 1)
+        return arena_printf(&restore->arena, "; began as a copy of %016llx", (unsigned long long)own.ids[1])
+            .data;
     if (!lacked)
         return "";
     return arena_printf(
@@ -281,6 +336,12 @@ static void refuse_choice(struct restore *restore, const source_list *sources, s
     char time[TIME_TEXT];
     if (candidates > 1)
         findings_refuse(findings, "%s has more than one cluster. Choose one with --from GENERATION:", url);
+    else if (restore->owner.cluster_id)
+        findings_refuse(
+            findings,
+            "%s has no intact metadata checkpoint with this node of cluster %s. Check remote.log.storage.url "
+            "and `cairn backup status`. To check another cluster's backup, name it with --from",
+            url, restore->owner.cluster_id);
     else if (config_given(restore->config, "cluster.id") || restore->options.from)
         findings_refuse(findings, "%s has no intact metadata checkpoint that matches cluster.id and --from",
                         url);
@@ -310,7 +371,8 @@ static void note_others(const source_list *sources, struct restore_source *chose
                                 !restore_source_continues(chosen, other->generation);
         if (other == chosen || (!other->set.metadata && !other->set.writers.count))
             continue;
-        findings_differ(&chosen->findings, "the store also has generation %016llx of cluster %s (%s%s)",
+        findings_differ(&chosen->findings,
+                        "the store also has generation %016llx of cluster %s (%s%s); --from chooses it",
                         (unsigned long long)other->generation, other->cluster,
                         other->set.metadata ? "last checkpoint " : describe_unread(other),
                         other->set.metadata ? restore_time_print(other->set.newest_ms, time) : "");

@@ -126,6 +126,10 @@ bool restore_open_store(struct restore_command *restore)
     restore->core.options.after_gaps = arg_flag(node->args, "--after-gaps");
     restore->core.options.latest_cut = arg_flag(node->args, "--latest-cut");
 
+    const char *topic;
+    for (int at = 0; (topic = arg_next(node->args, "--ignore-topic", &at));)
+        map_put_str(&restore->core.options.ignored_topics, str_of(topic), restore);
+
     enum err err = read_configs(node, &why);
     if (!err)
         err = encryption_check_config(&node->config, &why);
@@ -151,7 +155,7 @@ static bool open_node(struct restore_command *restore)
         buf_printf(&why,
                    "a restored node needs tiered storage. Set remote.log.storage.system.enable=true in %s",
                    node->file);
-    if (!why.size && !node->dry_run &&
+    if (!why.size && !node->dry_run && !restore->core.options.drill &&
         config_bool(&node->config, "remote.log.storage.delete.restored.enable"))
         buf_printf(&why,
                    "with remote.log.storage.delete.restored.enable=true the restored cluster would delete "
@@ -190,6 +194,41 @@ static bool read_brokers(struct restore_command *restore)
     return good;
 }
 
+static bool read_topic_configs(struct restore_command *restore)
+{
+    struct arena *arena = &restore->node.arena;
+    const char *text;
+
+    for (int at = 0; (text = arg_next(restore->node.args, "--topic-config", &at));) {
+        const char *colon = strchr(text, ':');
+        const char *equals = colon ? strchr(colon, '=') : NULL;
+        if (!equals) {
+            fprintf(stderr, "cairn: --topic-config needs TOPIC:KEY=VALUE, such as orders:retention.ms=-1\n");
+            return false;
+        }
+
+        struct topic_change change = {arena_printf(arena, "%.*s", (int)(colon - text), text).data,
+                                      arena_printf(arena, "%.*s", (int)(equals - colon - 1), colon + 1).data,
+                                      equals + 1};
+        vec_push(&restore->core.options.topic_configs, change);
+    }
+    return true;
+}
+
+static bool read_flags(struct restore_command *restore)
+{
+    const struct args *args = restore->node.args;
+    restore->core.options.drill = arg_flag(args, "--drill");
+
+    if (arg_text(args, "--plan", NULL) && !restore->core.options.drill)
+        fprintf(stderr, "cairn: --plan needs --drill; other restores keep their plan in the remote store\n");
+    else if (arg_flag(args, "--new") && arg_flag(args, "--keep-plan"))
+        fprintf(stderr, "cairn: use either --new or --keep-plan\n");
+    else
+        return read_brokers(restore) && read_topic_configs(restore);
+    return false;
+}
+
 int cli_restore(const struct args *args)
 {
     static const struct import_direction direction = {.command = "restore", .source = "Cairn"};
@@ -203,7 +242,7 @@ int cli_restore(const struct args *args)
     node->dry_run = arg_flag(args, "--dry-run");
     restore.core.options.allow_weaker_security = arg_flag(args, "--allow-weaker-security");
     arg_json(args); /* A wrong -o ends the process before anything is written. */
-    int status = read_brokers(&restore) ? 1 : 2;
+    int status = read_flags(&restore) ? 1 : 2;
     signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
     signal(SIGPIPE, SIG_IGN);
     if (status == 1) {
@@ -211,9 +250,13 @@ int cli_restore(const struct args *args)
             (node->dry_run || restore_target_write(&restore)))
             status = 0;
         verify((status == 0) == (node->findings.refusals.count == 0));
+        if (status == 0)
+            restore_warn_of_expiry(&restore.core);
         restore_report(&restore);
     }
     restore_free(&restore.core);
+    if (restore.core.options.drill)
+        shell_store_close(restore.plan_store);
     shell_store_close(restore.core.store);
     import_free(node);
     return status;

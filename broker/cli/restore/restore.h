@@ -4,6 +4,7 @@
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
  *   restore_plan.c     how all nodes come to use the same plan
  *   restore_target.c   the node's directories
+ *   restore_start.c    the command that starts the node
  *   restore_report.c   text and JSON
  *
  * THE PLAN. The first node makes it (restore/plan.h) and puts it into the store. The others read it, so the
@@ -23,9 +24,10 @@
 struct restore_command {
     struct import node; /* Its configs, directories and findings. */
     struct restore core;
-    char plans[64]; /* The prefix of the plans for these voters. */
-    int64_t round;  /* Of the plan, among those; 0: there is none. */
-    bool joined;    /* Another run has made the plan. */
+    struct store *plan_store; /* The same store, or that of --plan; NULL in a drill without that. */
+    char plans[64];           /* The prefix of the plans for these voters. */
+    int64_t round;            /* Of the plan, among those; 0: there is none. */
+    bool joined;              /* Another run has made the plan. */
 };
 
 /* ---- restore.c ---- */
@@ -41,6 +43,9 @@ bool restore_plan_mark_used(struct restore_command *restore); /* By this node. *
 /* ---- restore_target.c ---- */
 bool restore_target_check(struct restore_command *restore);
 bool restore_target_write(struct restore_command *restore);
+
+/* ---- restore_start.c ---- */
+void restore_print_start(const struct restore_command *restore);
 
 /* ---- restore_report.c ---- */
 void restore_report(const struct restore_command *restore);

@@ -7,12 +7,16 @@
  *
  * VOTERS is a hash of controller.quorum.voters, and ROUND counts the restores onto them.
  *
+ * A drill keeps these in the directory of --plan. Without one, each node makes the plan by itself.
+ *
  * ONE PLAN A ROUND, without conditional writes: a node writes its claim, lists, and writes the plan only if
  * there is no other claim. Of two nodes at least one sees the other's; it withdraws its own and tries again.
  */
 #define _GNU_SOURCE
 #include "broker/checkpoint/encryption.h"
 #include "broker/cli/restore/restore.h"
+#include "broker/metadata/drill.h"
+#include "broker/shell/store/store.h"
 #include "common/siphash.h"
 
 #include <stdio.h>
@@ -87,9 +91,13 @@ static bool note_object(void *context, const struct store_object *object)
 
 static bool finish_request(struct restore_command *restore, enum err err, struct buf *why)
 {
-    bool good = !err || restore_store_failed(&restore->core, err, why);
+    if (err && restore->core.options.drill)
+        findings_refuse(&restore->node.findings, "cannot use the directory of --plan: %.*s", BUF_ARG(*why));
+    else if (err)
+        restore_store_failed(&restore->core, err, why);
+
     buf_free(why);
-    return good;
+    return !err;
 }
 
 static bool list_rounds(struct restore_command *restore, struct rounds *rounds)
@@ -98,14 +106,14 @@ static bool list_rounds(struct restore_command *restore, struct rounds *rounds)
     *rounds = (struct rounds){.restore = restore};
     return finish_request(
         restore,
-        restore->core.store->ops->list(restore->core.store, restore->plans, "", note_object, rounds, &why),
+        restore->plan_store->ops->list(restore->plan_store, restore->plans, "", note_object, rounds, &why),
         &why);
 }
 
 static bool put_object(struct restore_command *restore, const char *key, const struct buf *bytes)
 {
     struct buf why = {0};
-    return finish_request(restore, checkpoint_put(restore->core.store, key, bytes, &why), &why);
+    return finish_request(restore, checkpoint_put(restore->plan_store, key, bytes, &why), &why);
 }
 
 static bool put_note(struct restore_command *restore, const char *ending)
@@ -133,7 +141,7 @@ static bool put_plan(struct restore_command *restore)
 
 bool restore_plan_mark_used(struct restore_command *restore)
 {
-    return put_note(restore, "used");
+    return !restore->plan_store || put_note(restore, "used");
 }
 
 static bool read_plan(struct restore_command *restore, const struct rounds *rounds)
@@ -143,7 +151,7 @@ static bool read_plan(struct restore_command *restore, const struct rounds *roun
     restore_plan_free(&restore->core.plan);
     restore->round = rounds->latest;
     restore->joined = true;
-    enum err err = checkpoint_get(restore->core.store, &(struct store_object){key, rounds->plan_size},
+    enum err err = checkpoint_get(restore->plan_store, &(struct store_object){key, rounds->plan_size},
                                   &restore->core.plan.bytes, &why);
     if (!err && encryption_is_applied(&encrypted_plan, &restore->core.plan.bytes)) {
         err = encryption_remove(&encrypted_plan, &restore->node.config, key, &restore->core.plan.bytes, &why);
@@ -165,9 +173,10 @@ static bool make_plan(struct restore_command *restore)
 {
     struct restore_source source = {0};
     struct restore_draft draft = {0};
+    restore->core.last_generation = restore->core.plan.generation;
     restore_plan_free(&restore->core.plan);
     restore->joined = false;
-    restore->core.generation = random_number();
+    restore->core.generation = restore->plan_store ? random_number() : 0;
 
     bool good =
         restore_draft_make(&restore->core, &source, &draft) && restore_plan_make(&restore->core, &draft);
@@ -189,7 +198,7 @@ static bool publish_plan(struct restore_command *restore)
             return read_plan(restore, &rounds);
         if (rounds.claimed < restore->round)
             return put_plan(restore);
-        if (!finish_request(restore, restore->core.store->ops->remove(restore->core.store, &claim, 1, &why),
+        if (!finish_request(restore, restore->plan_store->ops->remove(restore->plan_store, &claim, 1, &why),
                             &why))
             return false;
         usleep((useconds_t)(random_number() % CLAIM_PAUSE_MS) * 1000);
@@ -235,26 +244,43 @@ static bool has_same_brokers(const struct restore_command *restore)
     return !restore->core.brokers.count || restore->core.brokers.count == image->brokers.count;
 }
 
+/* NULL: the plan is what this command line asks for. */
+static const char *other_option(const struct restore_command *restore)
+{
+    const struct restore *core = &restore->core;
+    const struct image *image = core->plan.metadata.image;
+
+    if (!restore_source_is_wanted(core, image_store_cluster_id(image), core->plan.source_generation))
+        return "cluster.id or --from";
+    if (!has_same_brokers(restore))
+        return "--brokers";
+    if (image_is_drill(image) != core->options.drill)
+        return "choice of --drill";
+    return restore->joined && !restore_topics_fit_plan(core) ? "--topic-config or --ignore-topic" : NULL;
+}
+
 static bool fits_node(struct restore_command *restore)
 {
     const struct restore_plan *plan = &restore->core.plan;
     struct import *node = &restore->node;
     char time[TIME_TEXT];
-    bool is_wanted =
-        restore_source_is_wanted(&restore->core, plan->metadata.image->cluster_id, plan->source_generation);
-    if (!is_wanted || !has_same_brokers(restore))
+    if (other_option(restore))
         findings_refuse(
             &node->findings,
             "the restore that node %d began at %s has another %s. Use the same on every node. To begin "
             "again, add --new on that node, then restore all others",
-            plan->metadata.node_id, restore_time_print(plan->made_ms, time),
-            is_wanted ? "--brokers" : "cluster.id or --from");
+            plan->metadata.node_id, restore_time_print(plan->made_ms, time), other_option(restore));
+    else if (!node->roles.broker && image_broker(plan->metadata.image, node->node_id))
+        findings_refuse(&node->findings,
+                        "the plan puts replicas on node %d, which is no broker. Begin again on node %d with "
+                        "--new, and name all brokers with --brokers",
+                        node->node_id, plan->metadata.node_id);
     else if (node->roles.broker && !image_broker(plan->metadata.image, node->node_id))
         findings_refuse(
             &node->findings,
             "broker %d has no replicas in the restored cluster. Start it with empty directories and no "
-            "restore",
-            node->node_id);
+            "restore; or, if it replaces a lost broker, begin again on node %d with --new and --brokers",
+            node->node_id, plan->metadata.node_id);
     return node->findings.refusals.count == 0;
 }
 
@@ -287,28 +313,115 @@ static bool may_join_running(struct restore_command *restore, const struct resto
     return false;
 }
 
+/* ---- which plan ---- */
+
+enum plan_choice { KEEP_PLAN, NEW_PLAN, ASK_OPERATOR };
+
+static enum plan_choice choose_plan(const struct restore_command *restore,
+                                    const struct restore_history *history)
+{
+    const struct import *node = &restore->node;
+    bool is_own = history->took_part || restore->core.plan.metadata.node_id == node->node_id;
+    if (history->took_part && history->started)
+        return NEW_PLAN;
+    if (arg_flag(node->args, "--keep-plan"))
+        return KEEP_PLAN;
+
+    /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
+    if (arg_flag(node->args, "--new"))
+        return is_own || history->stale ? NEW_PLAN : KEEP_PLAN;
+    if (is_only_node(restore))
+        return history->stale || history->missed_ms > 0 || !restore_topics_fit_plan(&restore->core)
+                   ? NEW_PLAN
+                   : KEEP_PLAN;
+
+    /* Other nodes may be waiting for this one with the old plan, or it may be left from a test. */
+    if (history->stale)
+        return !is_own && (!history->started || history->awaited) && !node->dry_run ? ASK_OPERATOR : NEW_PLAN;
+    return history->took_part && history->missed_ms > 0 && !node->dry_run ? ASK_OPERATOR : KEEP_PLAN;
+}
+
+static bool ask_for_choice(struct restore_command *restore)
+{
+    const struct restore_plan *plan = &restore->core.plan;
+    struct findings *findings = &restore->node.findings;
+    char made[TIME_TEXT], cut[TIME_TEXT];
+
+    findings_refuse(findings,
+                    "there is a plan for these voters, and the store has later checkpoints. Choose one of:");
+    findings_refuse(findings,
+                    "  --keep-plan: the plan that node %d made at %s, with the cut at %s, if other nodes are "
+                    "restored with it",
+                    plan->metadata.node_id, restore_time_print(plan->made_ms, made),
+                    restore_time_print(plan->cut_ms, cut));
+    findings_refuse(findings, "  --new: a new plan with the later records; then restore all other nodes");
+    return false;
+}
+
+/* A drill at the original's addresses would disturb it. */
+static bool open_drill(struct restore_command *restore)
+{
+    struct import *node = &restore->node;
+    const char *dir = arg_text(node->args, "--plan", NULL);
+    restore->plan_store = dir ? &store_dir_open(import_resolve(&node->arena, dir), true)->store : NULL;
+    if (dir)
+        return true;
+
+    const struct voters_record_voter *running = node->dry_run ? NULL : restore_running_voter(restore);
+    if (running)
+        findings_refuse(&node->findings,
+                        "controller %d is running at %s:%d. Give the drill a controller.quorum.voters of its "
+                        "own, and restore all its nodes before you start one",
+                        running->voter_id, running->endpoints.items->host.data,
+                        running->endpoints.items->port);
+    return !running;
+}
+
+static bool make_unshared_plan(struct restore_command *restore)
+{
+    if (!make_plan(restore))
+        return false;
+
+    if (!is_only_node(restore))
+        restore_warn(&restore->core,
+                     STR("the nodes of this drill form a cluster only if all print the same cluster id. If "
+                         "the store is changing, give them one directory with --plan"));
+    return fits_node(restore);
+}
+
 bool restore_plan_get(struct restore_command *restore)
 {
     struct rounds rounds;
     struct restore_history history = {0};
+    restore->plan_store = restore->core.store;
+    if (restore->core.options.drill && !open_drill(restore))
+        return false;
+    if (!restore->plan_store)
+        return make_unshared_plan(restore);
+
     name_plans(restore);
     if (!list_rounds(restore, &rounds))
         return false;
     history.took_part = rounds.latest && rounds.used == rounds.latest;
     if (rounds.latest && (!read_plan(restore, &rounds) || !restore_history_read(&restore->core, &history)))
         return false;
-    /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
-    bool is_own = history.took_part || restore->core.plan.metadata.node_id == restore->node.node_id;
-    bool renews = !rounds.latest || history.stale || (history.took_part && history.started) ||
-                  (history.missed_ms > 0 && is_only_node(restore)) ||
-                  (is_own && arg_flag(restore->node.args, "--new"));
 
+    enum plan_choice choice = rounds.latest ? choose_plan(restore, &history) : NEW_PLAN;
     const struct voters_record_voter *running =
-        (renews || history.took_part) && !restore->node.dry_run ? restore_running_voter(restore) : NULL;
+        (choice != KEEP_PLAN || history.took_part) && !restore->node.dry_run ? restore_running_voter(restore)
+                                                                             : NULL;
     if (running && !may_join_running(restore, &history, running))
         return false;
+    if (choice == ASK_OPERATOR && !running)
+        return ask_for_choice(restore);
 
-    if (renews && !running) {
+    if (choice == NEW_PLAN && !running) {
+        if (arg_flag(restore->node.args, "--keep-plan")) {
+            findings_refuse(
+                &restore->node.findings,
+                "--keep-plan: there is no plan for these voters, or this node has already run with it");
+            return false;
+        }
         restore->round = rounds.latest + 1;
         if (!make_plan(restore) || (!restore->node.dry_run && !publish_plan(restore)))
             return false;

@@ -80,7 +80,7 @@ static void print_json(const struct restore_command *restore, const struct resto
                  "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
                  "tiered_topics bytes configs acls users group_offsets local_partitions "
                  "local_bytes aborted_transactions empty_topics differences refusals missing not_examined "
-                 "backed_up_topics shut_down");
+                 "backed_up_topics shut_down drill warnings");
     const int64_t numbers[] = {plan->cut_ms,
                                restore->core.now_ms > plan->cut_ms ? restore->core.now_ms - plan->cut_ms : 0,
                                plan->made_ms,
@@ -112,6 +112,8 @@ static void print_json(const struct restore_command *restore, const struct resto
     else
         table_text(&table, STR_NULL);
     table_bool(&table, plan->is_shut_down);
+    table_bool(&table, restore->core.options.drill);
+    import_report_put_list(&table, &restore->core.warnings);
     table_print(&table);
 }
 
@@ -171,13 +173,7 @@ static void print_text(const struct restore_command *restore, const struct total
         "Restored as generation %016llx: downloaded %s of %lld partitions, and wrote %lld abort markers.\n",
         (unsigned long long)plan->generation, size_print(restore->core.tail_bytes, size),
         (long long)restore->core.tail_count, (long long)restore->core.aborted);
-    printf("Stop all clients of the lost cluster before a node starts: with their later offsets they could "
-           "skip or delete restored records.\n");
-    printf("%s with:\n  cairn server %s\n",
-           image->brokers.count > 1 || plan->metadata.voter_count > 1
-               ? "Run the same command on the other nodes, and start each"
-               : "Start the node",
-           restore->node.file);
+    restore_print_start(restore);
 }
 
 void restore_report(const struct restore_command *restore)

@@ -8,6 +8,7 @@
 #include "broker/cli/restore/restore.h"
 #include "broker/cluster/restored.h"
 #include "broker/metadata/restored_brokers.h"
+#include "broker/server/file_identity.h"
 #include "broker/shell/shell.h"
 
 #include <dirent.h>
@@ -16,6 +17,9 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
+
+/* While a restore is not complete, this file says for what the partitions beside it were downloaded. */
+#define PROGRESS_FILE ".cairn-restore-progress"
 
 struct target {
     struct import_dir *dir;
@@ -93,6 +97,38 @@ bool restore_target_check(struct restore_command *restore)
 
 /* ---- the directories ---- */
 
+static bool is_not_downloaded(const void *context, const char *name)
+{
+    bool is_partition = import_is_partition(name) && strcmp(name, METADATA_PARTITION) != 0;
+    return is_content(context, name) && !is_partition && strcmp(name, PROGRESS_FILE) != 0;
+}
+
+/* Downloads are not synced one by one, so they are kept only until the machine reboots. */
+static bool clear(struct restore_command *restore, const char *dir)
+{
+    struct import *node = &restore->node;
+    const char *path = join(restore, dir, PROGRESS_FILE);
+    uint32_t identity = file_identity(&shell_disk, join(restore, dir, RESTORE_MARKER));
+    struct buf wanted = {0}, found = {0};
+
+    buf_printf(&wanted, "%016llx %d %08x\n", (unsigned long long)restore->core.plan.generation, node->node_id,
+               identity);
+    for (size_t i = 0; i < node->dirs.count; i++)
+        buf_printf(&wanted, "%d %s\n", node->dirs.items[i].has_data, node->dirs.items[i].target);
+
+    bool resumes = identity && !plog_read_file(&shell_disk, path, &found) && found.size == wanted.size &&
+                   memcmp(found.data, wanted.data, found.size) == 0;
+    bool good = resumes || unlink(path) == 0 || errno == ENOENT || import_failed(node, "delete", path);
+    good = good && import_remove_entries(node, dir, resumes ? is_not_downloaded : is_content, NULL);
+    if (good && !resumes)
+        good = restore_check_write(&restore->core,
+                                   plog_write_file(&shell_disk, path, wanted.data, wanted.size, NULL), path);
+
+    buf_free(&wanted);
+    buf_free(&found);
+    return good;
+}
+
 /* Until the end the marker is empty, and no node starts on the directory. */
 static bool claim(struct restore_command *restore, struct target *target)
 {
@@ -110,7 +146,7 @@ static bool claim(struct restore_command *restore, struct target *target)
     if (target->marker < 0 || ftruncate(target->marker, 0) != 0 || fsync(target->marker) != 0)
         return import_failed(node, "write", path);
     return restore_check_write(&restore->core, plog_sync_parent(&shell_disk, path), dir) &&
-           import_remove_entries(node, dir, is_content, NULL);
+           clear(restore, dir);
 }
 
 /* The quorum knows a voter by the directory of its metadata. */
@@ -138,8 +174,8 @@ static bool finish(struct restore_command *restore, const struct target *target)
 {
     char text[NUMBER_TEXT];
     int size = snprintf(text, sizeof text, "%016llx\n", (unsigned long long)restore->core.plan.generation);
-    return (syncfs(target->marker) == 0 && pwrite(target->marker, text, (size_t)size, 0) == size &&
-            fsync(target->marker) == 0) ||
+    return (unlink(join(restore, target->dir->target, PROGRESS_FILE)) == 0 && syncfs(target->marker) == 0 &&
+            pwrite(target->marker, text, (size_t)size, 0) == size && fsync(target->marker) == 0) ||
            import_failed(&restore->node, "write", join(restore, target->dir->target, RESTORE_MARKER));
 }
 

@@ -3,6 +3,7 @@
 #include "broker/cli/restore/verify.h"
 
 #include "broker/cli/cli.h"
+#include "broker/client/when.h"
 #include "broker/shell/store/store.h"
 #include "common/timers.h"
 
@@ -206,9 +207,11 @@ int cli_backup_verify(const struct args *args)
                                             .core.only_verifies = true}};
     int at = 0;
     self.restore.node.file = arg_operand(args, &at);
+    const char *max_age = arg_text(args, "--max-age", NULL);
+    self.max_age_ms = max_age ? span_parse("--max-age", max_age) : -1;
     signal(SIGPIPE, SIG_IGN);
 
-    if (restore_open_store(&self.restore))
+    if (restore_open_store(&self.restore) && verify_find_owner(&self))
         check_plans(&self);
     progress_clear(&self.progress);
 

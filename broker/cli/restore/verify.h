@@ -2,6 +2,7 @@
  * verify.h - `cairn backup verify`: downloads and checks all that `cairn restore --new` would need.
  *
  *   verify.c           the command, and when it plans again
+ *   verify_scope.c     whose backup it has to be, and what it has to have
  *   verify_segments.c  the segments of a plan
  *   verify_read.c      their download (storage/tier_verify.h)
  *   verify_report.c    the result, as text or JSON
@@ -32,6 +33,7 @@ struct checked_segment {
 
 struct verification {
     struct restore_command restore; /* Its refusals say why there is no plan. */
+    int64_t max_age_ms;             /* Of --max-age; -1: it is not given. */
     struct progress progress;
     struct arena arena;
     struct map segments; /* The key of the log object -> struct checked_segment, of all plans. */
@@ -55,6 +57,10 @@ static inline bool segment_is_absent(const struct checked_segment *checked)
 
 /* ---- verify.c ---- */
 int64_t verify_now_ms(void); /* Monotonic. */
+
+/* ---- verify_scope.c ---- */
+bool verify_find_owner(struct verification *self); /* By the node's directories, if this machine has them. */
+void verify_list_lacking(struct verification *self, finding_list *problems); /* They live in the arena. */
 
 /* ---- verify_segments.c ---- */
 void verify_segments_collect(struct verification *self); /* Sets `needed`. */

@@ -86,6 +86,7 @@ static void take_plan(struct verification *self, struct outcome *outcome)
 
     /* While the running cluster may explain them, they are not known to be problems. */
     verify_list_problems(self, self->has_settled ? &outcome->problems : &outcome->not_examined);
+    verify_list_lacking(self, &outcome->problems);
     for (size_t i = 0; i < self->source.set.damaged.count; i++)
         vec_push(&outcome->faults, ((struct fault){.key = self->source.set.damaged.items[i],
                                                    .why = "the checkpoint cannot be decoded"}));
@@ -292,7 +293,8 @@ static void print_text(const struct verification *self, const struct outcome *ou
     for (size_t i = 0; i < outcome->faults.count; i++)
         print_fault(&outcome->faults.items[i]);
     print_list("Problems of a restore", &outcome->problems);
-    print_list("Not examined", &outcome->not_examined);
+    if (outcome->has_plan) /* Otherwise the reasons go to stderr. */
+        print_list("Not examined", &outcome->not_examined);
     printf("%s\n", conclusions[outcome->result]);
 }
 
@@ -303,7 +305,7 @@ enum verify_result verify_report(struct verification *self)
 
     if (arg_json(self->restore.node.args))
         print_json(self, &outcome);
-    else if (outcome.has_plan)
+    else
         print_text(self, &outcome);
     fflush(stdout);
     import_report_print_list(stderr, "cairn: ", &self->restore.node.findings.refusals);

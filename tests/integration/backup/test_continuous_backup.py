@@ -9,6 +9,7 @@ import pytest
 from support.backup_compaction import compact_away, local_segments
 from support.backup_tools import (COMPACTED, LATE_UPLOADS, Counter, backup_settings, delete_records, holding, lose_and_restore,
                                   notes_of, produce, records_of, segments_in, start_of, wait_for_backup)
+from support.backup_waits import wait_for_status
 from support.cluster import GUARD_S, wait_for
 from support.restoring import lose, refusal, restore, run, settings
 
@@ -155,13 +156,14 @@ def test_records_that_the_partition_has_lost_stay_in_the_store(clusters, tmp_pat
     produce(cluster, "orders", [("k", "after")])
     for round_ in range(2):  # Each takes as long as deleting a replaced backup does.
         produce(cluster, "brief", [("k", "passing")])
-        wait_for_backup(cluster)
+        wait_for_status(cluster)
         assert delete_records(cluster, "brief", round_ + 1).returncode == 0
         wait_for(lambda: not holding(segments_in(tmp_path), "passing"), "a deletion")
 
     assert "has lost records that its backup has" in cluster.nodes[1].log()
     assert holding(segments_in(tmp_path), "only-copy")
-    lose_and_restore(cluster)
+    assert "orders-0 has lost records that only the remote store has" in cluster.run("doctor").stdout
+    assert "orders-0 has lost records" in lose_and_restore(cluster)["missing"][0]
     assert records_of(cluster, "orders") == ["0 0 k after"]
 
 

@@ -285,7 +285,8 @@ def test_a_plan_is_not_reused_once_another_generation_has_gone_on(single, cluste
     for directory in list(tmp_path.glob("*/" + first)):
         shutil.rmtree(directory)
 
-    assert restore(node)["source_generation"] == second
+    assert f"--from {second}" in refusal(node)  # The cluster elsewhere may have been a test.
+    assert restore(node, "--from", second)["source_generation"] == second
     assert values_of(single.start(), "events") == ["one", "two"]
 
 

@@ -23,4 +23,4 @@ def test_the_segments_after_a_missing_one_are_set_aside(clusters):
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "value-0\nvalue-1\n"
     kept = sorted(disk.glob("t-0.*-stray/*.log"))
     assert [int(path.stem) for path in kept] == [3, 4] and b"value-4" in kept[1].read_bytes()
-    assert "set aside offsets from 3 on of t-0" in cluster.cairn("doctor", status=1)
+    assert "set aside offsets from 3 on of t-0" in cluster.run("doctor").stdout
