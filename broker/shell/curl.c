@@ -319,17 +319,29 @@ static bool take_header(struct str line, const char *name, char *value, size_t r
     return true;
 }
 
+/* The header has seconds or a date (RFC 9110, 10.2.3). Returns milliseconds, or 0 for anything else. */
+static int64_t parse_retry_after(const char *text)
+{
+    int64_t seconds = strtoll(text, NULL, 10);
+    if (seconds == 0)
+        seconds = (int64_t)lib.curl_getdate(text, NULL) - s3_wall_ms() / 1000;
+
+    if (seconds < 0)
+        return 0;
+    return (seconds < INT32_MAX ? seconds : INT32_MAX) * 1000;
+}
+
 static size_t on_header(char *data, size_t unit, size_t count, void *context)
 {
     struct s3_exchange *exchange = ((struct transfer *)context)->exchange;
     struct str line = {data, (int32_t)(unit * count)};
-    char date[64], seconds[8], tag[1];
+    char date[64], tag[1];
     exchange->has_etag |= take_header(line, "etag:", tag, sizeof tag);
     take_header(line, "content-range:", exchange->content_range, sizeof exchange->content_range);
     take_header(line, "x-amz-bucket-region:", exchange->region, sizeof exchange->region);
     take_header(line, "x-ms-error-code:", exchange->azure_code, sizeof exchange->azure_code);
-    if (take_header(line, "retry-after:", seconds, sizeof seconds) && *seconds != '-')
-        exchange->retry_after_ms = strtoll(seconds, NULL, 10) * 1000;
+    if (take_header(line, "retry-after:", date, sizeof date))
+        exchange->retry_after_ms = parse_retry_after(date);
     if (take_header(line, "date:", date, sizeof date))
         exchange->date_ms = (int64_t)lib.curl_getdate(date, NULL) * 1000;
     return unit * count;

@@ -61,7 +61,7 @@ struct s3_exchange {
     char region[64];
     char azure_code[64]; /* x-ms-error-code. */
     int64_t date_ms;
-    int64_t retry_after_ms; /* 0: there is no Retry-After in seconds. */
+    int64_t retry_after_ms; /* 0: there is no valid Retry-After. */
     bool has_etag;
     bool is_final; /* Of an error: another try cannot help. */
 };

@@ -38,6 +38,7 @@ struct azure_settings {
     bool direct;                /* Never through a proxy. */
     const char *ca_file;        /* May be NULL. */
     int64_t timeout_ms;
+    struct s3_retry_policy retry;
     const char *endpoint_key, *container_key; /* The configs to name in an error. */
 
     enum azure_auth auth;

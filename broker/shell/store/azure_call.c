@@ -149,8 +149,7 @@ static bool is_damaged_upload(const struct attempt *attempt)
 
 static bool may_pass(const struct attempt *attempt)
 {
-    int status = attempt->exchange.status;
-    return status == 408 || status == 429 || (status >= 500 && status != 501) || is_damaged_upload(attempt);
+    return s3_status_may_pass(attempt->exchange.status) || is_damaged_upload(attempt);
 }
 
 static bool rejects_credentials(const struct attempt *attempt)
@@ -283,11 +282,12 @@ enum err azure_call_run(struct azure_client *client, struct s3_call *call, struc
 {
     const struct azure_settings *settings = &client->settings;
     struct attempt attempt = {.client = client, .call = call};
-    struct s3_retry retry = {.end_ms = s3_now_ms() + settings->timeout_ms};
+    struct s3_retry retry = s3_retry_begin(&settings->retry);
     verify(call->accept != NULL);
 
     enum err err = try_once(&attempt);
-    while (err && !attempt.exchange.is_final && s3_retry_wait(&retry, attempt.exchange.retry_after_ms))
+    while (err && !attempt.exchange.is_final &&
+           s3_retry_wait(&retry, attempt.exchange.retry_after_ms, &attempt.why))
         err = try_once(&attempt);
     if (err)
         buf_printf(why, "%s; in %s of %s%s at %s", s3_text(&attempt.why), call->action, settings->url,

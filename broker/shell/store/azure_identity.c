@@ -76,7 +76,7 @@ static enum err send_assertion(const struct azure_client *client, const char *as
                                      .body = &body,
                                      .ca_config = STORE_AZURE "ssl.ca.location"};
     buf_printf(why, "the request to %s failed: ", settings->token_url);
-    enum err err = s3_http_run(client->http, exchange, why);
+    enum err err = s3_retry_token_request(client->http, &settings->retry, exchange, why);
 
     exchange->body = NULL;
     buf_free(&form);

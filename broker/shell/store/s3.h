@@ -3,7 +3,8 @@
  *
  *     store_s3.c        put, get, list and remove as S3 requests
  *     s3_call.c         one request: signing, retries, and what an error means
- *     s3_shared.c       what every store over HTTP needs: back-off, Content-MD5, ranges, the order of lists
+ *     s3_retry.c        when a request to a store or a token service is tried again
+ *     s3_shared.c       what every store over HTTP needs: Content-MD5, ranges, the order of lists
  *     s3_settings.c     endpoint, region and addressing, from configs and the environment
  *     s3_credentials.c  the chain of credential sources, and renewal
  *     s3_profile.c      ~/.aws/credentials and ~/.aws/config
@@ -23,6 +24,31 @@
 #include "common/store_config.h"
 
 #include <pthread.h>
+
+/* ---- s3_retry.c ---- */
+
+struct s3_retry_policy {
+    int64_t timeout_ms;
+    const char *timeout_key; /* The config to name in an error. */
+    bool for_node;           /* A node makes the requests, and not a command. */
+};
+
+struct s3_retry {
+    const struct s3_retry_policy *policy;
+    int64_t end_ms; /* By s3_now_ms(). No try begins later. */
+    int failures;
+};
+
+bool s3_status_may_pass(int status); /* Is a response with this HTTP status worth another try? */
+struct s3_retry s3_retry_begin(const struct s3_retry_policy *policy);
+/*
+ * After a failed try: pauses with jitter, and for at least `least_ms`. false: no try is left, and a command's
+ * `why` has gained what to change.
+ */
+bool s3_retry_wait(struct s3_retry *retry, int64_t least_ms, struct buf *why);
+/* This is s3_http_run() with a command's retries. A node tries once, and renews again later. */
+NODISCARD enum err s3_retry_token_request(struct s3_http *http, const struct s3_retry_policy *policy,
+                                          struct s3_exchange *exchange, struct buf *why);
 
 /* ---- s3_sign.c ---- */
 
@@ -105,6 +131,7 @@ struct s3_settings {
     bool direct;
     const char *storage_class, *ca_file; /* May be NULL. */
     int64_t timeout_ms;
+    struct s3_retry_policy retry;
     const char *endpoint_key, *region_key, *bucket_key; /* The configs to name in an error. */
 
     bool sources[S3_SOURCES]; /* That may be used. */
@@ -171,14 +198,6 @@ NODISCARD enum err s3_call_run(struct s3_client *client, struct s3_call *call, s
 bool s3_code_may_pass(const char *code); /* Is an error with this code worth another try? */
 
 /* ---- s3_shared.c ---- */
-
-struct s3_retry {
-    int64_t end_ms; /* By s3_now_ms(). No try begins later. */
-    int failures;
-};
-
-/* After a failed try: pauses with jitter, and for at least `least_ms`. false: no try is left. */
-bool s3_retry_wait(struct s3_retry *retry, int64_t least_ms);
 
 struct evp_md_st;
 NODISCARD enum err s3_md5_load(struct evp_md_st **md5, struct buf *why); /* For EVP_MD_free(). */

@@ -196,7 +196,7 @@ static enum err judge_error(struct attempt *attempt)
         buf_printf(&attempt->why, ": %s", error->message);
     buf_put_u8(&attempt->why, ')');
     bool may_pass =
-        status == 408 || status == 429 || (status >= 500 && status != 501) || s3_code_may_pass(error->code) ||
+        s3_status_may_pass(status) || s3_code_may_pass(error->code) ||
         (rejects_keys(error->code) && s3_credentials_replace(&attempt->client->credentials, keys));
     exchange->is_final = !may_pass;
     return strcmp(error->code, "NoSuchKey") == 0 ? ERR_MISSING : status == 416 ? ERR_RANGE : ERR_IO;
@@ -235,9 +235,10 @@ enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf 
 {
     const struct s3_settings *settings = &client->settings;
     struct attempt attempt = {.client = client, .call = call};
-    struct s3_retry retry = {.end_ms = s3_now_ms() + settings->timeout_ms};
+    struct s3_retry retry = s3_retry_begin(&settings->retry);
     enum err err = try_once(&attempt);
-    while (err && !attempt.exchange.is_final && s3_retry_wait(&retry, 0))
+    while (err && !attempt.exchange.is_final &&
+           s3_retry_wait(&retry, attempt.exchange.retry_after_ms, &attempt.why))
         err = try_once(&attempt);
     if (err)
         buf_printf(why, "%s; in %s of s3://%s/%s%s at %s", s3_text(&attempt.why), call->action,

@@ -93,7 +93,7 @@ static enum err request(struct fetch *fetch, struct s3_exchange *exchange, const
     exchange->timeout_ms = fetch->settings->timeout_ms / 2;
     exchange->direct |= s3_url_is_loopback(&url);
     buf_printf(fetch->why, "the request to %s failed: ", url.authority);
-    enum err err = s3_http_run(fetch->http, exchange, fetch->why);
+    enum err err = s3_retry_token_request(fetch->http, &fetch->settings->retry, exchange, fetch->why);
     if (!err && exchange->status == 200 && !exchange->too_long) {
         fetch->why->size = before;
         return OK;

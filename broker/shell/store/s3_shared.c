@@ -7,35 +7,8 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
-#include <time.h>
 
-#define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
-
-enum { TRIES = 6, BACKOFF_MS = 50, EMPTY_PAGES_MAX = 1000 };
-
-/* ---- retries ---- */
-
-/* Between half of the limit and the limit, which doubles each time. */
-static int64_t backoff_ms(int tries)
-{
-    uint16_t random = 0;
-    int64_t half = (BACKOFF_MS << (tries - 1)) / 2;
-    return half + (getrandom(&random, sizeof random, 0) > 0 ? random % half : 0);
-}
-
-bool s3_retry_wait(struct s3_retry *retry, int64_t least_ms)
-{
-    if (++retry->failures >= TRIES)
-        return false;
-
-    int64_t ms = least_ms + backoff_ms(retry->failures);
-    if (s3_now_ms() + ms >= retry->end_ms)
-        return false;
-
-    nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
-    return true;
-}
+enum { EMPTY_PAGES_MAX = 1000 };
 
 /* ---- Content-MD5 ---- */
 
@@ -122,7 +95,8 @@ enum err s3_listing_report(struct s3_listing *listing, const struct store_object
         return OK;
 
     const char *key = object->key + listing->root_size;
-    if (!*key || key[strspn(key, KEY_CHARACTERS)] || strlen(key) >= STORE_KEY_MAX || text_ends_with(key, "/"))
+    if (!*key || key[strspn(key, STORE_KEY_CHARACTERS)] || strlen(key) >= STORE_KEY_MAX ||
+        text_ends_with(key, "/"))
         return OK;
     if (strcmp(key, s3_text(&listing->last)) <= 0) {
         buf_printf(why, "%s does not list its keys in ascending order, which Cairn needs", listing->url);

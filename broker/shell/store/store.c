@@ -59,14 +59,15 @@ void store_before_upload(const struct shell_store *store)
 static enum err open_store(const struct config *config, bool for_node, struct store **store, struct buf *why)
 {
     struct store_location location;
+    const struct store_opening opening = {config, &location, for_node};
     struct shell_store *opened = NULL;
     enum err err = store_config_locate(config, &location, why);
     if (!err && *location.dir)
         opened = store_dir_open(location.dir, for_node);
     else if (!err && location.is_azure)
-        err = store_azure_open(config, &location, &opened, why);
+        err = store_azure_open(&opening, &opened, why);
     else if (!err)
-        err = store_s3_open(config, &location, &opened, why);
+        err = store_s3_open(&opening, &opened, why);
     if (err)
         return err;
     opened->yields = for_node;

@@ -25,6 +25,8 @@ void shell_store_close(struct store *store); /* No call is in flight. NULL is fi
 
 /* ---- for the stores ---- */
 
+#define STORE_KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+
 struct shell_store {
     struct store store; /* First. */
     void (*close)(struct shell_store *store);
@@ -43,10 +45,16 @@ NODISCARD enum err store_body_scan(const struct store_body *body,
                                    enum err (*take)(void *context, const void *data, size_t size),
                                    void *context, struct buf *why);
 
+struct store_opening {
+    const struct config *config;
+    const struct store_location *location;
+    bool for_node; /* A node opens the store, and not a command. */
+};
+
 struct shell_store *store_dir_open(const char *path, bool create); /* `path` is absolute. */
-NODISCARD enum err store_s3_open(const struct config *config, const struct store_location *location,
-                                 struct shell_store **store, struct buf *why);
-NODISCARD enum err store_azure_open(const struct config *config, const struct store_location *location,
-                                    struct shell_store **store, struct buf *why);
+NODISCARD enum err store_s3_open(const struct store_opening *opening, struct shell_store **store,
+                                 struct buf *why);
+NODISCARD enum err store_azure_open(const struct store_opening *opening, struct shell_store **store,
+                                    struct buf *why);
 
 #endif

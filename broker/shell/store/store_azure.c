@@ -297,14 +297,15 @@ static void azure_close(struct shell_store *store)
     mem_free(azure);
 }
 
-enum err store_azure_open(const struct config *config, const struct store_location *location,
-                          struct shell_store **store, struct buf *why)
+enum err store_azure_open(const struct store_opening *opening, struct shell_store **store, struct buf *why)
 {
     static const struct store_ops ops = {azure_put, azure_get, azure_list, azure_remove, NULL};
     struct azure_store *azure = mem_zalloc(sizeof *azure);
     struct azure_settings *settings = &azure->client.settings;
 
-    enum err err = azure_settings_read(config, location, settings, why);
+    enum err err = azure_settings_read(opening->config, opening->location, settings, why);
+    settings->retry =
+        (struct s3_retry_policy){settings->timeout_ms, STORE_AZURE "timeout.ms", opening->for_node};
     if (!err)
         err = s3_md5_load(&azure->md5, why);
     if (!err)

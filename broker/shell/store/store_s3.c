@@ -296,13 +296,14 @@ static void s3_close(struct shell_store *store)
     mem_free(s3);
 }
 
-enum err store_s3_open(const struct config *config, const struct store_location *location,
-                       struct shell_store **store, struct buf *why)
+enum err store_s3_open(const struct store_opening *opening, struct shell_store **store, struct buf *why)
 {
     static const struct store_ops ops = {s3_put, s3_get, s3_list, s3_remove, NULL};
     struct s3_store *s3 = mem_zalloc(sizeof *s3);
     struct s3_settings *settings = &s3->client.settings;
-    enum err err = s3_settings_read(config, location, settings, why);
+    enum err err = s3_settings_read(opening->config, opening->location, settings, why);
+    settings->retry =
+        (struct s3_retry_policy){settings->timeout_ms, STORE_S3 "timeout.ms", opening->for_node};
     if (!err)
         err = s3_md5_load(&s3->md5, why);
     if (!err)
