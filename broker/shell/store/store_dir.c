@@ -9,6 +9,10 @@
  * THE MARKER is a file in the root, which tells the store from an empty mount point. A broker creates it with
  * its first object, unless the cluster has segments already. From then on a root without it counts as gone.
  * A probe does not create it, as that may run before the broker has the metadata.
+ *
+ * FOREIGN ENTRIES. File systems and other programs add entries such as lost+found and .snapshot. A list never
+ * opens one whose name no key has. Any other that it cannot read is an error if Cairn's objects may be there,
+ * because a restore would otherwise take an older generation for the newest.
  */
 #define _GNU_SOURCE
 #include "broker/shell/store/store.h"
@@ -31,7 +35,13 @@
 
 #define MARKER "cairn~store"
 
-enum { CREATE_TRIES = 16, FIRST_BATCH = 2048, BATCH_GROWTH = 8, ABANDONED_SECONDS = 3600 };
+enum {
+    CREATE_TRIES = 16,
+    FIRST_BATCH = 2048,
+    BATCH_GROWTH = 8,
+    ABANDONED_SECONDS = 3600,
+    GENERATION_SIZE = 16
+};
 enum { EXT4_TYPE = 0xef53, XFS_TYPE = 0x58465342 }; /* Of statfs(2). */
 
 struct dir_store {
@@ -323,7 +333,7 @@ static void take_entry(const struct listing *listing, struct batch *batch, const
     if (tilde && strlen(tilde) == 17 && fstatat(fd, name, &status, 0) == 0 &&
         status.st_mtime < time(NULL) - ABANDONED_SECONDS)
         unlinkat(fd, name, 0);
-    if (tilde || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+    if (name[0] == '.' || name[strspn(name, STORE_KEY_CHARACTERS)])
         return;
     bool is_dir = entry->d_type == DT_DIR ||
                   (entry->d_type != DT_REG && fstatat(fd, name, &status, 0) == 0 && S_ISDIR(status.st_mode));
@@ -338,19 +348,42 @@ static void take_entry(const struct listing *listing, struct batch *batch, const
         batch_trim(batch, batch->limit);
 }
 
+/* Keys begin with CLUSTER_ID/GENERATION/, CLUSTER_ID/probe/ or restores/HASH/, which have no dot. */
+static bool fits_layout(const char *key)
+{
+    const char *rest = key + strcspn(key, "/.");
+    if (*rest == '.')
+        return false;
+    if (!*rest || !rest[1] || strncmp(rest, STORE_PROBE_PART, strlen(STORE_PROBE_PART)) == 0)
+        return true;
+
+    size_t size = strcspn(rest + 1, "/");
+    return size == GENERATION_SIZE && strspn(rest + 1, "0123456789abcdef") == size;
+}
+
+/* Judges errno for an entry that cannot be read. What the caller names by its prefix is never foreign. */
+static enum err judge_unreadable(const struct listing *listing, const char *path)
+{
+    const char *key = path + listing->dir->root_size + 1;
+    bool is_foreign = fits_layout(listing->prefix) && !fits_layout(key);
+    if (is_foreign || (is_absent(errno) && has_root(listing->dir)))
+        return OK;
+
+    return fail(listing->dir, "list", path, listing->why);
+}
+
 static enum err read_batch(const struct listing *listing, const char *base, struct batch *batch)
 {
     char path[PATH_MAX];
     path_of(listing->dir, base, path);
     int fd = file_cache_open_briefly(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
-        return is_absent(errno) && has_root(listing->dir) ? OK
-                                                          : fail(listing->dir, "list", path, listing->why);
+        return judge_unreadable(listing, path);
     DIR *stream = fdopendir(fd);
     verify(stream != NULL);
     for (const struct dirent *entry; errno = 0, (entry = readdir(stream));)
         take_entry(listing, batch, base, fd, entry);
-    enum err err = errno && !is_absent(errno) ? fail(listing->dir, "list", path, listing->why) : OK;
+    enum err err = errno && !is_absent(errno) ? judge_unreadable(listing, path) : OK;
     closedir(stream);
     file_cache_refill();
     batch_trim(batch, batch->limit);
@@ -363,8 +396,7 @@ static enum err report_file(struct listing *listing, const char *key)
     struct stat status;
     path_of(listing->dir, key, path);
     if (stat(path, &status))
-        return is_absent(errno) && has_root(listing->dir) ? OK
-                                                          : fail(listing->dir, "list", path, listing->why);
+        return judge_unreadable(listing, path);
     listing->ended = !listing->each(listing->context, &(struct store_object){key, status.st_size});
     return OK;
 }
