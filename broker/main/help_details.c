@@ -281,6 +281,7 @@ static const struct help_details details[] = {
      "--dry-run\tCheck and report, and write nothing\n" HELP_GENERATION
      "--brokers IDS\tAll new brokers, as in 1,2,3, if their ids or their number differ\n"
      "--new\tMake a new plan, instead of using that of an earlier restore\n"
+     "--once\tDo nothing if the node has data, and never restore the cluster a second time\n"
      "--after-gaps\tBegin a partition after its missing objects\n"
      "--latest-cut\tKeep the latest cut, although a backup that has begun again then lacks records\n"
      "--keep-plan\tUse the plan of an earlier restore, although the store has later records\n"

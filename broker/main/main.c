@@ -191,7 +191,7 @@ const struct command commands[] = {
      "Download and check all that a restore would need, from the remote store that a node's\n"
      "      server.properties FILE names; exits with status 1 unless all of it was read and is intact"},
     {"restore", cli_restore,
-     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--latest-cut] "
+     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--once] [--after-gaps] [--latest-cut] "
      "[--keep-plan] [--drill] [--plan DIR] [--ignore-topic TOPIC]... [--topic-config TOPIC:KEY=VALUE]... "
      "[--allow-weaker-security] [--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"

@@ -148,9 +148,6 @@ static bool open_node(struct restore_command *restore)
 {
     struct import *node = &restore->node;
     struct buf why = {0};
-    if (!restore_open_store(restore))
-        return false;
-
     if (!config_bool(&node->config, "remote.log.storage.system.enable"))
         buf_printf(&why,
                    "a restored node needs tiered storage. Set remote.log.storage.system.enable=true in %s",
@@ -245,8 +242,11 @@ int cli_restore(const struct args *args)
     int status = read_flags(&restore) ? 1 : 2;
     signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
     signal(SIGPIPE, SIG_IGN);
+    bool is_open = status == 1 && restore_open_store(&restore);
+    if (is_open && restore_once_skips(&restore))
+        status = 0;
     if (status == 1) {
-        if (open_node(&restore) && restore_target_check(&restore) && restore_plan_get(&restore) &&
+        if (is_open && open_node(&restore) && restore_target_check(&restore) && restore_plan_get(&restore) &&
             (node->dry_run || restore_target_write(&restore)))
             status = 0;
         verify((status == 0) == (node->findings.refusals.count == 0));

@@ -3,6 +3,7 @@
  *
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
  *   restore_plan.c     how all nodes come to use the same plan
+ *   restore_once.c     --once, for a run before every start
  *   restore_target.c   the node's directories
  *   restore_start.c    the command that starts the node
  *   restore_report.c   text and JSON
@@ -39,6 +40,12 @@ restore_running_voter(const struct restore_command *restore); /* NULL: none. */
 /* ---- restore_plan.c ---- */
 bool restore_plan_get(struct restore_command *restore);       /* Finds or makes `plan`. */
 bool restore_plan_mark_used(struct restore_command *restore); /* By this node. */
+
+/* ---- restore_once.c ---- */
+/* Returns true, and says so, if --once has nothing to do. It adds no refusal. */
+bool restore_once_skips(struct restore_command *restore);
+/* Call it before a new plan replaces `core.plan`, whose history is given. */
+bool restore_once_allows_plan(struct restore_command *restore, const struct restore_history *history);
 
 /* ---- restore_target.c ---- */
 bool restore_target_check(struct restore_command *restore);

@@ -416,6 +416,8 @@ bool restore_plan_get(struct restore_command *restore)
         return ask_for_choice(restore);
 
     if (choice == NEW_PLAN && !running) {
+        if (!restore_once_allows_plan(restore, &history))
+            return false;
         if (arg_flag(restore->node.args, "--keep-plan")) {
             findings_refuse(
                 &restore->node.findings,
