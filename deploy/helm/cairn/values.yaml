@@ -30,6 +30,19 @@ storage:
   # volume forms no new one. Empty: none. A StatefulSet's claims cannot change, so only an installation reads this.
   markerSize: 1Gi
 
+backup:
+  # s3://BUCKET/PREFIX, azure://ACCOUNT/CONTAINER/PREFIX or file:///PATH. Setting it turns on a continuous backup
+  # of all topics. The store's other settings go into `config`, and its secrets into `extraEnv`.
+  url: ""
+  # For file:///PATH: an existing ReadWriteMany claim, which every pod mounts at PATH.
+  claimName: ""
+
+restore:
+  # Restore each pod whose volume is empty from the backup, before its node starts.
+  enabled: false
+  # More arguments of `cairn restore`, such as [--from, "5f0c1e9a7b3d2c48"].
+  args: []
+
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. Setting it turns on TLS for all Kafka listeners.
   secretName: ""

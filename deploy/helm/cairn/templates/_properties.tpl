@@ -38,6 +38,11 @@ controller.quorum.auto.join.enable: true
 {{- if and (include "cairn.balancesByDefault" .) (not (hasKey (.Values.config | default dict) "confluent.balancer.enable")) }}
 balancer.enable: true
 {{- end }}
+{{- with (.Values.backup).url }}
+remote.log.storage.system.enable: true
+remote.log.storage.url: {{ quote . }}
+remote.backup.enable: true
+{{- end }}
 {{- if .Values.sasl.secretName }}
 sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 {{- end }}
@@ -48,14 +53,14 @@ schema.registry.allowed.hosts: {{ $name }}.{{ .Release.Namespace }},{{ $name }}.
 {{- end -}}
 
 {{/*
-"true" for a cluster that was created with the balancer on, which its ConfigMap records. Neither an upgrade nor an
+"true" for a cluster that was created with the balancer on, which its ConfigMap records. No upgrade, restore or
 installation onto existing claims switches it on, because it may move replicas that were placed by hand.
 */}}
 {{- define "cairn.balancesByDefault" -}}
 {{- $name := include "cairn.name" . -}}
 {{- if .Release.IsUpgrade -}}
   {{- dig "metadata" "annotations" "cairn/balances-by-default" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) -}}
-{{- else if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) -}}
+{{- else if not (or (.Values.restore).enabled (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name))) -}}
   true
 {{- end -}}
 {{- end -}}
@@ -73,12 +78,16 @@ installation onto existing claims switches it on, because it may move replicas t
 
 {{/*
 Keeps a controller with an empty volume from forming a second cluster. Without a marker claim, only an upgrade
-shows that the cluster exists. These lines matter only at a start, so they are not in the pods' checksum.
+shows that the cluster exists. A release that is being restored never forms one. These lines matter only at a
+start, so they are not in the pods' checksum.
 */}}
 {{- define "cairn.formationProperties" -}}
-{{- if include "cairn.markerSize" . -}}
+{{- $marker := include "cairn.markerSize" . -}}
+{{- $exists := or (.Values.restore).enabled (and .Release.IsUpgrade (not $marker)) -}}
+{{- if $marker }}
 controller.quorum.formation.marker.file=/var/lib/cairn-marker/cluster-id
-{{- else if and .Release.IsUpgrade (not (hasKey (.Values.config | default dict) "controller.quorum.formation.enable")) -}}
+{{- end }}
+{{- if and $exists (not (hasKey (.Values.config | default dict) "controller.quorum.formation.enable")) }}
 controller.quorum.formation.enable=false
 {{- end -}}
 {{- end -}}

@@ -22,6 +22,7 @@
   {{- end -}}
 {{- end -}}
 {{- include "cairn.validateConfig" . -}}
+{{- include "cairn.validateBackup" . -}}
 {{- include "cairn.validateUpgrade" . -}}
 {{- end -}}
 
@@ -36,6 +37,30 @@
   {{- end -}}
   {{- if and (regexMatch "(password|secret|secret\\.key|master\\.key|keystore\\.key|jaas\\.config|azure\\.(account\\.key|sas\\.token|connection\\.string))$" $key) (not (contains "${" (toString $value))) -}}
     {{- fail (printf "config.%s would put a secret into a ConfigMap. Pass it in extraEnv from a Secret, and write ${env:NAME} here" $key) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* After `--reuse-values` the keys `backup` and `restore` may be missing. */}}
+{{- define "cairn.validateBackup" -}}
+{{- $url := (.Values.backup).url | default "" -}}
+{{- $config := .Values.config | default dict -}}
+{{- if eq (hasPrefix "file://" $url) (empty (.Values.backup).claimName) -}}
+  {{- fail "a backup in a directory needs both backup.url=file:///PATH and backup.claimName, a claim that all pods share" -}}
+{{- end -}}
+{{- if and $url (ne $url (get $config "remote.log.storage.url" | default $url)) -}}
+  {{- fail "backup.url differs from config.remote.log.storage.url, but a cluster has one remote store. Use the same URL" -}}
+{{- end -}}
+{{- if (.Values.restore).enabled -}}
+  {{- if not (or $url (hasKey $config "remote.log.storage.system.enable")) -}}
+    {{- fail "restore.enabled needs the store to restore from. Set backup.url" -}}
+  {{- end -}}
+  {{- range .Values.restore.args -}}
+    {{- if has . (list "--dry-run" "--help" "-h") -}}
+      {{- fail (printf "restore.args cannot have %s: the node would start without its data. Remove it" .) -}}
+    {{- else if eq . "--new" -}}
+      {{- fail "restore.args cannot have --new: a restarted pod would replace the plan that the others use. To begin again, delete the objects under restores/ in the store" -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}

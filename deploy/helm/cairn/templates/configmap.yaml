@@ -14,5 +14,5 @@ data:
   {{- range $id := until (int .Values.replicas) }}
   {{ include "cairn.name" $ }}-{{ $id }}.properties: |
     {{- include "cairn.nodeProperties" (dict "root" $ "id" $id) | nindent 4 }}
-    {{- with include "cairn.formationProperties" $ }}{{ . | nindent 4 }}{{ end }}
+    {{- with include "cairn.formationProperties" $ }}{{ trim . | nindent 4 }}{{ end }}
   {{- end }}

@@ -52,23 +52,25 @@ spec:
               podAffinityTerm: {{- toYaml $term | nindent 16 }}
           {{- end }}
       {{- end }}
+      {{- if (.Values.restore).enabled }}
+      initContainers:
+        # It runs in every new pod, and the node starts only after it has succeeded.
+        - name: restore
+          {{- include "cairn.container" . | nindent 10 }}
+          args:
+            - restore
+            - /etc/cairn/config/$(POD_NAME).properties
+            - --once
+            {{- range .Values.restore.args }}
+            - {{ quote . }}
+            {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
+      {{- end }}
       containers:
         # Strimzi's boards find the kubelet's metrics by the container name "kafka" and the claim name "data".
         - name: kafka
-          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [cairn]
+          {{- include "cairn.container" . | nindent 10 }}
           args: [server, /etc/cairn/config/$(POD_NAME).properties]
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: HOST_IP
-              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-            - name: CAIRN_BOOTSTRAP
-              value: $(POD_NAME).{{ include "cairn.domain" . }}:9092
-            - name: CAIRN_CONFIG
-              value: /etc/cairn/config/client.properties
-            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
@@ -95,26 +97,13 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/cairn}
-            {{- if include "cairn.markerSize" . }}
-            - {name: marker, mountPath: /var/lib/cairn-marker}
-            {{- end }}
-            - {name: config, mountPath: /etc/cairn/config, readOnly: true}
-            {{- if .Values.tls.secretName }}
-            - {name: tls, mountPath: /etc/cairn/tls, readOnly: true}
-            {{- end }}
-            {{- if .Values.sasl.secretName }}
-            - {name: sasl, mountPath: /etc/cairn/sasl, readOnly: true}
-            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
+        {{- with (.Values.backup).claimName }}
+        - name: backup
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
         {{- with .Values.tls.secretName }}
         - name: tls
           secret:
