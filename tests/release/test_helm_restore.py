@@ -171,3 +171,18 @@ def test_a_pod_fails_until_its_restore_can_succeed(release):
     pod.init()
     release.start()
     assert restoring.values_of(release, "t") == ["first"]
+
+
+def test_a_drill_runs_in_one_pod_beside_the_original(release, clusters):
+    first, *_ = release.install(BACKUP)
+    release.start_and_back_up()
+
+    drill = clusters(nodes=0, start=False)
+    pathlib.Path(drill.directory, "backup").symlink_to(first.volume("backup"))
+    (pod,) = drill.install({**with_restore("--drill", "--brokers", "0"), **ALONE})
+    assert SKIPPED not in pod.init()
+    assert restoring.values_of(drill.start(), "t") == ["first"]
+
+    pod.kill()
+    assert SKIPPED in pod.init()
+    assert len(list(first.volume("backup").glob("*/" + "[0-9a-f]" * 16))) == 1
