@@ -1,6 +1,8 @@
 /* tier_claim.c - see tier_claim.h. */
 #include "broker/metadata/tier_claim.h"
 
+#include "common/crc32c.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -70,6 +72,40 @@ enum claim_match claims_match(const claim_list *listed, const struct claim_span 
         }
     }
     return result;
+}
+
+uint32_t claim_seal_of(const struct image *image, int32_t broker_id, int64_t broker_epoch)
+{
+    const struct meta_broker *self = image_broker(image, broker_id);
+    const struct image_broker *broker;
+    uint32_t sum = 0;
+    if (!self || self->epoch != broker_epoch)
+        return 0;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        sum += crc32c(0, &broker->info.incarnation, sizeof broker->info.incarnation);
+    return sum;
+}
+
+void claim_set_seal(struct tier_claim *claim, uint32_t seal)
+{
+    if (seal)
+        claim->id = (claim->id & ~(uint64_t)UINT32_MAX) | seal;
+}
+
+bool claims_show_lag(const claim_list *listed, const struct tier_claim *own, uint32_t seal)
+{
+    const struct tier_claim *next = NULL;
+
+    for (size_t i = 0; i < listed->count; i++) {
+        const struct tier_claim *claim = &listed->items[i];
+        if (match_one(claim, &(struct claim_span){*own, *own}) != CLAIM_UNKNOWN)
+            continue;
+        if (next && !claim_eq(next, claim))
+            return false;
+        next = claim;
+    }
+    return next && seal && claim_follows(next, own) && (uint32_t)next->id == seal;
 }
 
 const char *claim_config_key(const struct image *image, char key[CLAIM_TEXT])

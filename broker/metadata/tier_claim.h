@@ -11,6 +11,11 @@
  *
  * Claim 0 alone is written before its commit. It only says which store is the cluster's.
  *
+ * A SEAL is the lower half of a claim's id: a checksum of the incarnation ids of all registered brokers. Each
+ * process draws its incarnation id, and seals or compares only once its metadata has that. So two processes
+ * with the same seal are each registered in the other's metadata, which is never so across a copy of the
+ * disks.
+ *
  * PURE. remote/fence.h runs the protocol.
  */
 #ifndef BROKER_METADATA_TIER_CLAIM_H
@@ -49,6 +54,12 @@ bool claim_follows(const struct tier_claim *next, const struct tier_claim *claim
 /* Sets *found to the newest listed claim that gives the result, or to CLAIM_NONE. */
 enum claim_match claims_match(const claim_list *listed, const struct claim_span *own,
                               struct tier_claim *found);
+
+/* Returns 0, which is no seal, unless the image has this registration of the broker. */
+uint32_t claim_seal_of(const struct image *image, int32_t broker_id, int64_t broker_epoch);
+void claim_set_seal(struct tier_claim *claim, uint32_t seal);
+/* Is the only unknown claim in the list the one after `own`, and does it have this seal? */
+bool claims_show_lag(const claim_list *listed, const struct tier_claim *own, uint32_t seal);
 
 /* Its key in RESOURCE_TIER_CLUSTER. That has the generation, as an earlier release's restore keeps the key.
  */

@@ -47,12 +47,14 @@ static bool deletes_inherited(const struct remote_store *remote)
 
 bool fence_may_write(const struct remote_store *remote)
 {
-    return remote->fence.view.state == FENCE_OWN;
+    const struct fence_view *view = &remote->fence.view;
+    return view->state == FENCE_OWN || (view->only_lags && remote->is_stopping);
 }
 
 bool fence_has_lease(const struct remote_store *remote)
 {
-    return fence_may_write(remote) && (remote->fence.view.has_lease || remote->fence.awaits_upgrade);
+    const struct fence *self = &remote->fence;
+    return self->view.state == FENCE_OWN && (self->view.has_lease || self->awaits_upgrade);
 }
 
 bool fence_may_delete(const struct remote_store *remote)
@@ -72,6 +74,11 @@ bool fence_made_claim(const struct remote_store *remote)
 static bool is_claimant(const struct remote_store *remote)
 {
     return mirror_sync_broker(remote->view->image) == remote->runtime->id || fence_made_claim(remote);
+}
+
+static uint32_t seal_of(const struct remote_store *remote)
+{
+    return claim_seal_of(remote->view->image, remote->runtime->id, remote->replicas->broker_epoch);
 }
 
 static void visit_now(struct remote_store *remote)
@@ -103,6 +110,7 @@ static void draw_claim(struct remote_store *remote)
                                          .period_ms = configured_period_ms(remote),
                                          .previous_id = view->claim.id};
     remote->runtime->env->ops->random(remote->runtime->env, &view->proposed.id, sizeof view->proposed.id);
+    claim_set_seal(&view->proposed, seal_of(remote));
 }
 
 /* The proposed claim shows the controller that this broker's metadata is current, for a new generation too.
@@ -200,6 +208,7 @@ static void take_listing(struct remote_store *remote)
     bool could_write = fence_may_write(remote);
     bool lacked_claim = view->state == FENCE_OTHER_STORE;
     view->state = judge(remote);
+    view->only_lags = claims_show_lag(&self->visit.listed, &view->claim, seal_of(remote));
     view->has_lease = view->state == FENCE_OWN && found.number > view->first_number;
     watch_inherited(remote);
     if (could_write || !fence_may_write(remote))
@@ -479,5 +488,6 @@ void fence_check(const struct remote_store *remote)
     verify(timer_is_set(&self->tick) == (self->tick.fire != NULL));
     verify(implies(self->view.has_lease, self->view.state == FENCE_OWN));
     verify(implies(self->view.state == FENCE_OWN, self->view.match != CLAIM_UNKNOWN));
+    verify(implies(self->view.only_lags, self->view.match == CLAIM_UNKNOWN));
     verify(implies(self->has_released, remote->is_stopping));
 }

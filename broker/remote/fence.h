@@ -17,6 +17,9 @@
  * deletes nothing until it has seen a claim that was made after its start. It makes that claim itself only if
  * the present one was released by a shutdown, or has not been renewed for three periods.
  *
+ * A SHUTDOWN may stop the controllers before every broker has the last claim. If that claim's seal shows that
+ * this cluster made it, a stopping broker still writes its last uploads and checkpoints. It deletes nothing.
+ *
  * OTHER_COPY ends when the other copy has made no claim for long: this cluster then takes a new generation,
  * and only reads the old one. That is safe even if the other copy comes back.
  *
@@ -36,6 +39,7 @@ struct fence_view { /* What this process knows of one generation. Times are mono
     uint64_t generation;
     enum fence_state state;
     bool has_lease;
+    bool only_lags;             /* The last listing had one unknown claim, and this cluster made it. */
     bool has_compared;          /* The checkpoints in the store were found to be of this metadata. */
     int64_t first_number;       /* Of the metadata's claim when this process began to watch it. */
     struct tier_claim claim;    /* The metadata's. */

@@ -14,6 +14,7 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_DELETED_START] = "P9: the log start offset was that of a leader that had died",
     [EXCUSE_SLOW_UPLOADS] = "P15: the recovery got more time while the backup made progress",
     [EXCUSE_PENDING_TOPIC] = "P15: the last wrong volume waited until a deleted topic was created again",
+    [EXCUSE_SHUTDOWN_TIMEOUT] = "V10: steady uploads of the smallest segments outlasted a shutdown",
 };
 
 static uint32_t noted_bits;

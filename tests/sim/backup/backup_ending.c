@@ -3,6 +3,7 @@
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum { STEP_US = 200000, APART_US = 5000, WRITING_US = 1500000, PATIENCE_US = 120000000 };
 enum { SEGMENT_BYTES_MIN = 1000, LAST_PROGRESS_MS = 1000 };
@@ -107,14 +108,6 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 
 /* ---- a controlled shutdown ---- */
 
-/* The controllers may stop before a broker has the newest claim. It then must not write to the store. */
-static bool lacks_claim(const struct machine *machine)
-{
-    const struct node *node = broker_node(machine);
-    return node && node->runtime.roles.broker && node->remote->remote.is_stopping &&
-           node->remote->remote.fence.view.match == CLAIM_UNKNOWN;
-}
-
 /* With the smallest segments, steady uploads may take longer than remote.backup.shutdown.timeout.ms. */
 static bool lacks_time(const struct machine *machine)
 {
@@ -129,7 +122,7 @@ static bool lacks_time(const struct machine *machine)
            closing->progress_ms - closing->begun_ms >= timeout_ms - LAST_PROGRESS_MS;
 }
 
-/* Returns whether all brokers that have ended meanwhile had the claim and the time for their last uploads. */
+/* Returns whether all brokers that have ended meanwhile had the time for their last uploads. */
 static bool await_stop(struct world *world, const struct machine *machine)
 {
     bool could_upload = true;
@@ -139,7 +132,7 @@ static bool await_stop(struct world *world, const struct machine *machine)
 
         bool lacked[MACHINES_MAX + 1] = {false};
         for (int i = 1; i <= world->plan.nodes; i++)
-            lacked[i] = lacks_claim(&world->machines[i]) || lacks_time(&world->machines[i]);
+            lacked[i] = lacks_time(&world->machines[i]);
         world_run(world, world->now_us + STEP_US / 10);
         for (int i = 1; i <= world->plan.nodes; i++)
             could_upload &= !lacked[i] || world->machines[i].process;
@@ -177,6 +170,8 @@ static void shut_down(struct world *world, struct prng *prng)
     world_run(world, world->now_us + (int64_t)prng_below(prng, WRITING_US));
     bool could_upload = stop_all(world, prng);
     world->quiet = true;
+    if (!could_upload)
+        excuses_note(EXCUSE_SHUTDOWN_TIMEOUT);
     backup_restore(world, could_upload ? RESTORE_SHUT_DOWN : RESTORE_ANY);
 
     for (int i = 1; i <= world->plan.nodes; i++) {
