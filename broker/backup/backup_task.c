@@ -166,8 +166,12 @@ bool backup_task_plan(struct remote_work *base, struct remote_task *task_base)
 {
     struct backup_work *work = backup_work_of(base);
     struct backup_task *task = container_of(task_base, struct backup_task, base);
-    if (!backup_plan(work, task))
+    if (!backup_plan(work, task)) {
+        /* A state that was proposed without a job holds up the uploads until it is committed. */
+        base->begun_ms = backup_now(work);
+        base->last_purpose = PURPOSE_UPLOAD;
         return false;
+    }
 
     /* A sweep is to find out what the store has. */
     struct tier_index *index = task->kind == BACKUP_BASE ? work->draft.last.index : work->base.last.index;

@@ -349,6 +349,10 @@ static const char *why_stuck(const struct remote_work *base, enum tier_stuck wha
     if (what != STUCK_UPLOAD && what != STUCK_RETENTION)
         return NULL;
 
+    const char *overdue = task_why_overdue(base, (int)purpose);
+    if (overdue)
+        return overdue;
+
     return backup_now(backup_work_of(base)) - failure->first_ms >= TASK_STUCK_MS ? failure->why : NULL;
 }
 

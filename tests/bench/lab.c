@@ -25,6 +25,7 @@ static struct {
     const char *file; /* The nodes find it, and what is in it. */
     struct buf file_bytes;
 } lab;
+struct store *lab_store;
 bool lab_punctual;
 
 static struct place *place_of(struct env *env)
@@ -547,7 +548,7 @@ void lab_begin(int nodes)
         struct place *place = &lab.places[i];
         place->machine.process = &place->process;
         sim_disk_init(&place->machine.disk, &place->machine);
-        place->env = (struct env){.ops = &env_ops, .disk = &place->machine.disk.disk};
+        place->env = (struct env){.ops = &env_ops, .disk = &place->machine.disk.disk, .store = lab_store};
         place->loops[0].place = place;
         place->prng.state = (uint64_t)i;
         list_init(&place->tubes);

@@ -15,6 +15,7 @@ void lab_begin(int nodes);
 /* The same with more lines of server.properties. Nodes are the user "node" to one another, and the client is
  * whom lab_be() says. */
 void lab_begin_with(int nodes, const char *settings);
+extern struct store *lab_store; /* The nodes' remote store, or NULL. Set it before they begin. */
 void lab_be(const char *user);
 void lab_end(void);
 
