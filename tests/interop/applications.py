@@ -13,7 +13,7 @@ import threading
 import time
 
 from jvm import java
-from support.backup_tools import notes_of, topic_id
+from support.backup_tools import halt_while_current, notes_of, topic_id
 from support.clients import Writer, lines_of
 from support.cluster import wait_for
 from support.interop_connect import Lines, Worker
@@ -240,6 +240,7 @@ def check_applications_are_restored(clusters, store_settings, keys, protocol="cl
             acknowledged, copied = list(words.writer.acknowledged), len(copy.lines.found())
             wait_for_restorable_point(cluster)
             assert words.process.poll() is None and copy.worker.process.poll() is None
+            halt_while_current(cluster)
             lose(cluster)
         words.kill()
         copy.kill()

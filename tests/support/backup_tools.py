@@ -4,6 +4,7 @@ import contextlib
 import json
 import pathlib
 import re
+import signal
 import subprocess
 import threading
 import time
@@ -13,11 +14,10 @@ from confluent_kafka import TopicPartition
 from support.clients import Writer, lines_of
 from support.cluster import CAIRN, GUARD_S, wait_for
 from support.mirror_tools import ask_leader
-from support.restoring import lose, offsets_of, restore, run, settings
+from support.restoring import lose, offsets_of, restore, run, settings, wait_for_cut
 from support.tiered_tools import objects_in
 
 KEYS = 7
-LATE_UPLOADS = "its uploads were behind"
 COMPACTED = {"cleanup_policy": "compact", "segment_ms": 100, "min_cleanable_dirty_ratio": 0.01, "delete_retention_ms": 100}
 
 
@@ -39,13 +39,31 @@ def wait_for_backup(cluster, *more):
 
 
 def notes_of(report):
-    """Without those that depend on the moment of the loss: an interrupted round of checkpoints, and late uploads.
+    """Without those on a round of checkpoints that the loss has interrupted. wait_for_backup() fails if they persist."""
+    interrupted = ("later changes are missing from the store", "is missing its state, or was interrupted")
+    return [note for note in report["differences"] if not any(words in note for words in interrupted)]
 
-    One slow sync makes an upload late. wait_for_backup() fails if any of these notes persists.
+
+def halt_while_current(cluster):
+    """Halts all nodes, for lose(), at a moment when the cut is at most two upload intervals old.
+
+    On a busy machine that is not every moment. backup_clock_test.c shows on a simulated clock that it otherwise is.
     """
-    endings = ("later changes are missing from the store", LATE_UPLOADS)
-    return [note for note in report["differences"]
-            if not note.endswith(endings) and "is missing its state, or was interrupted" not in note]
+    interval_ms = int(cluster.settings["remote.log.upload.interval.ms"])
+
+    def is_halted():
+        for node in cluster.nodes.values():
+            node.signal(signal.SIGSTOP)
+        halted_ms = time.time() * 1000
+        if halted_ms - restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] <= 2 * interval_ms:
+            return True
+
+        for node in cluster.nodes.values():
+            node.signal(signal.SIGCONT)
+        wait_for_cut(cluster.nodes[1])
+        return False
+
+    wait_for(is_halted, "a current backup")
 
 
 def lose_and_restore(cluster, *more):

@@ -3,12 +3,11 @@ import pathlib
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 from support.backup_compaction import compact_away, local_segments
-from support.backup_tools import (COMPACTED, LATE_UPLOADS, Counter, backup_settings, delete_records, holding, lose_and_restore,
-                                  notes_of, produce, records_of, segments_in, start_of, wait_for_backup)
+from support.backup_tools import (COMPACTED, Counter, backup_settings, delete_records, halt_while_current, holding,
+                                  lose_and_restore, notes_of, produce, records_of, segments_in, start_of, wait_for_backup)
 from support.backup_waits import wait_for_status
 from support.cluster import GUARD_S, wait_for
 from support.restoring import lose, refusal, restore, run, settings
@@ -28,6 +27,7 @@ def test_all_topics_come_back_at_their_offsets(clusters, tmp_path):
     wait_for_backup(cluster)
     wait_for_backup(cluster)
     before = {topic: records_of(cluster, topic) for topic in ("plain", "purged", "emptied", "empty")}
+    halt_while_current(cluster)
 
     report = lose_and_restore(cluster)
 
@@ -41,7 +41,7 @@ def test_all_topics_come_back_at_their_offsets(clusters, tmp_path):
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
-def test_exactly_once_holds_across_a_restore(clusters, tmp_path, time_limit, nodes):
+def test_exactly_once_holds_across_a_restore(clusters, tmp_path, nodes):
     interval_ms = 600
     cluster = clusters(nodes, **backup_settings(tmp_path, interval_ms, remote_backup_delete_delay_ms=0,
                                                 offsets_topic_segment_bytes=4096))
@@ -52,17 +52,12 @@ def test_exactly_once_holds_across_a_restore(clusters, tmp_path, time_limit, nod
     wait_for_backup(cluster)
     wait_for(lambda: re.search("compacted a partition.*topic=counts", cluster.nodes[1].log()), "compaction")
     counter.stop()
-    for node in cluster.nodes.values():
-        node.process.kill()
-    lost_at = time.time()
+    halt_while_current(cluster)
 
     report = lose_and_restore(cluster)
 
     assert done <= counter.check_restored() <= counter.done + 1
-    age_ms = lost_at * 1000 - report["cut_ms"]
     assert notes_of(report) == []
-    assert age_ms > 2 * interval_ms or LATE_UPLOADS not in str(report["differences"])
-    time_limit("age of a backup's cut", age_ms / 1000, 2 * interval_ms / 1000)
 
 
 def test_a_deleted_key_leaves_the_store(clusters, tmp_path):
@@ -76,6 +71,7 @@ def test_a_deleted_key_leaves_the_store(clusters, tmp_path):
     wait_for(lambda: not holding(segments_in(tmp_path), "erased-key"), "the key to leave the store")
 
     wait_for_backup(cluster)
+    halt_while_current(cluster)
     assert notes_of(lose_and_restore(cluster)) == []
     assert [line for line in records_of(cluster, "users") if "filler" not in line] == ["0 1 kept value"]
 
@@ -117,6 +113,7 @@ def test_an_outage_of_the_store_only_delays_compaction_and_delete_records(cluste
 
     wait_for_backup(cluster)
     assert "no longer continues the backup" in cluster.nodes[1].log()
+    halt_while_current(cluster)
     assert notes_of(lose_and_restore(cluster)) == []
     assert [line for line in records_of(cluster, "table") if "filler" not in line] == ["0 1 kept 1"]
     assert records_of(cluster, "queue") == ["0 1 k new"]
@@ -177,6 +174,7 @@ def test_a_restored_cluster_needs_nothing_of_its_source(clusters, tmp_path):
     produce(cluster, "table", [("c", "3")])
     wait_for_backup(cluster)
 
+    halt_while_current(cluster)
     lose(cluster)
     shutil.rmtree(*tmp_path.glob("*/" + first["source_generation"]))
     second = restore(cluster.nodes[1])
@@ -276,6 +274,7 @@ def test_a_topic_goes_from_the_backup_to_tiered_storage_and_back(clusters, tmp_p
         wait_for_backup(cluster)
         wait_for(lambda earlier=earlier: not earlier & set(segments_in(tmp_path)), "the former objects to be deleted")
 
+    halt_while_current(cluster)
     assert notes_of(lose_and_restore(cluster)) == []
     assert records_of(cluster, "orders") == expected
 
