@@ -1,9 +1,11 @@
 /*
- * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V11).
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V14).
  *
  *     backup_truth.c    when each batch was committed and each log start offset reached
  *     backup_objects.c  the objects that the committed states list
- *     backup_restore.c  the restore's cut on the store as it is, by the product's code
+ *     backup_restore.c  runs the product's restore on the store as it is
+ *     backup_disk.c     the disk that it writes to
+ *     backup_cluster.c  the share groups, schemas, leader epochs and producer ids that it has restored
  *     backup_records.c  what it has restored of one partition
  *     backup_offsets.c  the group offsets that it has restored
  *     backup_admin.c    switches the backup on and off
@@ -17,7 +19,8 @@
 #ifndef TESTS_SIM_BACKUP_H
 #define TESTS_SIM_BACKUP_H
 
-#include "broker/restore/cut.h"
+#include "broker/restore/plan.h"
+#include "protocol/record_iter.h"
 #include "tests/sim/truth.h"
 
 void backup_truth_begin(struct world *world);
@@ -104,7 +107,9 @@ enum restore_demand {
 struct restoring {
     struct world *world;
     enum restore_demand demand;
-    struct cut cut;
+    struct restore *restore;
+    struct cut *cut;
+    struct restored_disk *disk;
     int64_t due_ms;          /* What was committed before this time has to be restored. */
     struct map transactions; /* The number of a transaction -> struct restored_part of any partition */
     struct arena arena;
@@ -130,6 +135,15 @@ struct restored_log {
 };
 
 void backup_restore(struct world *world, enum restore_demand demand);
+
+struct restored_disk *backup_disk_write(const struct restoring *restoring);
+void backup_disk_free(struct restored_disk *disk);
+void backup_disk_read(struct restored_log *log); /* Appends to its batches, and sets a backup's start. */
+typedef void restored_record_visit(void *context, const struct record *record);
+void backup_disk_each_record(const struct restoring *restoring, struct place place,
+                             restored_record_visit *visit, void *context);
+
+void backup_check_cluster(struct restoring *restoring);
 void backup_check_records(struct restored_log *log);
 /* By the rule of the cut: is the batch with this index outside transactions, or in one that stays committed?
  */

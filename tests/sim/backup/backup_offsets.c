@@ -52,7 +52,7 @@ static int64_t offset_in_restore(const struct restored_log *log, const struct no
                                  size_t i)
 {
     const struct noted_commit *commit = &commits->all.items[i];
-    const struct topic *topic = image_topic(log->restoring->cut.settings.image, str_of(commits->topic));
+    const struct topic *topic = image_topic(log->restoring->cut->settings.image, str_of(commits->topic));
     bool is_of_topic = topic_partition(topic, commits->index) &&
                        (uuid_is_zero(commit->topic_id) || uuid_eq(commit->topic_id, topic->id));
     return is_of_topic ? commit->offset : -1;
@@ -63,7 +63,7 @@ static void check_offset(const struct restored_log *log, struct str name, const 
                          int64_t restored)
 {
     const struct world *world = log->restoring->world;
-    int64_t cut_ms = log->restoring->cut.cut_ms;
+    int64_t cut_ms = log->restoring->cut->cut_ms;
     int64_t expected = -1;
 
     for (size_t i = commits->all.count; i-- > 0;) {
@@ -88,6 +88,35 @@ static void check_offset(const struct restored_log *log, struct str name, const 
                    STR_ARG(name), (long long)restored, (long long)expected);
 }
 
+struct written_offsets {
+    struct restoring *restoring;
+    const struct map *at_cut; /* "GROUP TOPIC PARTITION" -> struct checkpoint_offset */
+    size_t count;
+};
+
+/* The new log has each offset of the cut, or the end of the restored partition if that is lower. */
+static void check_written(void *context, const struct record *record)
+{
+    struct written_offsets *self = context;
+    struct arena *arena = &self->restoring->arena;
+    if (get_be16(record->key.data) > offset_commit_key_message.max_version)
+        return;
+
+    const struct offset_commit_key *key = coordinator_decode(&offset_commit_key_message, record->key, arena);
+    const struct offset_commit_value *value =
+        coordinator_decode(&offset_commit_value_message, record->value, arena);
+    struct str name = name_of(arena, key->group, key->topic, key->partition);
+    const struct checkpoint_offset *at_cut = map_get_str(self->at_cut, name);
+    const struct cut_partition *known =
+        cut_partition_of(self->restoring->cut, value->topic_id, key->partition);
+    int64_t end = known ? known->end : 0;
+
+    if (!at_cut || value->offset != (at_cut->offset < end ? at_cut->offset : end))
+        world_fail(self->restoring->world, "V5", "\"%.*s\" is written as %lld, which is not the cut's offset",
+                   STR_ARG(name), (long long)value->offset);
+    self->count++;
+}
+
 void backup_check_offsets(const struct restored_log *log)
 {
     struct restoring *self = log->restoring;
@@ -97,11 +126,11 @@ void backup_check_offsets(const struct restored_log *log)
     if (log->end < log->known->end)
         return; /* It has records that are not known to be committed. */
 
-    if (cut_group_offsets(&self->cut, store_direct(self->world), log->place.index, &groups, &why))
+    if (cut_group_offsets(self->cut, store_direct(self->world), log->place.index, &groups, &why))
         world_fail(self->world, "V5", "%s cannot be replayed: %.*s", log->history->name, WHY_ARG(why));
     for (size_t i = 0; i < groups.offsets.count; i++) {
         struct checkpoint_offset *offset = &groups.offsets.items[i];
-        const struct topic *topic = image_topic_by_id(self->cut.settings.image, offset->topic_id);
+        const struct topic *topic = image_topic_by_id(self->cut->settings.image, offset->topic_id);
         struct str name = name_of(&self->arena, offset->group, str_of(topic->name), offset->index);
         if (!map_get_str(&log->noted->commits, name))
             world_fail(self->world, "V5", "\"%.*s\" gets an offset, and never committed one", STR_ARG(name));
@@ -114,6 +143,12 @@ void backup_check_offsets(const struct restored_log *log)
         const struct checkpoint_offset *offset = map_get_str(&restored, name);
         check_offset(log, name, commits, offset ? offset->offset : -1);
     }
+
+    struct written_offsets written = {.restoring = self, .at_cut = &restored};
+    backup_disk_each_record(self, log->place, check_written, &written);
+    if (written.count != restored.count)
+        world_fail(self->world, "V5", "%s gets %zu of the cut's %zu offsets", log->history->name,
+                   written.count, restored.count);
 
     map_free(&restored);
     vec_free(&groups.offsets);

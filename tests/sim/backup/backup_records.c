@@ -48,9 +48,9 @@ bool backup_batch_counts(const struct restored_log *log, size_t index)
 
     /* After a shutdown, the coordinator's decision stands in for a marker that is not committed. */
     if (!noted->marker || marker->base >= log->end)
-        return log->restoring->cut.is_shut_down && log->outcomes[index] == OUTCOME_COMMITTED;
+        return log->restoring->cut->is_shut_down && log->outcomes[index] == OUTCOME_COMMITTED;
     return log->history->batches.items[index].fate == FATE_COMMITTED &&
-           marker->max_timestamp < log->restoring->cut.cut_ms;
+           marker->max_timestamp < log->restoring->cut->cut_ms;
 }
 
 /* ---- V1: what is restored ---- */
@@ -81,7 +81,7 @@ static void check_outcomes(const struct comparing *self)
         int64_t ended_ms = log->noted->batches.items[log->noted->batches.items[i].marker].at_ms;
 
         /* A cluster that starts again may lose a decision that was uploaded and not committed. */
-        bool may_be_decided = log->restoring->cut.is_shut_down && counts &&
+        bool may_be_decided = log->restoring->cut->is_shut_down && counts &&
                               (known->fate == FATE_OPEN || ended_ms >= self->due_ms);
         if (commits && known->fate != FATE_COMMITTED && !may_be_decided)
             world_fail(self->world, "V1", "%s: a restore commits the batch at %lld, which was not",
@@ -143,7 +143,7 @@ static bool may_be_uncommitted(const struct comparing *self, int64_t offset)
         return log->known->tail || truth_may_go_on(self->world, log->place);
 
     int64_t at_ms = log->noted->batches.items[known - self->history->batches.items].at_ms;
-    return log->known->tail && at_ms + self->world->plan.skew_ms >= log->restoring->cut.closed_ms;
+    return log->known->tail && at_ms + self->world->plan.skew_ms >= log->restoring->cut->closed_ms;
 }
 
 static void check_batches(struct comparing *self)
@@ -254,7 +254,7 @@ static void check_whole(const struct comparing *self, size_t index)
     const struct noted_batch *noted = &self->log->noted->batches.items[index];
     const struct committed *known = &self->history->batches.items[index];
     struct restored_part part = {self->history->name, known->base, backup_batch_counts(self->log, index)};
-    int64_t since_ms = image_backup_since_ms(restoring->cut.settings.image);
+    int64_t since_ms = image_backup_since_ms(restoring->cut->settings.image);
     bool is_aborted = known->fate == FATE_ABORTED && !part.is_committed;
     if (noted->producer_id < 0 || noted->is_marker || is_aborted || self->cut_ms <= since_ms)
         return;
@@ -354,7 +354,7 @@ void backup_check_records(struct restored_log *log)
     struct comparing self = {.log = log,
                              .world = world,
                              .history = log->history,
-                             .cut_ms = log->restoring->cut.cut_ms,
+                             .cut_ms = log->restoring->cut->cut_ms,
                              .due_ms = log->restoring->due_ms,
                              .has_record = mem_zalloc((size_t)log->history->end + 1)};
     check_batches(&self);

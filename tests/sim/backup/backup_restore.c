@@ -1,11 +1,12 @@
-/* backup_restore.c - does what `cairn restore` does with the store, and checks V2, V9 and V10; see backup.h.
- */
+/* backup_restore.c - runs the restore of broker/restore/, and checks V2, V9 and V10; see backup.h. */
 #include "broker/metadata/cut_topics.h"
 #include "storage/tier_batches.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/store.h"
+
+#include <stdio.h>
 
 static void expect(const struct restoring *self, enum err err, const char *what, const struct buf *why)
 {
@@ -25,7 +26,7 @@ static enum err put_batches(void *context, const struct buf *batches)
 static void read_kept(struct restored_log *log)
 {
     struct restoring *self = log->restoring;
-    struct tier_place place = cut_place(&self->cut, log->topic, log->place.index);
+    struct tier_place place = cut_place(self->cut, log->topic, log->place.index);
     struct tier_access access;
     if (log->known->is_backup || tier_segment_count(&log->known->segments.kept) == 0)
         return;
@@ -33,61 +34,6 @@ static void read_kept(struct restored_log *log)
     tier_access_init(&access, store_direct(self->world), &place, &log->known->segments.kept);
     expect(self, tier_each_chunk(&access, put_batches, &log->batches), "read remote segments", &access.why);
     tier_access_free(&access);
-}
-
-/* As write_tail() in broker/cli/restore/restore_target.c. */
-static void copy_runs(const struct restored_log *log, struct plog *local)
-{
-    struct restoring *self = log->restoring;
-    const tier_runs *runs = &log->known->runs;
-    struct tier_place place = cut_place(&self->cut, log->topic, log->place.index);
-    struct tier_state first = runs->count ? runs->items[0] : (struct tier_state){.start = log->known->start};
-    struct tier_tail tail = {.cut_ms = self->cut.cut_ms,
-                             .leader_epoch = self->cut.leader_epoch,
-                             .committing = self->cut.committing,
-                             .is_backup = log->known->is_backup};
-    struct tier_access access;
-    if (!tail.is_backup)
-        tail.kept = log->known->segments.kept;
-    for (size_t i = 1; i < runs->count; i++)
-        vec_push(&tail.later, runs->items[i]);
-
-    tier_access_init(&access, store_direct(self->world), &place, &first);
-    expect(self, tier_copy_tail(&access, &tail, local), "copy a partition", &access.why);
-    tier_access_free(&access);
-    vec_free(&tail.later);
-}
-
-/* Those that a restore copies into a local log, which is on a machine outside the cluster here. */
-static void read_copied(struct restored_log *log)
-{
-    struct process process = {0};
-    struct machine machine = {.world = log->restoring->world, .host = "restore", .process = &process};
-    struct disk *disk = &machine.disk.disk;
-    struct logger logger = {0};
-    const struct plog_config config = {.segment_bytes = 1 << 30,
-                                       .segment_ms = INT64_MAX,
-                                       .segment_index_bytes = 1 << 20,
-                                       .index_interval_bytes = 4096,
-                                       .retention_ms = -1,
-                                       .retention_bytes = -1};
-    const struct plog_how how = {.disk = disk, .logger = &logger, .dir = "/restored-0", .config = &config};
-    struct plog *local;
-    struct log_walk walk;
-    if (!log->known->is_backup && !log->known->runs.count)
-        return;
-
-    sim_disk_init(&machine.disk, &machine);
-    expect(log->restoring, plog_open(&how, &local), "create a log", &(struct buf){0});
-    copy_runs(log, local);
-
-    if (log->known->is_backup)
-        log->start = local->start_offset;
-    for (log_walk_init(&walk, &machine, local, local->start_offset); log_walk_next(&walk);)
-        buf_put(&log->batches, walk.batch.data, (size_t)walk.batch.size);
-
-    plog_close(local);
-    sim_disk_free(&machine.disk);
 }
 
 /* ---- what the cut promises ---- */
@@ -110,7 +56,7 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
 {
     struct world *world = self->world;
     struct place place = {topic->id, index};
-    const struct cut_partition *known = cut_partition_of(&self->cut, topic->id, index);
+    const struct cut_partition *known = cut_partition_of(self->cut, topic->id, index);
     const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
     struct restored_log log = {.restoring = self,
                                .topic = topic,
@@ -118,17 +64,17 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
                                .known = known,
                                .history = history && !history->mirrored ? history : NULL,
                                .noted = backup_log_of(world, place),
-                               .is_promised = is_promised(&self->cut, topic, known),
+                               .is_promised = is_promised(self->cut, topic, known),
                                .start = known->start};
     world_say(world, "    %s-%d from %lld to %lld, covered until %lld%s", topic->name, index,
               (long long)known->start, (long long)known->end, (long long)known->covered_ms,
               known->is_doubtful ? ", doubtful" : "");
-    if (self->demand != RESTORE_ANY && !log.is_promised && !cut_reason_to_pass_over(&self->cut, topic))
+    if (self->demand != RESTORE_ANY && !log.is_promised && !cut_reason_to_pass_over(self->cut, topic))
         world_fail(world, "V9", "the backup has caught up, and %s-%d cannot be restored to the cut",
                    topic->name, index);
 
     read_kept(&log);
-    read_copied(&log);
+    backup_disk_read(&log);
     backup_check_records(&log);
     if (log.history && log.is_promised && strcmp(topic->name, BACKUP_OFFSETS_TOPIC) == 0)
         backup_check_offsets(&log);
@@ -140,7 +86,7 @@ static void check_topics(const struct restoring *self)
 {
     const struct world *world = self->world;
     const struct history *history;
-    if (self->cut.cut_ms <= world->truth->backup->switched_ms)
+    if (self->cut->cut_ms <= world->truth->backup->switched_ms)
         return;
 
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);) {
@@ -148,7 +94,7 @@ static void check_topics(const struct restoring *self)
         const struct noted_log *noted = backup_log_of(world, history->place);
         bool is_due = topic && image_is_uploaded(brokers_image(world), topic) && noted->batches.count &&
                       noted->batches.items[0].at_ms < self->due_ms;
-        if (is_due && !cut_partition_of(&self->cut, topic->id, history->place.index))
+        if (is_due && !cut_partition_of(self->cut, topic->id, history->place.index))
             world_fail(world, "V2", "%s has records from before the cut, and is not restored", history->name);
     }
 }
@@ -165,7 +111,7 @@ static bool was_empty_at(const struct world *world, struct place place, int64_t 
 static void check_point(const struct restoring *self)
 {
     const struct world *world = self->world;
-    const struct cut *cut = &self->cut;
+    const struct cut *cut = self->cut;
     int64_t point_ms = image_restore_point(brokers_image(world)).cut_ms;
     const struct cut_partition *known;
     const struct topic *topic;
@@ -191,7 +137,7 @@ static void check_point(const struct restoring *self)
 /* A single broker's cut has no margin, and is by its own clock. */
 static int64_t cut_in_world_ms(const struct restoring *self)
 {
-    const struct cut *cut = &self->cut;
+    const struct cut *cut = self->cut;
     int64_t ahead_ms = cut_margin(cut) ? 0 : self->world->machines[cut->set->writers.items[0]].skew_ms;
     return ahead_ms > 0 ? cut->cut_ms - ahead_ms : cut->cut_ms;
 }
@@ -199,7 +145,7 @@ static int64_t cut_in_world_ms(const struct restoring *self)
 /* The cut after a shutdown is a little later than that, and the cluster may have started again by then. */
 static void set_due_time(struct restoring *self)
 {
-    const struct cut *cut = &self->cut;
+    const struct cut *cut = self->cut;
     self->due_ms = cut->is_shut_down ? cut->closed_ms - self->world->plan.skew_ms : cut_in_world_ms(self);
     if (self->demand != RESTORE_SHUT_DOWN)
         return;
@@ -210,55 +156,84 @@ static void set_due_time(struct restoring *self)
     self->due_ms = INT64_MAX;
 }
 
-static void restore_set(struct world *world, const struct checkpoint_set *set, enum restore_demand demand)
+static void check_restore(struct restoring *self)
 {
-    struct restoring self = {.world = world,
-                             .demand = demand,
-                             .cut = {.set = set,
-                                     .settings = {&world->truth->backup->config, set->metadata->image, -1},
-                                     .stamp = set->metadata->stamp}};
-    struct cut *cut = &self.cut;
+    const struct cut *cut = self->cut;
     const struct topic *topic;
-    struct buf why = {0};
+    world_say(self->world, "a restore cuts at %lld", (long long)cut->cut_ms);
+    world_note(self->world, (uint64_t)cut->cut_ms);
+    if (cut->set->damaged.count)
+        world_fail(self->world, "V1", "a restore cannot read the checkpoint %s", cut->set->damaged.items[0]);
 
-    cut_choose_time(cut);
-    int64_t chosen_ms = cut->cut_ms;
-    expect(&self, cut_plan(cut, store_direct(world), &why), "plan its cut", &why);
-    world_say(world, "a restore cuts at %lld, with all objects at %lld", (long long)cut->cut_ms,
-              (long long)chosen_ms);
-    world_note(world, (uint64_t)cut->cut_ms);
-    set_due_time(&self);
+    set_due_time(self);
+    self->disk = backup_disk_write(self);
 
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         for (int32_t i = 0; cut_partition_of(cut, topic->id, i); i++)
-            restore_partition(&self, topic, i);
-    check_topics(&self);
-    check_point(&self);
+            restore_partition(self, topic, i);
+    check_topics(self);
+    check_point(self);
+    backup_check_cluster(self);
 
-    buf_free(&why);
-    map_free(&self.transactions);
-    arena_free(&self.arena);
-    cut_free(cut);
+    backup_disk_free(self->disk);
+    map_free(&self->transactions);
+    arena_free(&self->arena);
 }
 
-void backup_restore(struct world *world, enum restore_demand demand)
+/* A restore may refuse only before the first metadata checkpoint. */
+static void check_refusal(const struct world *world, const struct findings *findings)
 {
     const struct image *image = brokers_image(world);
     struct checkpoint_set set = {0};
     struct buf why = {0};
     char prefix[STORE_KEY_MAX];
-    if (!image_tier_generations(image).count)
-        return;
 
     checkpoint_prefix(image->cluster_id, image_tier_generations(image).ids[0], prefix);
     if (checkpoint_set_load(&set, store_direct(world), prefix, LOAD_ALL, &why) || set.damaged.count)
         world_fail(world, "V1", "a restore cannot read all checkpoints: %.*s", WHY_ARG(why));
-
     if (set.metadata)
-        restore_set(world, &set, demand);
-    else if (image_restore_point(image).cut_ms)
+        world_fail(world, "V1", "a restore refuses: %s", findings->refusals.items[0]);
+    if (image_restore_point(image).cut_ms)
         world_fail(world, "V9", "there is a restore point, and no metadata checkpoint");
 
     checkpoint_set_free(&set);
     buf_free(&why);
+}
+
+/* The new cluster has one node, which therefore gets every partition. */
+void backup_restore(struct world *world, enum restore_demand demand)
+{
+    struct tier_generations generations = image_tier_generations(brokers_image(world));
+    if (!generations.count)
+        return;
+
+    char from[NUMBER_TEXT];
+    struct findings findings = {0};
+    struct voters_record_voter voter = {.voter_id = 1};
+    struct voters_record voters = {.voters = {.items = &voter, .count = 1}};
+    struct restore restore = {.store = store_direct(world),
+                              .config = &world->truth->backup->config,
+                              .file = "server.properties",
+                              .node_id = voter.voter_id,
+                              .roles = {.broker = true, .controller = true},
+                              .voters = &voters,
+                              .now_ms = world_wall_ms(world),
+                              .generation = world->plan.backup.seed,
+                              .options = {.from = from, .allow_weaker_security = true},
+                              .findings = &findings};
+    snprintf(from, sizeof from, "%016llx", (unsigned long long)generations.ids[0]);
+    vec_push(&restore.brokers, restore.node_id);
+
+    struct restore_source source = {0};
+    struct restore_draft draft = {0};
+    if (restore_draft_make(&restore, &source, &draft) && restore_plan_make(&restore, &draft))
+        check_restore(
+            &(struct restoring){.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut});
+    else
+        check_refusal(world, &findings);
+
+    restore_draft_free(&draft);
+    restore_source_free(&source);
+    restore_free(&restore);
+    findings_free(&findings);
 }

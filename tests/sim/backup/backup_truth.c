@@ -31,6 +31,10 @@ void backup_truth_begin(struct world *world)
     struct backup_truth *self = world->truth->backup = mem_zalloc(sizeof *self);
     self->world = world;
     self->prng.state = world->plan.backup.seed;
+    if (plan_has(&world->plan, WITH_SCHEMAS))
+        verify(config_set(&self->config, STR("schema.registry.listeners"), STR("http://restore:8081"),
+                          &(struct buf){0}) == OK);
+
     self->restore.fire = on_restore;
     timer_set(&world->events, &self->restore, RESTORE_US);
     backup_admin_begin(world);

@@ -10,8 +10,9 @@
 enum { NOT_ENABLED = 50101 };
 
 struct known_schema {
-    int32_t id;     /* 0: no client was told one. */
-    bool is_shared; /* Otherwise it may have been deleted. */
+    int32_t id;      /* 0: no client was told one. */
+    int64_t told_ms; /* When a client was first told the id. */
+    bool is_shared;  /* Otherwise it may have been deleted. */
 };
 
 struct schemas {
@@ -104,14 +105,18 @@ static int32_t member(const json_t *body, const char *name)
     return (int32_t)json_integer_value(json_object_get(body, name));
 }
 
-/* -1: the response has no schema that a client has sent. */
-static int32_t number_in(const struct schemas *schemas, const json_t *body)
+/* -1: no client has sent this schema. */
+static int32_t number_of(const struct schemas *schemas, const char *text)
 {
-    const char *text = json_string_value(json_object_get(body, "schema"));
     const char *doc = text ? strstr(text, "\"doc\":\"") : NULL;
     long number = doc ? strtol(doc + strlen("\"doc\":\""), NULL, 10) : -1;
 
     return number >= 0 && (size_t)number < schemas->by_number.count ? (int32_t)number : -1;
+}
+
+static int32_t number_in(const struct schemas *schemas, const json_t *body)
+{
+    return number_of(schemas, json_string_value(json_object_get(body, "schema")));
 }
 
 static void note_id(struct world *world, const struct schema_ask *ask, int32_t id, int32_t number)
@@ -131,6 +136,8 @@ static void note_id(struct world *world, const struct schema_ask *ask, int32_t i
 
     if (!known->id && known->is_shared)
         vec_push(&schemas->lasting, number);
+    if (!known->id)
+        known->told_ms = world_wall_ms(world);
     known->id = id;
 }
 
@@ -204,4 +211,33 @@ bool schemas_told(struct world *world, const struct schema_ask *ask,
 
     json_decref(body);
     return response->status < 500;
+}
+
+/* ---- a restored registry ---- */
+
+static void index_by_id(void *by_id, const struct registry_version *version)
+{
+    map_put_int(by_id, version->id, (void *)version->schema);
+}
+
+void schemas_check_restored(struct world *world, const struct registry_state *state, int64_t due_ms)
+{
+    const struct schemas *schemas = schemas_of(world);
+    struct map by_id = {0};
+    struct arena arena = {0};
+    registry_state_each(state, index_by_id, &by_id);
+
+    for (size_t number = 0; number < schemas->by_number.count; number++) {
+        const struct known_schema *known = &schemas->by_number.items[number];
+        const struct registry_schema *found = map_get_int(&by_id, known->id);
+        if (!found && known->id && known->is_shared && known->told_ms < due_ms)
+            world_fail(world, "V13",
+                       "a restore lacks the schema id %d, of the time %lld, and does not say so", known->id,
+                       (long long)known->told_ms);
+        if (found && number_of(schemas, arena_str(&arena, found->text).data) != (int32_t)number)
+            world_fail(world, "V13", "a restore gives the id %d of schema %zu to another", known->id, number);
+    }
+
+    arena_free(&arena);
+    map_free(&by_id);
 }

@@ -39,4 +39,8 @@ bool schemas_prepare(struct world *world, struct schema_ask *ask);
 bool schemas_told(struct world *world, const struct schema_ask *ask,
                   const struct schema_registry_response *response);
 
+struct registry_state;
+/* V13: the state has each lasting id that a client was told before `due_ms`, and no id of another schema. */
+void schemas_check_restored(struct world *world, const struct registry_state *state, int64_t due_ms);
+
 #endif

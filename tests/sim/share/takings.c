@@ -16,6 +16,7 @@ struct taking {             /* Of one offset. */
     int received;           /* How often members got it. */
     int deliveries;         /* The highest count that anybody saw. */
     int lost;               /* The partition's lost responses at its last delivery. */
+    int64_t answered_ms;    /* When a member first sent its acceptance or rejection; 0: none has. */
     bool accept_sent, reject_sent;
     bool perhaps; /* Somebody accepted it and never heard whether that counted. */
     bool dead_lettered;
@@ -249,6 +250,8 @@ void takings_ended(struct world *world, struct place place, int64_t first, int64
         record->accept_sent |= end == TAKING_ACCEPT_SENT;
         record->reject_sent |= end == TAKING_REJECT_SENT;
         record->perhaps |= end == TAKING_UNKNOWN;
+        if (!record->answered_ms)
+            record->answered_ms = world_wall_ms(world);
         if (end == TAKING_ACCEPTED && !record->accepted_us) {
             record->accepted_us = world->now_us;
             record->accepted_epoch = (int32_t)history_at(world, place)->leaders.count - 1;
@@ -336,6 +339,20 @@ static void check_start(const struct world *world, struct place place, int64_t s
             world_fail(world, "Q3", "the share group archives %lld of %s without a dead letter",
                        (long long)takings->checked, history->name);
     }
+}
+
+int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t wall_ms)
+{
+    const struct history *history = history_at(world, place);
+
+    for (int64_t offset = 0; history && offset < history->end; offset++) {
+        const struct taking *record = record_at(world, place, offset);
+        bool was_answered = record->answered_ms && record->answered_ms <= wall_ms;
+        if (!was_answered && !record->dead_lettered && !may_be_at_limit(world, place, record) &&
+            is_owed(world, history, offset))
+            return offset;
+    }
+    return INT64_MAX;
 }
 
 static void note_state(const struct world *world, const struct history *state, const struct record *record)

@@ -1,0 +1,116 @@
+/* backup_cluster.c - V12 to V14: what a restore brings back besides records and offsets; see backup.h. */
+#include "broker/registry/state.h"
+#include "broker/restore/restore_shares.h"
+#include "broker/share/ledger.h"
+#include "tests/sim/backup/backup.h"
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/registry/schemas.h"
+#include "tests/sim/share/takings.h"
+
+static bool report_says(const struct restoring *self, const char *words)
+{
+    const finding_list *notes = &self->restore->plan.metadata.findings.differences;
+    for (size_t i = 0; i < notes->count; i++)
+        if (strstr(notes->items[i], words))
+            return true;
+    return false;
+}
+
+/* ---- V12: share groups ---- */
+
+static void check_share_start(void *context, const struct record *record)
+{
+    struct restoring *self = context;
+    const struct world *world = self->world;
+    const struct share_snapshot_key *key =
+        coordinator_decode(&share_snapshot_key_message, record->key, &self->arena);
+    const struct share_snapshot_value *value =
+        coordinator_decode(&share_snapshot_value_message, record->value, &self->arena);
+    if (!key || !value)
+        world_fail(world, "V12", "a restored state of a share group cannot be read");
+    if (!str_is(key->group_id, TAKERS))
+        return;
+
+    /* A checkpoint is from before the cut by its broker's clock, which may be behind. */
+    struct place place = {key->topic_id, key->partition};
+    int64_t owed = takings_first_owed_at(world, place, self->cut->cut_ms + world->plan.skew_ms);
+    if (value->start_offset > owed)
+        world_fail(world, "V12",
+                   "the share group is restored at %lld of %s, and had not accepted %lld at the cut",
+                   (long long)value->start_offset, truth_name(world, place), (long long)owed);
+}
+
+static void check_shares(struct restoring *self)
+{
+    const struct topic *topic = image_topic(self->restore->plan.metadata.image, STR(SHARE_STATE_TOPIC));
+    if (!topic || report_says(self, "share groups are in no checkpoint from before the cut"))
+        return;
+
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        backup_disk_each_record(self, (struct place){topic->id, i}, check_share_start, self);
+}
+
+/* ---- V13: schemas ---- */
+
+static void apply_schema_record(void *state, const struct record *record)
+{
+    const struct registry_record texts = {{(const char *)record->key.data, record->key.size},
+                                          {(const char *)record->value.data, record->value.size}};
+    struct buf why = {0};
+
+    verify(registry_state_apply(state, record->offset, &texts, &why));
+    buf_free(&why);
+}
+
+/* The restored registry is complete up to the cut, unless the report says otherwise. */
+static int64_t schemas_due_ms(const struct restoring *self)
+{
+    if (report_says(self, "may name unknown ids") ||
+        report_says(self, "no checkpoint has the schema registry"))
+        return 0;
+    if (report_says(self, "the schema registry was empty at the last checkpoint"))
+        return self->cut->stamp.confirmed_ms;
+    return self->due_ms;
+}
+
+/* A record from before the cut may carry any id that a client had been told by then. */
+static void check_schemas(const struct restoring *self)
+{
+    const struct topic *topic = image_topic(self->restore->plan.metadata.image, STR(REGISTRY_TOPIC));
+    if (!self->world->truth->schemas)
+        return;
+
+    struct registry_state *state = registry_state_new();
+    if (topic)
+        backup_disk_each_record(self, (struct place){topic->id, 0}, apply_schema_record, state);
+    schemas_check_restored(self->world, state, schemas_due_ms(self) - self->world->plan.skew_ms);
+    registry_state_free(state);
+}
+
+/* ---- V14: leader epochs and producer ids ---- */
+
+/* Clients remember what they saw after the cut too, so this compares with the source as it is. */
+static void check_numbers(const struct restoring *self)
+{
+    const struct image *source = brokers_image(self->world);
+    const struct image *image = self->restore->plan.metadata.image;
+    const struct topic *topic;
+    if (image->next_producer_id < source->next_producer_id)
+        world_fail(self->world, "V14", "the producer ids from %lld to %lld are given out again",
+                   (long long)image->next_producer_id, (long long)source->next_producer_id);
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct meta_partition *used = topic_partition(image_topic_by_id(source, topic->id), i);
+            if (used && topic->partitions[i].leader_epoch <= used->leader_epoch)
+                world_fail(self->world, "V14", "%s-%d is restored with the leader epoch %d, and has had %d",
+                           topic->name, i, topic->partitions[i].leader_epoch, used->leader_epoch);
+        }
+}
+
+void backup_check_cluster(struct restoring *restoring)
+{
+    check_shares(restoring);
+    check_schemas(restoring);
+    check_numbers(restoring);
+}
