@@ -225,6 +225,13 @@ enum bug {
     BUG_PURGE_UNHELD,      /* V7 with only,backup,delete-records: DeleteRecords waits for no upload. */
     BUG_BASE_SWEPT,        /* V9 with only,backup,compaction: the older base is deleted at once. */
     BUG_BASE_UNFINISHED,   /* V11 with only,backup,compaction: a base ends at batches that are not cached. */
+    BUG_OPEN_COMMITTED,    /* V1 with only,backup,transactions: a restore commits open transactions. */
+    BUG_ONE_RUN_COPIED,    /* V2 with only,backup: a restore copies only the first list of segments. */
+    BUG_LISTED_SWEPT,      /* V8 with only,backup,compaction: a sweep deletes the newer base. */
+    BUG_UPLOADED_UNNAMED,  /* V10 with only,backup: a closing leaves out partitions that need no upload. */
+    BUG_SHARES_UNCUT,      /* V12 with only,backup,share-groups: the newest start offsets are restored. */
+    BUG_OLD_SCHEMAS_KEPT,  /* V13 with only,backup,schemas: checkpoints renew schemas that have changed. */
+    BUG_EPOCHS_REUSED,     /* V14 with only,backup: leader epochs go on from those of the records. */
 };
 
 #ifndef BUG

@@ -2,6 +2,7 @@
 #include "storage/backup_sweep.h"
 
 #include "common/arena.h"
+#include "common/bugs.h"
 
 enum { GARBAGE_MAX = 64 * STORE_REMOVE_MAX }; /* The rest waits for the next sweep. */
 
@@ -113,7 +114,8 @@ enum err backup_sweep(struct tier_access *access, struct backup_sweep *sweep)
     enum err err = OK;
 
     for (size_t i = 0; !err && i < countof(lists); i++)
-        err = expect_list(&self, lists[i]);
+        if (!has_bug(BUG_LISTED_SWEPT) || lists[i] != &state->next.segments)
+            err = expect_list(&self, lists[i]);
     if (!err)
         err = list_generations(&self);
     if (!err)

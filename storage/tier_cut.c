@@ -339,7 +339,8 @@ static enum err abort_open(struct tier_tail *tail, struct plog *log, int64_t lim
             producers_find(&log->producers, log->producers.open.items[i].producer_id);
         size_t start = out.size;
         int32_t coordinator_epoch = producer->coordinator_epoch > 0 ? producer->coordinator_epoch : 0;
-        bool commits = limit == INT64_MAX && is_committing(tail, producer->id);
+        bool commits =
+            limit == INT64_MAX && (is_committing(tail, producer->id) || has_bug(BUG_OPEN_COMMITTED));
         txn_marker_write(producer->id, producer->epoch, (struct txn_marker){commits, coordinator_epoch},
                          tail->cut_ms, &out);
         batch_stamp(out.data + start, log->end_offset + (int64_t)i, leader_epoch);

@@ -4,6 +4,7 @@
 
 #include "broker/replica/ownership.h"
 #include "broker/restore/cut.h"
+#include "common/bugs.h"
 
 enum { METADATA_WAIT_MS = 500, STALL_MS = 10000 };
 
@@ -236,8 +237,11 @@ void closing_add_tails(const struct backups *backups, struct tier_checkpoint *st
 
     state->is_closing = true;
     state->broker_epoch = backups->replicas->broker_epoch;
-    list_each(&backups->closing.done, link)
-        vec_push(&state->tails, container_of(link, struct closing_part, link)->tail);
+    list_each(&backups->closing.done, link) {
+        const struct checkpoint_tail *tail = &container_of(link, struct closing_part, link)->tail;
+        if (!has_bug(BUG_UPLOADED_UNNAMED) || tier_segment_count(&tail->segments) > 0)
+            vec_push(&state->tails, *tail);
+    }
 }
 
 void closing_init(struct backups *backups)

@@ -6,6 +6,7 @@
 #include "broker/registry/registry.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
+#include "common/bugs.h"
 
 enum { COMPLAIN_MS = 30000 };
 
@@ -74,6 +75,8 @@ void schema_backup_take(struct backups *backups, struct checkpoint_round *round)
     round->schemas_topic = image_topic(image, STR(REGISTRY_TOPIC))->id;
     round->schemas_revision =
         (struct schemas_revision){self->generation, registry_status_of(backups->registry).next_offset};
+    if (has_bug(BUG_OLD_SCHEMAS_KEPT))
+        round->schemas_revision = (struct schemas_revision){self->generation, 0};
     if (checkpoint_writer_wants_schemas(&backups->checkpoints.writer, round->schemas_revision))
         round->schemas = registry_snapshot_take(registry_state_of(backups->registry));
     round->schemas_id = round->schemas ? round->id : backups->checkpoints.writer.last[CHECKPOINT_SCHEMAS].id;

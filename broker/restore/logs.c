@@ -2,6 +2,7 @@
 #include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/restore/restore_shares.h"
+#include "common/bugs.h"
 #include "storage/log_dir.h"
 #include "storage/partition_metadata.h"
 
@@ -136,7 +137,7 @@ static bool write_tail(struct restore *restore, struct target *target,
     struct tier_access access;
     tier_place_cluster(&place, image_store_cluster_id(plan->metadata.image));
     tier_access_init(&access, restore->store, &place, &entry->state);
-    for (size_t i = 1; i < count; i++) {
+    for (size_t i = 1; i < count && !has_bug(BUG_ONE_RUN_COPIED); i++) {
         vec_push(&tail.later, entry[i].state);
         restore->tail_bytes += tier_size(&entry[i].state);
     }

@@ -12,6 +12,7 @@
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
 #include "broker/restore/plan.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,7 +168,8 @@ static bool choose_epoch(struct restore *restore, struct restore_draft *draft)
         findings_refuse(restore->findings, "the checkpoint's leader epochs or producer ids are used up");
         return false;
     }
-    draft->plan.leader_epoch = epoch + EPOCH_GAP;
+    if (!has_bug(BUG_EPOCHS_REUSED))
+        draft->plan.leader_epoch = epoch + EPOCH_GAP;
     draft->image->fresh_epoch = draft->plan.leader_epoch + 1;
     draft->image->next_producer_id += PRODUCER_ID_GAP;
     return true;

@@ -4,6 +4,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/restore/cut_shares.h"
 #include "broker/share/ledger.h"
+#include "common/bugs.h"
 
 #include <stdlib.h>
 
@@ -45,7 +46,8 @@ static void add_offsets(struct choosing *self, const struct checkpoint_groups *n
                 "kafka-share-groups before its consumers start",
                 STR_ARG(offset.group), topic->name, offset.index);
 
-        offset.offset = start.offset;
+        if (!has_bug(BUG_SHARES_UNCUT))
+            offset.offset = start.offset;
         vec_push(&out->offsets, offset);
     }
 }
