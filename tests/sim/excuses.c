@@ -15,6 +15,7 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_SLOW_UPLOADS] = "P15: the recovery got more time while the backup made progress",
     [EXCUSE_PENDING_TOPIC] = "P15: the last wrong volume waited until a deleted topic was created again",
     [EXCUSE_SHUTDOWN_TIMEOUT] = "V10: steady uploads of the smallest segments outlasted a shutdown",
+    [EXCUSE_FORMER_BACKUP] = "V8: a topic that had become tiered no longer needed its former backup",
 };
 
 static uint32_t noted_bits;

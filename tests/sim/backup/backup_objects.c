@@ -1,6 +1,7 @@
 /* backup_objects.c - V8: the store has the objects that the committed states list; see backup.h. */
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/store.h"
 
@@ -61,6 +62,26 @@ static void add_list(const struct world *world, struct place place, const struct
     tier_access_free(&access);
 }
 
+/*
+ * A topic that has become tiered keeps its backup's states until their objects have been deleted. Such a
+ * state counts only while it has records that tiered storage lacks.
+ */
+static struct backup_state state_in_force(const struct image *image, const struct topic *topic, int32_t index)
+{
+    struct backup_state state = image_backup_state(image, str_of(topic->name), index);
+    if (!state.version || !image_is_tiered(image, str_of(topic->name)))
+        return state;
+
+    struct tier_state tiered = image_tier_state(image, str_of(topic->name), index);
+    int64_t end = backup_end(&state);
+    bool has_more = end > tiered.head.end && end > tiered.start && end > state.start;
+    if (has_more && image_wants_backup(image, str_of(topic->name)))
+        return state;
+
+    excuses_note(EXCUSE_FORMER_BACKUP);
+    return (struct backup_state){0};
+}
+
 /* Adds the keys that the committed states list. With `near`, only those of that key's partition. */
 static void add_listed_keys(const struct world *world, const char *near, struct map *keys)
 {
@@ -77,7 +98,7 @@ static void add_listed_keys(const struct world *world, const char *near, struct 
             if (near && strncmp(near, prefix, strlen(prefix)) != 0)
                 continue;
 
-            struct backup_state state = image_backup_state(image, str_of(topic->name), i);
+            struct backup_state state = state_in_force(image, topic, i);
             add_list(world, place, &state.base.segments, keys);
             add_list(world, place, &state.next.segments, keys);
             add_list(world, place, &state.log, keys);
