@@ -2,6 +2,7 @@
 #include "broker/restore/cut.h"
 
 #include "broker/metadata/cut_topics.h"
+#include "broker/metadata/remote_deletions.h"
 #include "common/bugs.h"
 
 #include <stdlib.h>
@@ -211,6 +212,15 @@ static void cover_until_point(const struct cut *cut, bool has_proof, const struc
         known->entries.items[0].covered_ms = covered_ms;
 }
 
+/* Its former backup covers the last restore point and no later cut, until its remote segments catch up. */
+static bool awaits_tiering(const struct cut *cut, const struct topic *topic,
+                           const struct cut_partition *known)
+{
+    const struct image *image = cut->settings.image;
+    return !known->is_backup && !known->covered_ms && image_deletion_of(image, topic->id) &&
+           image_wants_backup(image, str_of(topic->name));
+}
+
 static void limit_by_topic(struct cut *cut, const struct topic *topic, const struct restore_point *point,
                            int64_t *covered_ms)
 {
@@ -239,6 +249,8 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, const str
 
         /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
         int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
+        if (point->cut_ms && awaits_tiering(cut, topic, known))
+            until_ms = known->untiered_ms = point->cut_ms + cut_margin(cut);
         if (has_part && until_ms && until_ms < *covered_ms) {
             *covered_ms = until_ms;
             cut->slowest = topic;
@@ -287,7 +299,7 @@ static void note_delay(struct cut *cut)
         text = arena_printf(&cut->arena, "%s-%d holds the cut %lld s before the last checkpoint: %s",
                             slowest->name, cut->slowest_index, (long long)behind_ms / 1000,
                             slowest->partitions[cut->slowest_index].leader < 0
-                                ? "it had no leader"
+                                ? "it had no leader. With --ignore-topic the other topics get a later cut"
                                 : "a transaction stayed open in it, or its uploads were behind");
     vec_push(&cut->notes, text.data);
 }

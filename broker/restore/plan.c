@@ -23,6 +23,10 @@ bool restore_draft_make(struct restore *restore, struct restore_source *source, 
                                              .locals.kind = CHECKPOINT_STATE}};
     source->findings = (struct findings){0};
 
+    /* With a clock that is behind, the source would seem to have gone on since this plan. */
+    if (source->set.newest_ms > restore->now_ms)
+        draft->plan.made_ms = source->set.newest_ms;
+
     bool good = restore_cut_make(restore, draft);
     if (good)
         restore_schemas_choose(draft);

@@ -13,6 +13,7 @@
  *   restore_history.c  what has happened since the last plan
  *   restore_format.c   the plan's bytes
  *   topic_options.c    --topic-config and --ignore-topic
+ *   addresses.c        whether this node has an address of the source
  *   expiry.c           the records that retention is about to delete
  *   logs.c             a node's logs
  *   notes.c            errors of the store, and times, in words
@@ -50,6 +51,7 @@ struct restore_history { /* Since the plan was made. */
     bool awaited;        /* By a checkpoint of its cluster, this broker has not registered yet... */
     bool registered;     /* ...or it has. Generations may differ in that. */
     bool stale;          /* Its cluster or its source has gone on for long. */
+    bool is_outlived;    /* Its source has gone on, and then stopped. */
     int64_t missed_ms;   /* For how long its source has gone on; 0: it has not. */
 };
 
@@ -129,6 +131,11 @@ void restore_free(struct restore *restore);
 bool restore_topics_check(struct restore *restore, const struct image *source);
 void restore_topics_change(const struct restore *restore, struct restore_draft *draft);
 bool restore_topics_fit_plan(const struct restore *restore); /* Does `plan` have all that the options ask? */
+
+/* ---- addresses.c ---- */
+void restore_addresses_note(struct restore *restore, const struct image *source, struct image *image);
+bool restore_addresses_check_drill(struct restore *restore); /* By those that are noted in `plan`. */
+bool restore_addresses_are_shared(struct restore *restore, const struct image *source);
 
 /* ---- expiry.c ---- */
 void restore_warn_of_expiry(struct restore *restore); /* By `plan`, and this node's defaults. */

@@ -159,6 +159,9 @@ bool restore_guards_check(struct restore *restore)
 {
     const struct config_set *own = image_config_set(restore->plan.metadata.image, RESOURCE_BROKER,
                                                     arena_printf(&restore->arena, "%d", restore->node_id));
+    if (restore->options.drill && !restore_addresses_check_drill(restore))
+        return false;
+
     check_authorizer(restore);
     if (!own || !restore->roles.broker)
         return conclude(restore);

@@ -8,7 +8,7 @@
 #include "broker/metadata/restored_brokers.h"
 #include "broker/restore/plan.h"
 
-enum { STALE_MS = 3600000 };
+enum { STALE_MS = 3600000, SILENCE_MS_MIN = 10000 };
 
 static void note_own(const struct restore *restore, const struct restore_source *own,
                      struct restore_history *history)
@@ -26,14 +26,24 @@ static void note_own(const struct restore *restore, const struct restore_source 
     history->took_part |= history->registered;
 }
 
-static void note_source(const struct restore *restore, const struct restore_source *source,
+static bool has_stopped(struct restore *restore, const struct checkpoint_set *set)
+{
+    int64_t silence_ms = restore->now_ms - set->newest_ms;
+    return !set->metadata || (silence_ms > set->metadata->stamp.interval_ms && silence_ms > SILENCE_MS_MIN) ||
+           restore_addresses_are_shared(restore, set->metadata->image);
+}
+
+static void note_source(struct restore *restore, const struct restore_source *source,
                         struct restore_history *history)
 {
     int64_t missed_ms = source->set.newest_ms - restore->plan.made_ms;
 
     history->stale |= missed_ms > STALE_MS;
-    if (missed_ms > history->missed_ms)
-        history->missed_ms = missed_ms;
+    if (missed_ms <= history->missed_ms)
+        return;
+
+    history->missed_ms = missed_ms;
+    history->is_outlived = !restore->options.drill && has_stopped(restore, &source->set);
 }
 
 static bool read_generation(struct restore *restore, struct restore_source *found,

@@ -271,12 +271,13 @@ static void set_generations(struct restore_draft *draft)
     suspend_listener_marks(draft);
 }
 
-static void make_drill(struct restore_draft *draft)
+static void make_drill(struct restore *restore, struct restore_draft *draft)
 {
     struct meta_record record = {.type = META_CLUSTER, .cluster.fresh_epoch = draft->image->fresh_epoch};
     char id[UUID_TEXT];
 
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_DRILL_OF, draft->image->cluster_id);
+    restore_addresses_note(restore, draft->source->set.metadata->image, draft->image);
     record.cluster.id = str_of(uuid_print(restored_id(draft->plan.generation, -1, "cluster"), id));
     image_apply(draft->image, &record);
 }
@@ -297,7 +298,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
         if (restore->options.drill)
-            make_drill(draft);
+            make_drill(restore, draft);
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {
             struct voters_record_voter *voter = &restore->voters->voters.items[i];
             voter->voter_directory_id =

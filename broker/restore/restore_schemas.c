@@ -181,7 +181,8 @@ void restore_schemas_choose(struct restore_draft *draft)
         describe(draft, newest, state, gap);
     } else if (draft->adds_registry) {
         findings_differ(&draft->findings,
-                        "the schema registry was empty at the last checkpoint. New schema ids begin above %d",
+                        "the schema registry was empty at the last checkpoint. New schema ids begin above "
+                        "%d, as later records may name unknown ones",
                         gap);
     } else {
         findings_differ(&draft->findings,

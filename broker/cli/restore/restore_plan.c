@@ -329,7 +329,7 @@ static enum plan_choice choose_plan(const struct restore_command *restore,
 
     /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
     if (arg_flag(node->args, "--new"))
-        return is_own || history->stale ? NEW_PLAN : KEEP_PLAN;
+        return is_own || history->stale || history->is_outlived ? NEW_PLAN : KEEP_PLAN;
     if (is_only_node(restore))
         return history->stale || history->missed_ms > 0 || !restore_topics_fit_plan(&restore->core)
                    ? NEW_PLAN
@@ -338,7 +338,9 @@ static enum plan_choice choose_plan(const struct restore_command *restore,
     /* Other nodes may be waiting for this one with the old plan, or it may be left from a test. */
     if (history->stale)
         return !is_own && (!history->started || history->awaited) && !node->dry_run ? ASK_OPERATOR : NEW_PLAN;
-    return history->took_part && history->missed_ms > 0 && !node->dry_run ? ASK_OPERATOR : KEEP_PLAN;
+    return ((history->took_part && history->missed_ms > 0) || history->is_outlived) && !node->dry_run
+               ? ASK_OPERATOR
+               : KEEP_PLAN;
 }
 
 static bool ask_for_choice(struct restore_command *restore)
@@ -427,7 +429,7 @@ bool restore_plan_get(struct restore_command *restore)
         restore->round = rounds.latest + 1;
         if (!make_plan(restore) || (!restore->node.dry_run && !publish_plan(restore)))
             return false;
-    } else if (history.missed_ms > 0) {
+    } else if (history.missed_ms > 0 && !restore->core.options.drill) {
         warn_of_old_plan(restore, history.missed_ms);
     }
     return fits_node(restore) && (!restore->joined || restore_guards_check(&restore->core));

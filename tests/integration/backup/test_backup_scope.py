@@ -85,6 +85,18 @@ def test_a_topic_that_has_become_tiered_keeps_its_backup_until_it_is_uploaded(cl
     assert records_of(cluster, "orders") == ["0 0 k original"]
 
 
+def test_the_cut_waits_for_a_topic_that_is_becoming_tiered(single, tmp_path):
+    produce(single, "orders", [("k", "x" * 100000)] * 40)
+    wait_for_status(single)
+    single.cairn("config", "set", "--all-brokers", "remote.log.manager.copy.max.bytes.per.second=1000")
+    single.cairn("config", "set", "--topic", "orders", "remote.storage.enable=true")
+    switched_ms = time.time() * 1000
+    wait_for_rounds(tmp_path, 30)
+
+    assert 0 < lose_and_restore(single)["cut_ms"] < switched_ms
+    assert len(records_of(single, "orders")) == 41
+
+
 def test_a_former_backup_is_deleted_once_the_tiered_topic_is_uploaded(single, tmp_path):
     former, = holding(segments_in(tmp_path), "original")
     assert single.nodes[1].stop() == 0

@@ -78,7 +78,28 @@ def test_a_drill_with_the_originals_addresses_does_not_join_it(clusters, tmp_pat
     assert not node.answers() and all(other.answers() for other in others)
 
 
+def test_a_drill_does_not_advertise_an_address_of_the_original(clusters, tmp_path):
+    original = backed_up(clusters, tmp_path)
+    node = clusters(1, start=False, **backup_settings(tmp_path)).nodes[1]
+    copied = f"advertised.listeners=PLAINTEXT://{original.nodes[1].address}"
+    assert "an address of the original" in refusal(node, "--drill", "--override", copied)
+
+
 # ---- choices ----
+
+def test_a_plan_that_its_source_has_outlived_is_not_joined(clusters, tmp_path):
+    cluster = backed_up(clusters, tmp_path / "store", 3)
+    first, second, third = cluster.nodes.values()
+    assert [node.stop() for node in cluster.nodes.values()] == [0, 0, 0]
+    restore(first, "--override", f"log.dirs={tmp_path}/abandoned")
+    produce(cluster.start(), "orders", [("k", "later")])
+    wait_for_status(cluster)
+    lose(cluster)
+
+    assert "--keep-plan" in refusal(second)
+    assert len({restore(node, "--new")["generation"] for node in (second, third, first)}) == 1
+    assert records_of(cluster.start(), "orders") == [*ORIGINAL, "0 1 k later"]
+
 
 def test_a_restore_asks_whether_a_cluster_on_other_addresses_was_a_test(clusters, tmp_path):
     original = backed_up(clusters, tmp_path)
