@@ -35,6 +35,31 @@ void plog_cross_promotion(const struct plog *log, struct producers *producers, i
         producers->unknown_before = offset;
 }
 
+/*
+ * If all records are deleted, plog_cross_promotion() cannot tell that an open transaction is the source's.
+ * It has no record left to hide, so it ends here, and in the snapshot from which a restart replays.
+ */
+static enum err end_deleted_transactions(struct plog *log)
+{
+    struct producers *producers = &log->producers;
+    struct producer *producer;
+    char path[SEGMENT_PATH_MAX];
+    struct buf bytes = {0};
+    if (!producers->open.count || log->start_offset < log->end_offset ||
+        epochs_at(&log->epochs, log->end_offset - 1) >= 0)
+        return OK;
+
+    for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
+        producer->txn_first_offset = -1;
+    producers->open.count = 0;
+
+    producers_save(producers, &bytes);
+    plog_snapshot_path(log, log->end_offset, path);
+    enum err err = plog_write_safely(log->disk, path, bytes.data, bytes.size);
+    buf_free(&bytes);
+    return err;
+}
+
 enum err plog_set_promotion(struct plog *log, int32_t epoch)
 {
     bool is_news = epoch != log->config.promoted_epoch;
@@ -56,5 +81,5 @@ enum err plog_set_promotion(struct plog *log, int32_t epoch)
         log->producers = producers;
     }
     log->producers_provisional = false;
-    return OK;
+    return is_news && epoch ? end_deleted_transactions(log) : OK;
 }
