@@ -3,7 +3,8 @@
 #include "broker/metadata/registry_topic.h"
 #include "broker/restore/plan.h"
 
-static bool check_topic(struct restore *restore, const struct image *source, const char *flag, struct str name)
+static bool check_topic(struct restore *restore, const struct image *source, const char *flag,
+                        struct str name)
 {
     if (!image_topic(source, name))
         findings_refuse(restore->findings, "%s: the backup has no topic %.*s", flag, STR_ARG(name));
@@ -17,11 +18,14 @@ static bool check_topic(struct restore *restore, const struct image *source, con
 /* The controller has to act on a change of these, or to check it against the other nodes. */
 static bool needs_controller(const struct image *source, const struct topic_change *change)
 {
-    bool compacts_tiered = strcmp(change->key, "cleanup.policy") == 0 && strstr(change->value, "compact") && image_is_tiered(source, str_of(change->topic));
-    return compacts_tiered || strncmp(change->key, "remote.", strlen("remote.")) == 0 || strstr(change->key, "schema") || strstr(change->key, "subject");
+    bool compacts_tiered = strcmp(change->key, "cleanup.policy") == 0 && strstr(change->value, "compact") &&
+                           image_is_tiered(source, str_of(change->topic));
+    return compacts_tiered || strncmp(change->key, "remote.", strlen("remote.")) == 0 ||
+           strstr(change->key, "schema") || strstr(change->key, "subject");
 }
 
-static void check_change(struct restore *restore, const struct image *source, const struct topic_change *change)
+static void check_change(struct restore *restore, const struct image *source,
+                         const struct topic_change *change)
 {
     struct buf why = {0};
     if (!check_topic(restore, source, "--topic-config", str_of(change->topic)))
@@ -32,7 +36,9 @@ static void check_change(struct restore *restore, const struct image *source, co
     else if (controller_check_topic_config(str_of(change->key), str_of(change->value), &why))
         findings_refuse(restore->findings, "--topic-config: %.*s", BUF_ARG(why));
     else if (needs_controller(source, change))
-        findings_refuse(restore->findings, "--topic-config cannot change %s of %s. Use `cairn config set` after the start", change->key, change->topic);
+        findings_refuse(restore->findings,
+                        "--topic-config cannot change %s of %s. Use `cairn config set` after the start",
+                        change->key, change->topic);
     buf_free(&why);
 }
 
@@ -84,7 +90,8 @@ bool restore_topics_fit_plan(const struct restore *restore)
         fits &= plan_ignores(&restore->plan, name);
     for (size_t i = 0; i < options->topic_configs.count; i++) {
         const struct topic_change *change = &options->topic_configs.items[i];
-        const char *value = image_config(restore->plan.metadata.image, RESOURCE_TOPIC, str_of(change->topic), change->key);
+        const char *value =
+            image_config(restore->plan.metadata.image, RESOURCE_TOPIC, str_of(change->topic), change->key);
         fits &= value && strcmp(value, change->value) == 0;
     }
     return fits;
