@@ -12,6 +12,7 @@ A test fails if its page gets a block that it does not run.
 import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -190,8 +191,8 @@ class Operator:
         for block in blocks:
             if block.language == "properties":
                 node = self.nodes[int(re.match(r"# On kafka(\d)", block.text)[1])]
-                os.makedirs(node.directory)
-                with open(node.directory + "/server.properties", "w") as file:
+                os.makedirs(node.directory, exist_ok=True)
+                with open(node.directory + "/server.properties", "a") as file:
                     file.write(self.substitute(block.text, node))
                 continue
             hosts = [None]
@@ -287,6 +288,21 @@ def test_rebalance_and_remove_a_lost_broker_with_the_balancer_off(operator):
     operator.nodes[4].kill()
     operator.follow("A lost broker")
     check_removed(operator)
+
+
+def test_an_unverified_voter(operator):
+    first, second, _ = nodes = list(operator.cluster.nodes.values())
+    operator.run_on(nodes, "systemctl stop cairn")
+    next(pathlib.Path(operator.cluster.directory).glob("state/cairn/node-1-*")).unlink()
+
+    operator.run_on([first, second], "systemctl start cairn")
+    wait_for(lambda: "waits to compare its log" in first.log(), "the reason for the wait")
+    assert not first.answers() and not second.answers()
+
+    first.kill()
+    operator.follow("An unverified voter")
+    operator.run_on([first], "systemctl start cairn")
+    wait_for(lambda: first.answers() and second.answers(), "a quorum of two")
 
 
 def test_change_a_replication_factor(operator):
