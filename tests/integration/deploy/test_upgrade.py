@@ -2,6 +2,7 @@
 
 tests/upgrade.sh runs these tests.
 """
+import json
 import os
 import re
 import shutil
@@ -115,6 +116,49 @@ def test_a_checkpoint_of_the_release_is_restored(clusters):
     written += cluster.write("t")
     cluster.wait_offloaded("t", len(written) - 100)
     assert cluster.records("t") == written
+
+
+def report_of(binary, *words):
+    return json.loads(subprocess.check_output([binary, *words, "-o", "json"], timeout=GUARD_S))[0]
+
+
+def assert_reports_agree(*words):
+    """Each run has its own time and draws its own generation."""
+    released, current = report_of(OTHER, *words), report_of(CAIRN, *words)
+    differing = {key for key, value in released.items() if value != current[key]}
+    assert differing <= {"cut_age_ms", "plan_ms", "generation"}, (released, current)
+
+
+def test_a_restore_that_the_release_began_is_finished(clusters):
+    cluster = clusters()
+    first, *others = cluster.nodes.values()
+    has_backup = cluster.level_max() >= 7
+    cluster.tiered("t")
+    written = {"t": cluster.write("t")}
+    cluster.wait_offloaded("t")
+
+    if has_backup:
+        cluster.settings["remote.backup.enable"] = "true"
+        for node in cluster.nodes.values():
+            cluster.replace_binary(node, OTHER, "t")
+        cluster.create("plain")
+        written["plain"] = cluster.write("plain")
+        wait_for_backup(cluster)
+    wait_for_cut(first)
+    lose(cluster)
+
+    path = first.configure()[-1]
+    if has_backup:
+        assert_reports_agree("backup", "verify", path)
+    assert_reports_agree("restore", path, "--dry-run")
+
+    generation = report_of(OTHER, "restore", path)["generation"]
+    assert [restore(node)["generation"] for node in others] == [generation] * 2
+
+    for node in cluster.nodes.values():
+        node.binary = CAIRN
+    cluster.start()
+    assert {topic: cluster.records(topic) for topic in written} == written
 
 
 def test_checkpoints_are_encrypted_during_a_rolling_upgrade(clusters):
