@@ -450,7 +450,8 @@ static void plan_sweep(struct backup_work *work, struct backup_task *task)
                                         .leader_epoch = work->base.leader_epoch,
                                         .removes = may_remove(work)};
 
-    int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id);
+    int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
+                                                    work->base.partition->index);
     task->sweep.state.kept_epoch = later(task->sweep.state.kept_epoch, delayed_epoch);
 }
 

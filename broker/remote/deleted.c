@@ -70,6 +70,13 @@ static void on_swept(struct job *job)
         deletions_review(remote);
 }
 
+/* A deletion does not cover the partitions that were added after it, whose leader epochs begin at 0. */
+static int32_t partition_count_of(const char *text)
+{
+    const char *count = strrchr(text, ' ');
+    return count ? (int32_t)strtol(count, NULL, 10) : 0;
+}
+
 static void start_sweep(struct remote_store *remote, struct str id, const struct tier_deletion *deletion)
 {
     struct uuid topic_id;
@@ -83,8 +90,7 @@ static void start_sweep(struct remote_store *remote, struct str id, const struct
     uuid_print(topic_id, self->id);
     tier_access_init(&self->access, remote->store, &place, &(struct tier_state){0});
     self->sweep.leader_epoch = (int32_t)strtol(deletion->text, NULL, 10);
-    const char *count = strrchr(deletion->text, ' ');
-    self->sweep.partition_count = count ? (int32_t)strtol(count, NULL, 10) : 0;
+    self->sweep.partition_count = partition_count_of(deletion->text);
     remote_sweep_generations(remote, &self->generations);
     self->slot = tier_slot_take(&remote->slots, &self->job);
     remote->is_deleting = true;
@@ -111,10 +117,11 @@ bool deletions_are_pending(const struct remote_store *remote)
     return image_config_set(remote->view->image, RESOURCE_TIER_DELETED, STR("")) != NULL;
 }
 
-int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id)
+int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id, int32_t index)
 {
     const char *text = image_deletion_of(remote->view->image, topic_id);
-    return text && strstr(text, DELETION_OF_BACKUP) ? (int32_t)strtol(text, NULL, 10) : 0;
+    bool is_delayed = text && strstr(text, DELETION_OF_BACKUP) && index < partition_count_of(text);
+    return is_delayed ? (int32_t)strtol(text, NULL, 10) : 0;
 }
 
 static bool is_still_needed(const struct image *image, struct str id)

@@ -153,8 +153,8 @@ void remote_on_local_fault(struct partition *partition, enum err err, int64_t of
 
 void remote_report(struct remote_store *remote);
 bool deletions_are_pending(const struct remote_store *remote);
-/* The topic's objects from before this leader epoch wait for the delete delay, so they are no orphans. */
-int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id);
+/* The partition's objects from before this leader epoch wait for the delete delay, and are no orphans. */
+int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id, int32_t index);
 void deletions_review(struct remote_store *remote);
 void deletions_put_swept(struct remote_store *remote, struct arena *arena,
                          struct update_tier_request *request);

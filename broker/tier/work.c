@@ -183,7 +183,8 @@ static bool plan_sweep(struct tier_work *work, struct task *task)
         work->orphans_from = 0;
     task->sweep = (struct tier_sweep){
         .leader_epoch = work->base.leader_epoch,
-        .first_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id),
+        .first_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
+                                               work->base.partition->index),
         .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,
         .to = orphans ? INT64_MAX : work->base.partition->tier->state.first_base};
     return remote_sweep_generations(work->base.remote, &task->generations) > 0;
