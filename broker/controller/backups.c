@@ -157,6 +157,9 @@ static void clear_cluster_key(struct controller *controller, const char *key)
         mem_free(names.items[i]);
     }
     vec_free(&names);
+
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        controller_review_former_backup(controller, str_of(topic->name));
 }
 
 /* Only remote.backup.enable=false ends the default, so the others take it over from a broker that is gone. */

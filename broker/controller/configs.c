@@ -487,8 +487,10 @@ static void apply(struct controller *controller, const struct alteration *asked)
         controller_end_backup(controller, asked->name);
     if (had_backup_config)
         controller_review_backups(controller);
-    if (asked->type == RESOURCE_TOPIC)
+    if (asked->type == RESOURCE_TOPIC) {
+        controller_review_former_backup(controller, asked->name);
         controller_review_cut_role(controller, asked->name, role);
+    }
     controller_review_outside_cut(controller, &outside);
 }
 

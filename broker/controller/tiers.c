@@ -212,6 +212,12 @@ void controller_end_tiering(struct controller *controller, struct str name)
               "disabled tiered storage; the remote segments are deleted", "topic=%.*s", STR_ARG(name));
 }
 
+void controller_review_former_backup(struct controller *controller, struct str name)
+{
+    if (image_is_tiered(controller->image, name) && !image_wants_backup(controller->image, name))
+        drop_states(controller, name, RESOURCE_BACKUP);
+}
+
 static void forget_deletion(struct controller *controller, struct str id)
 {
     struct uuid topic_id;

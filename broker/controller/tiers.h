@@ -21,6 +21,8 @@ void controller_end_tiering(struct controller *controller, struct str name);
 void controller_ensure_generation(struct controller *controller); /* For the first use of the store. */
 /* Removes the topic's states of this resource type, and has the objects that it has so far deleted. */
 void controller_drop_remote(struct controller *controller, struct str name, int32_t resource_type);
+/* A tiered topic's former backup ends for good when its backup is switched off, as its deletion can begin. */
+void controller_review_former_backup(struct controller *controller, struct str name);
 void controller_delete_remote(struct controller *controller,
                               const struct topic *topic); /* Before the topic. */
 
