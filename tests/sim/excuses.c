@@ -16,6 +16,7 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_PENDING_TOPIC] = "P15: the last wrong volume waited until a deleted topic was created again",
     [EXCUSE_SHUTDOWN_TIMEOUT] = "V10: steady uploads of the smallest segments outlasted a shutdown",
     [EXCUSE_FORMER_BACKUP] = "V8: a topic that had become tiered no longer needed its former backup",
+    [EXCUSE_LOAD_CHANGED] = "B3: the load changed during a rolling restart with ANY_UNEVEN_LOAD",
 };
 
 static uint32_t noted_bits;

@@ -70,7 +70,8 @@ struct balancer_truth {
     int64_t started;       /* Moves that are committed. */
     bool is_rolling;       /* B3: no move may start. */
     int64_t bytes_at_roll; /* On all disks, when that began. */
-    bool sizes_stand;      /* B4 is checked at the end of each move. */
+    int64_t records_at_roll;
+    bool sizes_stand; /* B4 is checked at the end of each move. */
     struct limited_disks disks[MACHINES_MAX + 1];
 
     struct balancer_admin admin;
@@ -109,8 +110,9 @@ struct machine *balancer_faults_controller(struct world *world); /* NULL: none i
 /* ---- balancer_disks.c ---- */
 
 void balancer_disks_begin(struct balancer_truth *truth);
-void balancer_disks_attach(struct machine *machine);    /* Before its node starts. */
-int64_t balancer_disks_used(const struct world *world); /* By all replicas. */
+void balancer_disks_attach(struct machine *machine);         /* Before its node starts. */
+int64_t balancer_disks_used(const struct world *world);      /* By all replicas. */
+int64_t balancer_records_written(const struct world *world); /* To all partitions. */
 void balancer_disks_enlarge(struct balancer_truth *truth);
 /* Leaves each disk little room below the limit, or much. */
 void balancer_disks_tighten(struct balancer_truth *truth);

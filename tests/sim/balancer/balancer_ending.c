@@ -231,6 +231,7 @@ static void roll(const struct task *task)
 
     task->truth->is_rolling = true;
     task->truth->bytes_at_roll = balancer_disks_used(world);
+    task->truth->records_at_roll = balancer_records_written(world);
     world->quiet = world->plan.balancer.evens_any_load || world->plan.admin;
     for (int id = 1; id <= world->plan.nodes && is_in_time; id++)
         is_in_time = restart(task, id, quiet_us);

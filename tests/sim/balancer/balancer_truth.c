@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 #include <stdio.h>
 
@@ -192,12 +193,27 @@ static bool is_commanded(const struct step *step)
     return others == 0 || others <= before.count - after.count;
 }
 
-/* With ANY_UNEVEN_LOAD, the records that coordinators write after a restart can tip the balance. */
+int64_t balancer_records_written(const struct world *world)
+{
+    const struct topic *topic;
+    int64_t records = 0;
+
+    for (size_t at = 0; map_next(&brokers_image(world)->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            records += truth_end(world, (struct place){topic->id, i});
+    return records;
+}
+
+/*
+ * With ANY_UNEVEN_LOAD, the records that are written after a restart can tip the balance. Retention can
+ * delete as many bytes elsewhere, so the total size alone does not show them.
+ */
 static bool has_load_changed(const struct step *step)
 {
     const struct world *world = step->truth->world;
     return world->plan.balancer.evens_any_load && step->next->move_reason == MOVE_BALANCE &&
-           balancer_disks_used(world) != step->truth->bytes_at_roll;
+           (balancer_disks_used(world) != step->truth->bytes_at_roll ||
+            balancer_records_written(world) != step->truth->records_at_roll);
 }
 
 static void check_reason(const struct step *step)
@@ -215,8 +231,10 @@ static void check_reason(const struct step *step)
     if (!is_on && !is_commanded(step))
         world_fail(world, "B5", "%s moves for the reason %s, and the balancer is off or paused", step->name,
                    reason);
-    if (step->truth->is_rolling && has_load_changed(step))
+    if (step->truth->is_rolling && has_load_changed(step)) {
+        excuses_note(EXCUSE_LOAD_CHANGED);
         step->truth->is_rolling = false;
+    }
     if (step->truth->is_rolling)
         world_fail(world, "B3", "%s moves for the reason %s because of a rolling restart", step->name,
                    reason);
