@@ -139,24 +139,17 @@ struct listed {
     bool failed;
 };
 
-static void note_run(struct listed *list, size_t count, const struct trial *trial, bool good, uint64_t hash)
+static void note_run(struct listed *listed, bool good, uint64_t hash)
 {
     char name[TRIAL_TEXT];
-    trial_print(trial, name);
-    for (size_t i = 0; i < count; i++) {
-        struct listed *listed = &list[i];
-        char other[TRIAL_TEXT];
-        trial_print(&listed->trial, other);
-        if (strcmp(other, name) != 0)
-            continue;
-        if (good && listed->runs && !listed->failed && listed->hash != hash) {
-            fprintf(stderr, "seed %s broke A2: two runs of it differ\n", name);
-            good = false;
-        }
-        listed->hash = hash;
-        listed->failed |= !good;
-        listed->runs++;
+    trial_print(&listed->trial, name);
+    if (good && listed->runs && !listed->failed && listed->hash != hash) {
+        fprintf(stderr, "seed %s broke A2: two runs of it differ\n", name);
+        good = false;
     }
+    listed->hash = hash;
+    listed->failed |= !good;
+    listed->runs++;
 }
 
 static void start_listed(struct pool *pool, const struct listed *listed)
@@ -182,8 +175,10 @@ static int run_list(struct pool *pool, const char *path)
         struct listed listed = {0};
         if (sscanf(line, "%*s FEATURES=%99s", listed.features) != 1)
             listed.features[0] = 0;
-        if (trial_parse(line, &listed.trial))
-            vec_push(&list, listed);
+        if (!trial_parse(line, &listed.trial))
+            continue;
+        listed.trial.entry = list.count;
+        vec_push(&list, listed);
     }
     fclose(file);
     struct result result;
@@ -193,7 +188,7 @@ static int run_list(struct pool *pool, const char *path)
             continue;
         }
         bool good = pool_wait(pool, &trial, &result);
-        note_run(list.items, list.count, &trial, good, result.hash);
+        note_run(&list.items[trial.entry], good, result.hash);
     }
     int failed = 0;
     for (size_t i = 0; i < list.count; i++)

@@ -33,6 +33,7 @@ struct trial { /* What one run of the simulator is about. */
     enum flaw_kind kind;
     bool lasts;
     int64_t at;
+    size_t entry; /* Its place in a file of seeds, which may have one seed with different features. */
 };
 
 enum { TRIAL_TEXT = 80 };
