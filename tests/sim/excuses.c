@@ -17,6 +17,7 @@ static const char *const texts[EXCUSES] = {
     [EXCUSE_SHUTDOWN_TIMEOUT] = "V10: steady uploads of the smallest segments outlasted a shutdown",
     [EXCUSE_FORMER_BACKUP] = "V8: a topic that had become tiered no longer needed its former backup",
     [EXCUSE_LOAD_CHANGED] = "B3: the load changed during a rolling restart with ANY_UNEVEN_LOAD",
+    [EXCUSE_FORMER_BACKUP_KEPT] = "P15: a tiered topic with remote.log.copy.disable kept its former backup",
 };
 
 static uint32_t noted_bits;

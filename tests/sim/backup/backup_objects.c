@@ -1,9 +1,12 @@
 /* backup_objects.c - V8: the store has the objects that the committed states list; see backup.h. */
+#include "broker/metadata/remote_deletions.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/store.h"
+
+#include <stdlib.h>
 
 enum { DELETIONS_PER_RESTORE = 20 };
 
@@ -157,13 +160,52 @@ static void add_lost_records(const struct world *world, struct place place, stru
 }
 
 /* Records are lost only by an unclean election, or by the source of a mirror. */
+struct former_objects {
+    int32_t below_epoch;
+    struct map *keys;
+};
+
+static bool add_former_object(void *context, const struct store_object *object)
+{
+    const struct former_objects *former = context;
+    struct remote_segment segment;
+    if (tier_key_parse(object->key, &segment) && segment.leader_epoch < former->below_epoch)
+        map_put_str(former->keys, str_of(object->key), former->keys);
+    return true;
+}
+
+/* A former backup is deleted as a whole, once tiered storage has passed it. Without uploads it stays. */
+static void add_former_backup(const struct world *world, const struct topic *topic, struct map *keys)
+{
+    const struct image *image = brokers_image(world);
+    const char *disabled =
+        image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.log.copy.disable");
+    if (!disabled || strcmp(disabled, "true") != 0 || !image_needs_former_backup(image, topic))
+        return;
+
+    struct former_objects former = {(int32_t)strtol(image_deletion_of(image, topic->id), NULL, 10), keys};
+    struct tier_place in_store = place_in_store(world, (struct place){topic->id, -1});
+    struct store *store = store_direct(world);
+    struct buf why = {0};
+    char prefix[STORE_KEY_MAX];
+
+    excuses_note(EXCUSE_FORMER_BACKUP_KEPT);
+    tier_prefix(&in_store, image_tier_generations(image).ids[0], prefix);
+    if (store->ops->list(store, prefix, "", add_former_object, &former, &why))
+        world_fail(world, "P15", "%s cannot be listed: %.*s", prefix, BUF_ARG(why));
+    buf_free(&why);
+}
+
 void backup_add_kept_keys(const struct world *world, struct map *keys)
 {
     const struct history *history;
+    const struct topic *topic;
     if (!world->truth->backup)
         return;
 
     add_listed_keys(world, NULL, keys);
+    for (size_t at = 0; map_next(&brokers_image(world)->topics, &at, &topic);)
+        add_former_backup(world, topic, keys);
     if (world->truth->unclean)
         add_lost_records(world, world->truth->unclean->place, keys);
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
