@@ -95,17 +95,17 @@ void claim_set_seal(struct tier_claim *claim, uint32_t seal)
 
 bool claims_show_lag(const claim_list *listed, const struct tier_claim *own, uint32_t seal)
 {
-    const struct tier_claim *next = NULL;
+    bool has_later = false;
 
     for (size_t i = 0; i < listed->count; i++) {
         const struct tier_claim *claim = &listed->items[i];
         if (match_one(claim, &(struct claim_span){*own, *own}) != CLAIM_UNKNOWN)
             continue;
-        if (next && !claim_eq(next, claim))
+        if (claim->number <= own->number || (uint32_t)claim->id != seal)
             return false;
-        next = claim;
+        has_later = true;
     }
-    return next && seal && claim_follows(next, own) && (uint32_t)next->id == seal;
+    return has_later && seal;
 }
 
 const char *claim_config_key(const struct image *image, char key[CLAIM_TEXT])

@@ -58,7 +58,7 @@ enum claim_match claims_match(const claim_list *listed, const struct claim_span 
 /* Returns 0, which is no seal, unless the image has this registration of the broker. */
 uint32_t claim_seal_of(const struct image *image, int32_t broker_id, int64_t broker_epoch);
 void claim_set_seal(struct tier_claim *claim, uint32_t seal);
-/* Is the only unknown claim in the list the one after `own`, and does it have this seal? */
+/* Does the list have unknown claims, each of which is later than `own` and has this seal? */
 bool claims_show_lag(const claim_list *listed, const struct tier_claim *own, uint32_t seal);
 
 /* Its key in RESOURCE_TIER_CLUSTER. That has the generation, as an earlier release's restore keeps the key.

@@ -39,7 +39,7 @@ struct fence_view { /* What this process knows of one generation. Times are mono
     uint64_t generation;
     enum fence_state state;
     bool has_lease;
-    bool only_lags;             /* The last listing had one unknown claim, and this cluster made it. */
+    bool only_lags;             /* The last listing had unknown claims, and this cluster made them. */
     bool has_compared;          /* The checkpoints in the store were found to be of this metadata. */
     int64_t first_number;       /* Of the metadata's claim when this process began to watch it. */
     struct tier_claim claim;    /* The metadata's. */
