@@ -46,9 +46,12 @@ static void describe_jump(const struct admin *admin, struct arena *arena,
         arena, response,
         arena_printf(arena, "the clock of node %d is %.*s the time that it last knew", admin->runtime->id,
                      STR_ARG(difference)),
-        STR("Retention ignores the difference for 24 hours, and then deletes by this clock."),
-        STR("set the clock if it is wrong. If it is right, as after a long downtime, this finding ends by "
-            "itself"));
+        STR("Retention ignores the difference, so records stay that much longer. A long downtime looks the "
+            "same."),
+        arena_printf(arena,
+                     "check the date on node %d. Correct it, or if it is right: cairn config set "
+                     "clock.confirmed.ms=%lld --all-brokers",
+                     admin->runtime->id, (long long)replicas_stamp(replicas)));
 }
 
 void clock_health_describe(const struct admin *admin, struct arena *arena,

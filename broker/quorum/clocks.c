@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #define RECORDED_KEY "agreed.ms"
-#define JUMP_KEY "jump.noticed.ms"
 #define WALL_MS_MAX (INT64_C(1) << 53) /* Sums and differences of such times do not overflow. */
 
 enum {
@@ -112,21 +111,21 @@ static void list_clocks_off(struct quorum *quorum)
 }
 
 /* 0: there is none. */
-static int64_t recorded_ms(const struct image *image, const char *key)
+static int64_t recorded_ms(const struct image *image)
 {
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), key);
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), RECORDED_KEY);
     int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
     return is_time(wall_ms) ? wall_ms : 0;
 }
 
-static void record_time(struct quorum *quorum, const char *key, int64_t wall_ms)
+static void record_time(struct quorum *quorum, int64_t wall_ms)
 {
     char text[sizeof "-9223372036854775808"];
     int64_t end;
 
     snprintf(text, sizeof text, "%lld", (long long)wall_ms);
     quorum_brief_controller(quorum);
-    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), str_of(key), str_of(text));
+    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(RECORDED_KEY), str_of(text));
     quorum_append_decided(quorum, &end);
 }
 
@@ -134,7 +133,7 @@ static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t
 {
     struct cluster_time *time = time_of(quorum);
     const struct image *image = quorum->controller->image;
-    int64_t last_ms = recorded_ms(image, RECORDED_KEY);
+    int64_t last_ms = recorded_ms(image);
     bool lost_others = quorum->clocks.had_others && !has_others;
 
     /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
@@ -147,24 +146,19 @@ static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t
 
     int64_t agreed_ms = now + time->earliest_ms;
     if (lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS)
-        record_time(quorum, RECORDED_KEY, agreed_ms);
+        record_time(quorum, agreed_ms);
     quorum->clocks.had_others = has_others;
 }
 
 /* The only node can compare its clock only with its own last run. */
-static void review_as_only_node(struct quorum *quorum, struct clock_reading own)
+static void review_as_only_node(struct quorum *quorum)
 {
-    const struct image *image = quorum->controller->image;
-    int64_t last_ms = recorded_ms(image, RECORDED_KEY), noticed_ms = recorded_ms(image, JUMP_KEY);
-    wall_clock_resume(quorum->replicas, last_ms, noticed_ms);
+    int64_t last_ms = recorded_ms(quorum->controller->image);
+    wall_clock_resume(quorum->replicas, last_ms);
 
     int64_t believed_ms = replicas_wall(quorum->replicas);
     if (llabs(believed_ms - last_ms) >= RECORD_INTERVAL_MS && is_time(believed_ms))
-        record_time(quorum, RECORDED_KEY, believed_ms);
-
-    bool is_doubted = replicas_doubt_wall(quorum->replicas);
-    if (is_doubted != (noticed_ms != 0) && is_time(own.wall_ms))
-        record_time(quorum, JUMP_KEY, is_doubted ? own.wall_ms : 0);
+        record_time(quorum, believed_ms);
 }
 
 static void review(struct quorum *quorum, struct clock_reading own)
@@ -180,7 +174,7 @@ static void review(struct quorum *quorum, struct clock_reading own)
         review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
     if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
         image_checks_nodes(quorum->controller->image))
-        review_as_only_node(quorum, own);
+        review_as_only_node(quorum);
     list_clocks_off(quorum);
 }
 
@@ -278,7 +272,9 @@ void clocks_settle(struct quorum *quorum)
     quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
     if (quorum->raft.role == RAFT_LEADER)
         review(quorum, own);
-    if (has_changed && quorum->runtime->published)
+
+    bool awaits_confirmation = source == TIME_OWN && replicas_doubt_wall(quorum->replicas);
+    if ((has_changed || awaits_confirmation) && quorum->runtime->published)
         replicas_review_wall(quorum->replicas);
     log_own_clock(quorum, own);
 }

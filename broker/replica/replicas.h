@@ -121,10 +121,10 @@ struct replicas {
     size_t producers;              /* That partitions know, about. */
     int64_t newcomer_ms;           /* When the next new one would be welcome. */
     _Atomic int64_t wall_ahead_ms; /* How far the wall clock was ahead of the monotonic one when it was
-                              believed last... */
-    int64_t leapt_ms;              /* ...and since when it is not, plus one; 0: it is. */
+                              believed last. */
     struct cluster_time time;
     _Atomic bool wall_known;
+    bool wall_jump_logged;
     bool wall_compared;   /* With that of the controller. */
     bool is_frozen;       /* No log grows any more: see backup/closing.h. Set with all loops paused. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
@@ -179,8 +179,6 @@ void replicas_broker_back(struct replicas *replicas, int32_t id);
 bool replicas_are_informed(const struct replicas *replicas);
 /* The time for whoever deletes what is old (wall_clock.c). It is 0 until the nodes agree on one. */
 int64_t replicas_wall(const struct replicas *replicas);
-/* The same, but this node's clock stands in: the full disk may be the reason why there is no quorum. */
-int64_t replicas_wall_if_full(const struct replicas *replicas);
 /* The time for a timestamp by which something is deleted later, on any node. */
 int64_t replicas_stamp(const struct replicas *replicas);
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms); /* Saves reading env_now(). */

@@ -5,6 +5,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "broker/replica/visits.h"
+#include "broker/replica/wall_clock.h"
 
 #include <stdio.h>
 
@@ -396,7 +397,7 @@ void partition_retain(struct partition *partition)
 {
     if (!replicas_are_informed(partition->replicas) && !partition->dir->full)
         return;
-    int64_t wall = partition->dir->full ? replicas_wall_if_full(partition->replicas)
+    int64_t wall = partition->dir->full ? wall_clock_if_full(partition->replicas, partition->log)
                                         : replicas_wall(partition->replicas);
     int64_t watermark = partition->isr.high_watermark, lag_ms = wall - env_wall(partition->replicas->env);
     partition->log->file_clock_lag_ms = lag_ms > 0 ? lag_ms : 0;

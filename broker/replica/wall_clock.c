@@ -2,7 +2,7 @@
  * wall_clock.c - the time by which a broker deletes, and the one that it writes; see replicas.h.
  *
  * It is the agreed one of cluster_time.h. A node that has no other clock to compare with (TIME_OWN) can only
- * notice that its own jumps ahead, and ignores a large jump for a day.
+ * notice that its own jumps ahead, and ignores a large jump until the operator confirms the time.
  */
 #include "broker/replica/wall_clock.h"
 
@@ -33,6 +33,27 @@ static int64_t own_wall(const struct replicas *replicas, struct clock_reading ow
     return has_jumped(replicas, own) ? own.now_ms + replicas->wall_ahead_ms : own.wall_ms;
 }
 
+/* A confirmation covers only the times near it, so one that is left in place admits no later jump. */
+static bool is_confirmed(const struct replicas *replicas, struct clock_reading own)
+{
+    int64_t confirmed_ms = broker_setting_int(replicas->settings, "clock.confirmed.ms");
+    return confirmed_ms >= own.wall_ms - DAY_MS && confirmed_ms <= own.wall_ms + DAY_MS;
+}
+
+static void ignore_jump(struct replicas *replicas, struct clock_reading own, int64_t believed_ms,
+                        const char *since)
+{
+    replicas->wall_ahead_ms = believed_ms - own.now_ms;
+    replicas->wall_known = true;
+    replicas->wall_jump_logged = true;
+    log_event(
+        replicas->logger, LOG_ERROR, "replica",
+        "the system clock jumped ahead by more than a day; time-based retention ignores the jump. Correct "
+        "the clock, or if it is right, set clock.confirmed.ms to its time",
+        "hours=%lld compared_with=%s time_ms=%lld", (long long)(own.wall_ms - believed_ms) / HOUR_MS, since,
+        (long long)own.wall_ms);
+}
+
 void replicas_review_wall(struct replicas *replicas)
 {
     struct clock_reading own = read_clocks(replicas);
@@ -42,21 +63,16 @@ void replicas_review_wall(struct replicas *replicas)
     if (replicas->time.source == TIME_AGREED) {
         replicas->wall_ahead_ms = cluster_time_for_deletion(&replicas->time, own) - own.now_ms;
         replicas->wall_known = cluster_time_is_known(&replicas->time);
-        replicas->leapt_ms = 0;
+        replicas->wall_jump_logged = false;
         return;
     }
 
-    bool has_lasted = replicas->leapt_ms && own.now_ms - replicas->leapt_ms >= DAY_MS;
-    if (!has_jumped(replicas, own) || has_lasted) {
+    if (!has_jumped(replicas, own) || is_confirmed(replicas, own)) {
         replicas->wall_ahead_ms = own.wall_ms - own.now_ms;
-        replicas->leapt_ms = 0;
+        replicas->wall_jump_logged = false;
         replicas->wall_known = true;
-    } else if (!replicas->leapt_ms) {
-        replicas->leapt_ms = own.now_ms + 1;
-        log_event(replicas->logger, LOG_ERROR, "replica",
-                  "the system clock jumped ahead by more than a day; time-based retention ignores the jump "
-                  "for 24 hours. Check the clock",
-                  "hours=%lld", (long long)(own.wall_ms - own_wall(replicas, own)) / HOUR_MS);
+    } else if (!replicas->wall_jump_logged) {
+        ignore_jump(replicas, own, own_wall(replicas, own), "last_check");
     }
 }
 
@@ -69,30 +85,14 @@ void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
     if (!is_first || wall_ms < 0 || ahead_ms <= DAY_MS || image_checks_nodes(replicas->settings->image))
         return;
 
-    replicas->wall_ahead_ms = wall_ms - own.now_ms;
-    replicas->wall_known = true;
-    replicas->leapt_ms = own.now_ms + 1;
-    log_event(replicas->logger, LOG_ERROR, "replica",
-              "the system clock is more than a day ahead of the controller's; time-based retention ignores "
-              "the difference for 24 hours. Check the clock",
-              "hours=%lld", (long long)ahead_ms / HOUR_MS);
+    ignore_jump(replicas, own, wall_ms, "controller");
 }
 
-void wall_clock_resume(struct replicas *replicas, int64_t believed_ms, int64_t noticed_ms)
+void wall_clock_resume(struct replicas *replicas, int64_t believed_ms)
 {
     struct clock_reading own = read_clocks(replicas);
-    int64_t lasted_ms = noticed_ms && noticed_ms < own.wall_ms ? own.wall_ms - noticed_ms : 0;
-    if (replicas->wall_known || !believed_ms || own.wall_ms - believed_ms <= DAY_MS || lasted_ms >= DAY_MS)
-        return;
-
-    replicas->wall_ahead_ms = believed_ms - own.now_ms;
-    replicas->wall_known = true;
-    replicas->leapt_ms = (own.now_ms - lasted_ms) | 1;
-    log_event(
-        replicas->logger, LOG_WARN, "replica",
-        "the system clock is more than a day ahead of this node's last run; time-based retention ignores "
-        "the difference for 24 hours. Check the clock, unless the node was down that long",
-        "hours=%lld", (long long)(own.wall_ms - believed_ms) / HOUR_MS);
+    if (!replicas->wall_known && believed_ms && own.wall_ms - believed_ms > DAY_MS)
+        ignore_jump(replicas, own, believed_ms, "last_run");
 }
 
 /* ---- for those who delete and write ---- */
@@ -104,12 +104,24 @@ int64_t replicas_wall(const struct replicas *replicas)
                                              : cluster_time_for_deletion(&replicas->time, own);
 }
 
-int64_t replicas_wall_if_full(const struct replicas *replicas)
+static int64_t newest_timestamp(const struct plog *log)
+{
+    int64_t newest_ms = 0;
+    for (size_t i = 0; i < log->segments.count; i++)
+        if (log->segments.items[i]->max_timestamp > newest_ms)
+            newest_ms = log->segments.items[i]->max_timestamp;
+    return newest_ms;
+}
+
+int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *log)
 {
     struct clock_reading own = read_clocks(replicas);
-    bool has_waited = own.now_ms - replicas->time.start_ms >= AGREEMENT_WAIT_MS;
-    return has_waited && !cluster_time_is_known(&replicas->time) ? own_wall(replicas, own)
-                                                                 : replicas_wall(replicas);
+    bool has_time = replicas->time.source == TIME_OWN || cluster_time_is_known(&replicas->time);
+    if (has_time || own.now_ms - replicas->time.start_ms < AGREEMENT_WAIT_MS)
+        return replicas_wall(replicas);
+
+    int64_t newest_ms = newest_timestamp(log);
+    return own.wall_ms - DAY_MS <= newest_ms || is_confirmed(replicas, own) ? own.wall_ms : newest_ms;
 }
 
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms)

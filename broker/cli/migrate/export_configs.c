@@ -25,6 +25,7 @@ static const char *const not_in_kafka[] = {
     "auto.include.jmx.reporter",
     "broker.hang.timeout.ms",
     "broker.id.generation.enable",
+    "clock.confirmed.ms",
     "cluster.id",
     "connection.failed.authentication.max.rate",
     "control.plane.listener.name",

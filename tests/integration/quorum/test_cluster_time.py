@@ -1,4 +1,5 @@
 """One node's clock is wrong, and the others outvote it (broker/quorum/clocks.h)."""
+import re
 import time
 
 import pytest
@@ -125,22 +126,54 @@ def test_the_only_voter_goes_on_from_the_recorded_time_while_the_others_are_down
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
 
 
-@pytest.mark.parametrize("cluster_class", [SkewedCluster])
-def test_the_only_node_waits_a_day_before_it_believes_a_clock_that_is_ahead_at_its_start(clusters):
-    cluster = clusters(1, log_retention_check_interval_ms=50)
-    node, day_s = cluster.nodes[1], 86400
-    cluster.create("kept")
-    cluster.cairn("produce", "kept", text="one\n")
+def kept_by_retention(cluster):
+    """A topic that expires by size shows that retention has run."""
+    name = "short-%d" % time.monotonic_ns()
+    cluster.create(name, retention_bytes=0, segment_ms=1)
+    wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
+    return cluster.cairn("consume", "kept", "--until-end")
 
-    def kept_after_boot(days):
-        """A topic that expires by size shows that retention has run."""
-        assert node.stop() == 0
-        cluster.boot(node, days * day_s)
-        cluster.wait_ready()
-        name = f"short-{node.process.pid}"
-        cluster.create(name, retention_bytes=0, segment_ms=1)
-        wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
-        assert ("ahead of the time that it last knew" in cluster.run("doctor").stdout) == (days == 30)
-        return cluster.cairn("consume", "kept", "--until-end")
 
-    assert [kept_after_boot(days) for days in (30, 30, 0, 30, 32)] == ["one\n"] * 4 + [""]
+def reboot(cluster, days, **settings):
+    assert cluster.nodes[1].stop() == 0
+    cluster.boot(cluster.nodes[1], days * DAY_S, **settings)
+    cluster.wait_ready()
+
+
+def in_days(days):
+    return int((time.time() + days * DAY_S) * 1000)
+
+
+def test_the_only_node_never_believes_a_jump_by_itself(clusters):
+    cluster = clusters(1, **QUICK)
+    fill(cluster, "kept", "1")
+
+    for days in 30, 30, 0, 30, 32, 400:
+        reboot(cluster, days)
+        assert kept_by_retention(cluster) == "a\n"
+        assert ("ahead of the time that it last knew" in cluster.run("doctor").stdout) == (days > 0)
+
+
+def test_the_only_node_believes_the_time_that_is_confirmed_and_no_other(clusters):
+    cluster = clusters(1, **QUICK)
+    fill(cluster, "kept", "1", "retention.ms=%d" % (40 * DAY_S * 1000))
+    fill(cluster, "week", "1")
+    reboot(cluster, 30)
+    for wrong_ms in in_days(0), in_days(30) // 1000, in_days(32), 2**63 - 1:
+        cluster.cairn("config", "set", "clock.confirmed.ms=%d" % wrong_ms, "--all-brokers")
+        assert kept_by_retention(cluster) == cluster.cairn("consume", "week", "--until-end") == "a\n"
+
+    cluster.cairn(*re.search(r"config\s+set\s+clock\S+\s+--all-brokers", cluster.run("doctor").stdout)[0].split())
+    wait_for(lambda: not stored(cluster.nodes[1], "week"), "retention by the confirmed time")
+    assert "that it last knew" not in cluster.run("doctor").stdout
+
+    reboot(cluster, 60)
+    assert kept_by_retention(cluster) == "a\n"
+    wait_for_finding(cluster, "ahead of the time that it last knew")
+
+
+def test_the_file_can_confirm_the_time(clusters):
+    cluster = clusters(1, **QUICK)
+    fill(cluster, "week", "1")
+    reboot(cluster, 30, clock_confirmed_ms=in_days(30))
+    wait_for(lambda: not stored(cluster.nodes[1], "week"), "retention by the confirmed time")
