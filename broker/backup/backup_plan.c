@@ -297,12 +297,6 @@ static bool may_begin_draft(const struct backup_work *work, int64_t target)
                               : target <= backup_end(backup_state_of(work));
 }
 
-/* A single node dates a base by its own clock. One in the future would keep the earlier base until then. */
-static bool is_clock_doubted(const struct backup_work *work)
-{
-    return backup_wall(work) - DAY_MS > replicas_wall(work->backups->replicas);
-}
-
 static void begin_draft(struct backup_work *work)
 {
     struct backup_draft *draft = &work->draft;
@@ -312,7 +306,7 @@ static void begin_draft(struct backup_work *work)
     backup_hold_compaction(work);
 
     int64_t target = draft_target(work);
-    if (!may_begin_draft(work, target) || (!work->must_restart && is_clock_doubted(work)))
+    if (!may_begin_draft(work, target))
         return;
 
     *draft = (struct backup_draft){

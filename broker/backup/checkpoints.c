@@ -8,6 +8,7 @@
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/wall_clock.h"
 #include "broker/restore/cut.h"
 
 /* In one remote.log.upload.interval.ms: */
@@ -52,8 +53,10 @@ static void take_over_coverage(struct backups *backups, const struct buf *bytes)
             backups->remote->tiered.kind->work_of(partition)->coverage.covered_ms =
                 checkpoint_covered_ms(&last, entry->covered_ms);
     }
-    if (!err)
+    if (!err) {
+        wall_clock_note_reached(backups->replicas, last.stamp.written_ms);
         backups_take_over(backups, &last);
+    }
     checkpoint_free(&last);
 }
 

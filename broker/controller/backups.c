@@ -18,7 +18,8 @@ static void set_cluster_key(struct controller *controller, const char *key, cons
 
 static const char *wall_text(const struct controller *controller, char text[NUMBER_TEXT])
 {
-    snprintf(text, NUMBER_TEXT, "%lld", (long long)(controller->wall_ms > 0 ? controller->wall_ms : 1));
+    int64_t cut_ms = controller->wall_ms + controller->cut_ahead_ms;
+    snprintf(text, NUMBER_TEXT, "%lld", (long long)(cut_ms > 0 ? cut_ms : 1));
     return text;
 }
 
@@ -252,7 +253,8 @@ static void take_point(struct controller *controller, struct str text)
         return;
 
     /* A late report must not replace a newer one, unless a clock has been set back since that. */
-    if (point.examined_ms >= stored_ms || stored_ms > controller->wall_ms + CLOCK_SKEW_MS)
+    if (point.examined_ms >= stored_ms ||
+        stored_ms > controller->wall_ms + controller->cut_ahead_ms + CLOCK_SKEW_MS)
         controller_set_config(controller, RESOURCE_BACKUP, STR(""), STR(BACKUP_KEY_POINT), text);
 }
 

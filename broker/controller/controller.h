@@ -70,6 +70,7 @@ struct controller {
     int64_t rules_ms;            /* When the cluster's rules were last reviewed. */
     int64_t report_ms;           /* When any broker reported last. */
     int64_t wall_ms;             /* Stamps the records. */
+    int64_t cut_ahead_ms;        /* Added to that for the times that a restore compares. */
     bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct allowance {           /* Of whoever asks, in partitions that come or go. */

@@ -154,7 +154,8 @@ static void note_deletion(struct controller *controller, struct uuid topic_id, i
     bool is_of_backup = ends_backup || image_backup_since_ms(controller->image) ||
                         (earlier && strstr(earlier, DELETION_OF_BACKUP));
 
-    snprintf(text, sizeof text, "%d %lld%s %d", below_epoch, (long long)controller->wall_ms,
+    snprintf(text, sizeof text, "%d %lld%s %d", below_epoch,
+             (long long)controller->wall_ms + controller->cut_ahead_ms,
              is_of_backup ? DELETION_OF_BACKUP : "",
              image_topic_by_id(controller->image, topic_id)->partition_count);
     controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), str_of(uuid_print(topic_id, id)),

@@ -3,6 +3,7 @@
 
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/wall_clock.h"
 
 #include <stdlib.h>
 
@@ -41,17 +42,17 @@ static void describe_jump(const struct admin *admin, struct arena *arena,
     if (replicas->time.source != TIME_OWN || !replicas_doubt_wall(replicas))
         return;
 
-    struct str difference = describe_difference(arena, replicas_stamp(replicas) - replicas_wall(replicas));
+    struct str difference =
+        describe_difference(arena, env_wall(replicas->env) - wall_clock_believed(replicas));
     node_health_add_finding(
         arena, response,
         arena_printf(arena, "the clock of node %d is %.*s the time that it last knew", admin->runtime->id,
                      STR_ARG(difference)),
-        STR("Retention ignores the difference, so records stay that much longer. A long downtime looks the "
-            "same."),
-        arena_printf(arena,
-                     "check the date on node %d. Correct it, or if it is right: cairn config set "
-                     "clock.confirmed.ms=%lld --all-brokers",
-                     admin->runtime->id, (long long)replicas_stamp(replicas)));
+        STR("A long downtime looks like a clock that is ahead. Retention and the backup's times ignore the "
+            "difference until clock.confirmed.ms is within a day of the node's clock. Then retention deletes "
+            "by it."),
+        STR("correct the clock. If it is right, run this on a machine whose date you have checked: "
+            "cairn config set clock.confirmed.ms=$(date +%s000) --all-brokers"));
 }
 
 void clock_health_describe(const struct admin *admin, struct arena *arena,

@@ -32,7 +32,7 @@ static struct voter_health prepare(struct quorum *quorum)
     }
 
     quorum->controller->voters = voters.all;
-    quorum->controller->wall_ms = replicas_cut_time(quorum->replicas);
+    clocks_brief_controller(quorum);
     return voters;
 }
 

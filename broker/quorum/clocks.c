@@ -2,6 +2,7 @@
 #include "broker/quorum/clocks.h"
 
 #include "broker/controller/controller.h"
+#include "broker/metadata/clock_record.h"
 #include "broker/metadata/levels.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
@@ -9,9 +10,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-
-#define RECORDED_KEY "agreed.ms"
-#define WALL_MS_MAX (INT64_C(1) << 53) /* Sums and differences of such times do not overflow. */
 
 enum {
     REVIEW_MS = 250,
@@ -40,6 +38,16 @@ static bool is_time(int64_t wall_ms)
     return wall_ms > 0 && wall_ms < WALL_MS_MAX;
 }
 
+/* It is a millisecond less, so that rounding does not advance a bound that nodes pass back and forth. */
+static int64_t cut_bound_to_send(const struct quorum *quorum)
+{
+    if (!time_of(quorum)->cut.base_ms)
+        return 0;
+
+    struct cut_times times = wall_clock_cut_times(quorum->replicas);
+    return times.cut_ms > times.wall_ms ? times.cut_ms - 1 : 0;
+}
+
 /* ---- the leader ---- */
 
 static void note_sample(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
@@ -56,13 +64,22 @@ static void note_sample(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
     *sample = (struct sample){node_id, wall_ms - now, now};
 }
 
-void clocks_on_fetch(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
+void clocks_on_fetch(struct quorum *quorum, int32_t node_id, const struct fetch_request *request)
 {
-    if (quorum->raft.role != RAFT_LEADER || node_id == quorum->runtime->id || !is_time(wall_ms))
+    if (quorum->raft.role != RAFT_LEADER || node_id == quorum->runtime->id || !is_time(request->wall_ms))
+        return;
+    if (!raft_voter_of(&quorum->raft, node_id) && !image_broker(quorum->view->image, node_id))
         return;
 
-    if (raft_voter_of(&quorum->raft, node_id) || image_broker(quorum->view->image, node_id))
-        note_sample(quorum, node_id, wall_ms);
+    note_sample(quorum, node_id, request->wall_ms);
+    wall_clock_note_reached(quorum->replicas, request->cut_bound_ms);
+}
+
+void clocks_brief_controller(const struct quorum *quorum)
+{
+    struct cut_times times = wall_clock_cut_times(quorum->replicas);
+    quorum->controller->wall_ms = times.wall_ms;
+    quorum->controller->cut_ahead_ms = times.cut_ms - times.wall_ms;
 }
 
 static void drop_old_samples(struct clocks *clocks, int64_t now)
@@ -113,7 +130,7 @@ static void list_clocks_off(struct quorum *quorum)
 /* 0: there is none. */
 static int64_t recorded_ms(const struct image *image)
 {
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), RECORDED_KEY);
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
     int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
     return is_time(wall_ms) ? wall_ms : 0;
 }
@@ -125,7 +142,8 @@ static void record_time(struct quorum *quorum, int64_t wall_ms)
 
     snprintf(text, sizeof text, "%lld", (long long)wall_ms);
     quorum_brief_controller(quorum);
-    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(RECORDED_KEY), str_of(text));
+    controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_RECORDED),
+                          str_of(text));
     quorum_append_decided(quorum, &end);
 }
 
@@ -156,7 +174,7 @@ static void review_as_only_node(struct quorum *quorum)
     int64_t last_ms = recorded_ms(quorum->controller->image);
     wall_clock_resume(quorum->replicas, last_ms);
 
-    int64_t believed_ms = replicas_wall(quorum->replicas);
+    int64_t believed_ms = wall_clock_believed(quorum->replicas);
     if (llabs(believed_ms - last_ms) >= RECORD_INTERVAL_MS && is_time(believed_ms))
         record_time(quorum, believed_ms);
 }
@@ -186,6 +204,7 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
     if (quorum->raft.role != RAFT_LEADER || !cluster_time_is_known(time))
         return;
 
+    response->cut_bound_ms = cut_bound_to_send(quorum);
     wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
     struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
     out->earliest_ms = now + time->earliest_ms;
@@ -198,6 +217,12 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
 }
 
 /* ---- a follower ---- */
+
+void clocks_ask(const struct quorum *quorum, struct fetch_request *request)
+{
+    request->wall_ms = env_wall(quorum->runtime->env);
+    request->cut_bound_ms = cut_bound_to_send(quorum);
+}
 
 void clocks_on_response(struct quorum *quorum, const struct fetch_response *response, int64_t asked_ms)
 {
@@ -212,6 +237,7 @@ void clocks_on_response(struct quorum *quorum, const struct fetch_response *resp
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
     cluster_time_take(time_of(quorum), range);
+    wall_clock_note_reached(quorum->replicas, response->cut_bound_ms);
 
     clocks->off_count = 0;
     for (int32_t i = 0; i < leader->wrong_clocks.count && i < CLOCKS_OFF_MAX; i++) {
@@ -251,8 +277,7 @@ static void log_own_clock(struct quorum *quorum, struct clock_reading own)
 bool clocks_own_may_be_ahead(const struct quorum *quorum)
 {
     struct clock_reading own = read_clocks(quorum);
-    return time_of(quorum)->source != TIME_OWN &&
-           own.wall_ms - CLOCK_TOLERANCE_MS > cluster_time_for_deletion(time_of(quorum), own);
+    return own.wall_ms - CLOCK_TOLERANCE_MS > replicas_wall(quorum->replicas);
 }
 
 void clocks_settle(struct quorum *quorum)
@@ -276,6 +301,7 @@ void clocks_settle(struct quorum *quorum)
     bool awaits_confirmation = source == TIME_OWN && replicas_doubt_wall(quorum->replicas);
     if ((has_changed || awaits_confirmation) && quorum->runtime->published)
         replicas_review_wall(quorum->replicas);
+    wall_clock_review_cut(quorum->replicas);
     log_own_clock(quorum, own);
 }
 

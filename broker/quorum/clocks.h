@@ -3,7 +3,7 @@
  *
  * Every metadata fetch has its sender's wall clock. Every response has the range of replica/cluster_time.h
  * and the clocks that are off. Both are tagged fields, which older nodes ignore. A delay only makes a time
- * seem earlier, so it deletes nothing.
+ * seem earlier, so it deletes nothing. Both also have the bound of replica/cut_clock.h while it is ahead.
  *
  * WHOSE CLOCKS COUNT. Those of a majority of the voters. Fewer than three voters cannot outvote one of their
  * own, so there the registered brokers count too, and it takes a majority of the nodes that are fetching.
@@ -24,6 +24,7 @@
 enum { CLOCKS_OFF_MAX = 16 };
 
 struct quorum;
+struct fetch_request;
 struct fetch_response;
 
 struct clock_off {
@@ -42,9 +43,12 @@ struct clocks {
 };
 
 /* On the leader. */
-void clocks_on_fetch(struct quorum *quorum, int32_t node_id, int64_t wall_ms);
+void clocks_on_fetch(struct quorum *quorum, int32_t node_id, const struct fetch_request *request);
+void clocks_brief_controller(const struct quorum *quorum);
 void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_response *response);
 
+/* On a follower. */
+void clocks_ask(const struct quorum *quorum, struct fetch_request *request);
 /* Takes the leader's response to a fetch that was sent at `asked_ms`. */
 void clocks_on_response(struct quorum *quorum, const struct fetch_response *response, int64_t asked_ms);
 

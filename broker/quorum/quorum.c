@@ -193,7 +193,7 @@ static void end_controller(struct quorum *quorum)
 void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
-    controller->wall_ms = replicas_cut_time(quorum->replicas);
+    clocks_brief_controller(quorum);
     controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
     controller->voters.count = 0;
     for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++)
@@ -394,7 +394,7 @@ static void start_controller(struct quorum *quorum)
     quorum->controller = controller_new(quorum->view->image, quorum->runtime->config, quorum->runtime->id,
                                         &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
                                         env_now(quorum->runtime->env));
-    quorum->controller->wall_ms = replicas_cut_time(quorum->replicas);
+    clocks_brief_controller(quorum);
     controller_expects(quorum->controller, quorum->raft.silent_id,
                        leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);

@@ -223,7 +223,7 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
         raft_note_log(&quorum->raft, id,
                       (struct raft_log_end){partition->last_fetched_epoch, partition->fetch_offset});
     voter_removal_on_fetch(quorum, &waiting->fetch);
-    clocks_on_fetch(quorum, id, asked->wall_ms);
+    clocks_on_fetch(quorum, id, asked);
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
     if (id >= 0 && quorum->controller) {
@@ -489,7 +489,7 @@ void quorum_fetch_next(struct quorum *quorum)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->replica_state.replica_id = quorum->runtime->id;
-    request->wall_ms = env_wall(quorum->runtime->env);
+    clocks_ask(quorum, request);
     request->max_wait_ms = leader_probe_fetch_wait_ms(quorum);
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;

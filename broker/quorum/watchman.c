@@ -78,7 +78,7 @@ static void on_answer(struct socket *socket, int events)
         free_knock(knock);
         if (!broker || !(events & SOCKET_REFUSED)) /* It may be the way there, or its name. */
             return;
-        quorum->controller->wall_ms = replicas_cut_time(quorum->replicas);
+        clocks_brief_controller(quorum);
         controller_fence(quorum->controller, broker->id, "its process has exited");
         quorum_append_decided(quorum, &end);
     } else if (events & SOCKET_READ) {

@@ -68,9 +68,13 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
     if (earliest_ms == EARLIEST_UNKNOWN)
         return stamp_ms;
 
+    int64_t latest_ms = time->latest_ms;
+    if (stamp_ms - own.now_ms - CLOCK_TOLERANCE_MS > latest_ms)
+        stamp_ms = own.now_ms + latest_ms;
+
     int64_t agreed_ms = own.now_ms + earliest_ms;
     bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
-    if (!is_disputed || agreed_ms + CLOCK_TOLERANCE_MS < reached_ms)
+    if (!is_disputed || (latest_ms != LATEST_UNKNOWN && agreed_ms + CLOCK_TOLERANCE_MS < reached_ms))
         return stamp_ms;
 
     /* An only voter that has restarted alone goes on from a recorded time, which is late. */

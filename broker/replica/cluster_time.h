@@ -19,6 +19,8 @@
 #ifndef BROKER_REPLICA_CLUSTER_TIME_H
 #define BROKER_REPLICA_CLUSTER_TIME_H
 
+#include "broker/replica/cut_clock.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -45,6 +47,7 @@ struct cluster_time {
     _Atomic enum time_source source;
     _Atomic int64_t earliest_ms, latest_ms; /* Offsets. */
     int64_t start_ms;                       /* When the node started, by its monotonic clock. */
+    struct cut_clock cut;
 };
 
 struct clock_reading {

@@ -5,8 +5,10 @@
  * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
 #include "broker/controller/roster.h"
+#include "broker/metadata/clock_record.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/metadata/settings.h"
@@ -261,6 +263,8 @@ static void set_generations(struct restore_draft *draft)
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_GENERATION, text);
     snprintf(text, sizeof text, "%lld", (long long)draft->plan.made_ms);
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_RESTORED, text);
+    if (image_checks_nodes(draft->image))
+        restore_image_set(draft->image, RESOURCE_CLOCKS, "", CLOCKS_KEY_RECORDED, text);
     buf_free(&inherited);
     /* Set in a restored source, it would let this copy delete the objects of that source. */
     const char *key = "remote.log.storage.delete.restored.enable";

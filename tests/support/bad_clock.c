@@ -1,7 +1,7 @@
 /*
  * bad_clock.c - a layer below processes that turns the wall clock of one of them, while it runs.
  *
- * The file that BAD_CLOCK names has two numbers of 64 bits: which process, and by how many seconds.
+ * The file that BAD_CLOCK names has two numbers of 64 bits: which process (-1: all), and by how many seconds.
  * BAD_CLOCK_SECONDS turns it from the start of the process.
  *
  * Usage: LD_PRELOAD=bad_clock.so BAD_CLOCK=FILE cairn server ...
@@ -37,7 +37,7 @@ int clock_gettime(clockid_t clock, struct timespec *time)
 {
     int result = real(clock, time);
     if (clock == CLOCK_REALTIME)
-        time->tv_sec += turned[0] == self ? turned[1] : from_start;
+        time->tv_sec += turned[0] == self || turned[0] == -1 ? turned[1] : from_start;
     return result;
 }
 

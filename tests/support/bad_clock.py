@@ -7,7 +7,7 @@ from support.cluster import ROOT, Cluster
 
 
 class SkewedCluster(Cluster):
-    """The wall clock of one node at a time can be turned (bad_clock.c)."""
+    """The wall clock of one node at a time, or of all, can be turned (bad_clock.c)."""
 
     def __init__(self, nodes=3, **settings):
         super().__init__(nodes, **settings)
@@ -20,6 +20,10 @@ class SkewedCluster(Cluster):
     def turn(self, node, seconds):
         with open(self.control, "r+b") as file:
             file.write(struct.pack("=qq", node.process.pid, seconds))
+
+    def turn_all(self, seconds):
+        with open(self.control, "r+b") as file:
+            file.write(struct.pack("=qq", -1, seconds))
 
     def boot(self, node, seconds, **settings):
         """Starts a node whose clock is already turned."""

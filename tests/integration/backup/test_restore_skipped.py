@@ -138,7 +138,7 @@ def test_a_running_cluster_keeps_its_plan_for_a_late_broker(clusters, tmp_path):
     late = cluster.nodes[3]
     generation = start_restored(cluster, 1, 2)
 
-    cluster.turn(cluster.nodes[1], 2 * HOUR_S)
+    cluster.turn_all(2 * HOUR_S)
     wait_for(lambda: json.loads(run(late, "--dry-run", "-o", "json").stdout)[0]["generation"] != generation, "an outdated plan")
     assert start_restored(cluster, 3) == generation
     assert values_of(cluster, "events") == VALUES

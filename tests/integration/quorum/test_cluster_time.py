@@ -1,5 +1,4 @@
 """One node's clock is wrong, and the others outvote it (broker/quorum/clocks.h)."""
-import re
 import time
 
 import pytest
@@ -163,7 +162,7 @@ def test_the_only_node_believes_the_time_that_is_confirmed_and_no_other(clusters
         cluster.cairn("config", "set", "clock.confirmed.ms=%d" % wrong_ms, "--all-brokers")
         assert kept_by_retention(cluster) == cluster.cairn("consume", "week", "--until-end") == "a\n"
 
-    cluster.cairn(*re.search(r"config\s+set\s+clock\S+\s+--all-brokers", cluster.run("doctor").stdout)[0].split())
+    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
     wait_for(lambda: not stored(cluster.nodes[1], "week"), "retention by the confirmed time")
     assert "that it last knew" not in cluster.run("doctor").stdout
 
@@ -175,5 +174,17 @@ def test_the_only_node_believes_the_time_that_is_confirmed_and_no_other(clusters
 def test_the_file_can_confirm_the_time(clusters):
     cluster = clusters(1, **QUICK)
     fill(cluster, "week", "1")
+    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(0), "--all-brokers")
     reboot(cluster, 30, clock_confirmed_ms=in_days(30))
     wait_for(lambda: not stored(cluster.nodes[1], "week"), "retention by the confirmed time")
+
+
+def test_what_the_only_node_writes_while_its_clock_is_behind_does_not_expire(clusters):
+    cluster = clusters(1, **QUICK)
+    reboot(cluster, -30)
+    wait_for_finding(cluster, "30 days behind the time that it last knew")
+    fill(cluster, "kept", "1", "message.timestamp.type=LogAppendTime")
+
+    reboot(cluster, 0)
+    assert kept_by_retention(cluster) == "a\n"
+    assert "clock" not in cluster.run("doctor").stdout

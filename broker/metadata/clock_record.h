@@ -1,0 +1,7 @@
+/* clock_record.h - the keys of RESOURCE_CLOCKS; see quorum/clocks.h. */
+#ifndef BROKER_METADATA_CLOCK_RECORD_H
+#define BROKER_METADATA_CLOCK_RECORD_H
+
+#define CLOCKS_KEY_RECORDED "agreed.ms" /* The time from which an only voter goes on after a restart. */
+
+#endif

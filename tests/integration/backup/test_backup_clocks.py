@@ -1,0 +1,73 @@
+"""The backup restores correctly after a clock was ahead (broker/replica/cut_clock.h)."""
+import time
+
+import pytest
+
+from support.backup_tools import Counter, backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
+from support.bad_clock import SkewedCluster
+from support.cluster import PATIENT, wait_for
+from support.restoring import checkpoints, lose, restore, values_of, write
+
+HOUR_S = 3600
+MONTH_S = 30 * 24 * HOUR_S
+
+
+@pytest.fixture
+def cluster_class():
+    return SkewedCluster
+
+
+def wait_for_rounds(cluster, store):
+    """Counts checkpoints, as their times are what is being tested."""
+    seen = set(checkpoints(store, "*"))
+    wanted = len(seen) + 40 * len(cluster.nodes)
+    wait_for(lambda: seen.update(checkpoints(store, "*")) or len(seen) >= wanted, "more checkpoints")
+
+
+@pytest.mark.parametrize("nodes, wrong, seconds, restarts", [
+    (1, "all", 2 * HOUR_S, False), (1, "all", 600, True), (1, "all", MONTH_S, False), (1, "all", MONTH_S, True),
+    (3, "one", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, True)])
+def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, nodes, wrong, seconds, restarts):
+    cluster = clusters(nodes, **{**backup_settings(tmp_path, 400), **PATIENT})
+    cluster.place("idle", "1")
+    counter = Counter(cluster)
+    wait_for_backup(cluster)
+
+    if wrong == "one":
+        cluster.turn(cluster.nodes[1], seconds)
+    else:
+        cluster.turn_all(seconds)
+    wait_for_rounds(cluster, tmp_path)
+    if wrong == "one" or seconds == MONTH_S:
+        assert wait_for_backup(cluster)["cut_ms"] <= time.time() * 1000
+
+    for node in cluster.nodes.values() if restarts else ():
+        node.kill()
+    cluster.turn_all(0)
+    if restarts:
+        cluster.start()
+
+    write(cluster, "idle", ["afterwards"])
+    counter.start()
+    wait_for(lambda: counter.done >= 10 and holding(segments_in(tmp_path), "afterwards"), "uploads")
+    decided_ms = max(int(line) for line in cluster.cairn("consume", "__consumer_offsets", "--until-end", "--format", "%T\n").split())
+    wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > decided_ms, "a later cut")
+
+    counter.stop()
+    lose_and_restore(cluster)
+    assert values_of(cluster, "idle") == ["afterwards"]
+    assert counter.check_restored() >= 9
+
+
+def test_a_restored_node_compares_its_clock_with_the_time_of_the_restore(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path))
+    cluster.create("kept")
+    write(cluster, "kept", ["one"])
+    wait_for_backup(cluster)
+    lose(cluster)
+
+    restore(cluster.nodes[1])
+    cluster.boot(cluster.nodes[1], MONTH_S)
+    wait_for(lambda: "30 days ahead of the time that it last knew" in cluster.run("doctor").stdout, "the finding")
+    wait_for_rounds(cluster, tmp_path)
+    assert values_of(cluster, "kept") == ["one"]
