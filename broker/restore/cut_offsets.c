@@ -81,6 +81,10 @@ static void replay_record(struct replaying *self, const struct record_batch *bat
     if (record->key.size < (int32_t)sizeof version || get_be16(record->key.data) > version)
         return;
 
+    /* The batch's other records may be dated by another clock than the cut. */
+    if (!(batch->attributes & BATCH_TRANSACTIONAL) && record->timestamp >= self->cut->cut_ms)
+        return;
+
     /* Both versions of the key have the same fields. */
     struct commit commit = {.record_offset = record->offset,
                             .transactional = (batch->attributes & BATCH_TRANSACTIONAL) != 0};
@@ -108,7 +112,7 @@ static enum err replay_batch(struct replaying *self, const struct record_batch *
                             marker.commit && (!is_late || has_bug(BUG_OFFSETS_UNCUT)));
         return OK;
     }
-    if (batch->count == 0 || (is_late && !(batch->attributes & BATCH_TRANSACTIONAL)))
+    if (batch->count == 0)
         return OK;
 
     enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);

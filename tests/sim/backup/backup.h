@@ -66,6 +66,7 @@ struct noted_commit { /* A record of __consumer_offsets. */
     size_t batch;
     int64_t offset; /* -1: it deletes the offset. */
     struct uuid topic_id;
+    int64_t timestamp;
 };
 
 struct noted_commits { /* Of one group in one partition, oldest first. */

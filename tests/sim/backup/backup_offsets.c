@@ -31,7 +31,7 @@ static void note_commit(struct noted_log *noted, const struct record *record, st
     }
 
     vec_push(&commits->all, ((struct noted_commit){noted->batches.count, value ? value->offset : -1,
-                                                   value ? value->topic_id : UUID_ZERO}));
+                                                   value ? value->topic_id : UUID_ZERO, record->timestamp}));
 }
 
 void backup_note_commits(struct noted_log *noted, const struct record_batch *batch)
@@ -70,7 +70,7 @@ static void check_offset(const struct restored_log *log, struct str name, const 
         size_t index = commits->all.items[i].batch;
         const struct noted_batch *batch = &log->noted->batches.items[index];
         bool is_transactional = batch->producer_id >= 0;
-        bool is_late = !is_transactional && log->history->batches.items[index].max_timestamp >= cut_ms;
+        bool is_late = !is_transactional && commits->all.items[i].timestamp >= cut_ms;
         bool is_due = batch->at_ms + world->plan.skew_ms < log->restoring->due_ms;
         if ((is_late && !is_due) || !backup_batch_counts(log, index))
             continue;
