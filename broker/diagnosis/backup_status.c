@@ -242,7 +242,8 @@ static void explain_silence(const struct judging *self)
         status->reason =
             arena_printf(self->arena, "the checkpoints are dated later than the clock of broker %d",
                          self->latest->node_id);
-        status->remedy = STR("run chrony or another NTP client on all machines");
+        status->remedy = STR("run chrony or another NTP client on all machines. If the clocks were set back, "
+                             "this ends after twice their step");
     } else {
         status->reason =
             arena_printf(self->arena, "no broker has examined the checkpoints in the store for %lld s",

@@ -7,6 +7,10 @@
 
 #include <stdlib.h>
 
+#define JUMP_CURE                                                                                         \
+    "correct the clock. If it is right, run this on a machine whose date you have checked: cairn config " \
+    "set clock.confirmed.ms=$(date +%s000) --all-brokers"
+
 /* It is rounded, so that all brokers report the same text. */
 static struct str describe_difference(struct arena *arena, int64_t ahead_ms)
 {
@@ -51,8 +55,7 @@ static void describe_jump(const struct admin *admin, struct arena *arena,
         STR("A long downtime looks like a clock that is ahead. Retention and the backup's times ignore the "
             "difference until clock.confirmed.ms is within a day of the node's clock. Then retention deletes "
             "by it."),
-        STR("correct the clock. If it is right, run this on a machine whose date you have checked: "
-            "cairn config set clock.confirmed.ms=$(date +%s000) --all-brokers"));
+        STR(JUMP_CURE));
 }
 
 void clock_health_describe(const struct admin *admin, struct arena *arena,
@@ -72,5 +75,12 @@ void clock_health_describe(const struct admin *admin, struct arena *arena,
         node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
     }
 
+    if (clocks->ignores_jump)
+        node_health_add_finding(arena, response,
+                                STR("most clocks of the cluster have jumped ahead by more than a day"),
+                                STR("Retention and the backup's times ignore the jump until you confirm it. "
+                                    "Restart no controller before, as it may believe the clocks. A machine "
+                                    "that was suspended looks the same."),
+                                STR(JUMP_CURE));
     describe_jump(admin, arena, response);
 }

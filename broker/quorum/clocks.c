@@ -109,6 +109,38 @@ static struct time_range compare_samples(struct quorum *quorum)
     return range;
 }
 
+static void notice_jump(struct quorum *quorum, struct time_range range, int64_t now)
+{
+    struct clocks *clocks = &quorum->clocks;
+    const struct cluster_time *time = time_of(quorum);
+    if (range.earliest_ms == EARLIEST_UNKNOWN)
+        return;
+
+    /* While one of the clocks is still ahead, it can be part of a majority again. */
+    bool has_jumped = clocks->ignores_jump ? range.latest_ms - CLOCK_IGNORED_MS > time->earliest_ms
+                                           : range.earliest_ms - CLOCK_IGNORED_MS > time->latest_ms;
+    bool ignores = has_jumped && !wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms);
+    if (ignores && !clocks->ignores_jump)
+        log_event(
+            &quorum->runtime->logger, LOG_ERROR, "raft",
+            "most system clocks jumped ahead by more than a day; retention ignores the jump. Correct the "
+            "clocks, or if they are right, set clock.confirmed.ms",
+            "seconds=%lld", (long long)(range.earliest_ms - time->earliest_ms) / 1000);
+
+    clocks->ignores_jump = ignores;
+}
+
+/* The latest time follows a jump, so that producers with the same clock are served. */
+static void take_range(struct quorum *quorum, struct time_range range)
+{
+    struct cluster_time *time = time_of(quorum);
+    if (quorum->clocks.ignores_jump && range.earliest_ms > time->earliest_ms) {
+        time->latest_ms = range.latest_ms;
+        range.earliest_ms = time->earliest_ms;
+    }
+    cluster_time_take(time, range);
+}
+
 static void list_clocks_off(struct quorum *quorum)
 {
     struct clocks *clocks = &quorum->clocks;
@@ -116,7 +148,7 @@ static void list_clocks_off(struct quorum *quorum)
     const struct sample *sample;
 
     clocks->off_count = 0;
-    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN)
+    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || clocks->ignores_jump)
         return;
 
     for (size_t at = 0; clocks->off_count < CLOCKS_OFF_MAX && map_next(&clocks->samples, &at, &sample);) {
@@ -187,7 +219,8 @@ static void review(struct quorum *quorum, struct clock_reading own)
     drop_old_samples(&quorum->clocks, own.now_ms);
 
     struct time_range range = compare_samples(quorum);
-    cluster_time_take(time_of(quorum), range);
+    notice_jump(quorum, range, own.now_ms);
+    take_range(quorum, range);
     if (quorum->raft.voters.count == 1 && quorum->controller && quorum_still_leads(quorum))
         review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
     if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
@@ -207,6 +240,7 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
     response->cut_bound_ms = cut_bound_to_send(quorum);
     wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
     struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
+    out->ignores_jump = clocks->ignores_jump;
     out->earliest_ms = now + time->earliest_ms;
     out->latest_ms = time->latest_ms == LATEST_UNKNOWN ? 0 : now + time->latest_ms;
 
@@ -236,6 +270,9 @@ void clocks_on_response(struct quorum *quorum, const struct fetch_response *resp
     struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
+    clocks->ignores_jump = leader->ignores_jump;
+    if (clocks->ignores_jump)
+        time_of(quorum)->latest_ms = range.latest_ms;
     cluster_time_take(time_of(quorum), range);
     wall_clock_note_reached(quorum->replicas, response->cut_bound_ms);
 
@@ -290,6 +327,7 @@ void clocks_settle(struct quorum *quorum)
     enum time_source source = find_source(quorum);
     bool has_changed = source != time_of(quorum)->source;
     time_of(quorum)->source = source;
+    quorum->clocks.ignores_jump &= source != TIME_OWN;
     if (!has_changed && !is_due)
         return;
 

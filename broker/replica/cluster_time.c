@@ -5,6 +5,9 @@
 
 #include <stdlib.h>
 
+/* Clocks count whole milliseconds, so an offset can gain one on each node that it passes. */
+enum { ROUNDING_MS = 10 };
+
 void cluster_time_init(struct cluster_time *time, int64_t now_ms)
 {
     time->source = TIME_PENDING;
@@ -50,7 +53,9 @@ int64_t cluster_time_for_deletion(const struct cluster_time *time, struct clock_
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
     bool own_is_earlier = own.wall_ms < agreed_ms && own.wall_ms >= agreed_ms - CLOCK_IGNORED_MS;
-    return own_is_earlier || has_bug(BUG_OWN_CLOCK) ? own.wall_ms : agreed_ms;
+    if (own_is_earlier || has_bug(BUG_OWN_CLOCK))
+        return own.wall_ms;
+    return llabs(own.wall_ms - agreed_ms) > CLOCK_TOLERANCE_MS ? agreed_ms - ROUNDING_MS : agreed_ms;
 }
 
 int64_t cluster_time_for_stamps(const struct cluster_time *time, struct clock_reading own)

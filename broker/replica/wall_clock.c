@@ -39,12 +39,12 @@ static int64_t own_wall(const struct replicas *replicas, struct clock_reading ow
 }
 
 /* A confirmation covers only the times near it, so one that is left in place admits no later jump. */
-static bool is_confirmed(const struct replicas *replicas, struct clock_reading own)
+bool wall_clock_is_confirmed(const struct replicas *replicas, int64_t wall_ms)
 {
     for (int source = SETTING_BROKER; source <= SETTING_STATIC; source++) {
         const char *text = broker_setting_from(replicas->settings, source, "clock.confirmed.ms");
         int64_t confirmed_ms = text ? strtoll(text, NULL, 10) : 0;
-        if (confirmed_ms && confirmed_ms >= own.wall_ms - DAY_MS && confirmed_ms <= own.wall_ms + DAY_MS)
+        if (confirmed_ms && confirmed_ms >= wall_ms - DAY_MS && confirmed_ms <= wall_ms + DAY_MS)
             return true;
     }
     return false;
@@ -75,7 +75,7 @@ void replicas_review_wall(struct replicas *replicas)
         return;
     }
 
-    if (!has_jumped(replicas, own) || is_confirmed(replicas, own)) {
+    if (!has_jumped(replicas, own) || wall_clock_is_confirmed(replicas, own.wall_ms)) {
         replicas->wall_ahead_ms = own.wall_ms - own.now_ms;
         replicas->wall_jump_logged = false;
         replicas->wall_known = true;
@@ -137,7 +137,8 @@ int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *l
         return replicas_wall(replicas);
 
     int64_t newest_ms = newest_timestamp(log);
-    return own.wall_ms - DAY_MS <= newest_ms || is_confirmed(replicas, own) ? own.wall_ms : newest_ms;
+    return own.wall_ms - DAY_MS <= newest_ms || wall_clock_is_confirmed(replicas, own.wall_ms) ? own.wall_ms
+                                                                                               : newest_ms;
 }
 
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms)

@@ -2,6 +2,7 @@
 #ifndef BROKER_REPLICA_WALL_CLOCK_H
 #define BROKER_REPLICA_WALL_CLOCK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct plog;
@@ -13,6 +14,7 @@ struct replicas;
  */
 void wall_clock_resume(struct replicas *replicas, int64_t believed_ms);
 int64_t wall_clock_believed(const struct replicas *replicas); /* Its own, without such a jump. */
+bool wall_clock_is_confirmed(const struct replicas *replicas, int64_t wall_ms); /* By clock.confirmed.ms. */
 
 /*
  * replicas_wall() for a log on a full disk, which may be the reason why no quorum agrees on a time. This

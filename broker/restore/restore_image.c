@@ -263,8 +263,6 @@ static void set_generations(struct restore_draft *draft)
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_GENERATION, text);
     snprintf(text, sizeof text, "%lld", (long long)draft->plan.made_ms);
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_RESTORED, text);
-    if (image_checks_nodes(draft->image))
-        restore_image_set(draft->image, RESOURCE_CLOCKS, "", CLOCKS_KEY_RECORDED, text);
     buf_free(&inherited);
     /* Set in a restored source, it would let this copy delete the objects of that source. */
     const char *key = "remote.log.storage.delete.restored.enable";
@@ -273,6 +271,22 @@ static void set_generations(struct restore_draft *draft)
         if (set->type == RESOURCE_BROKER)
             restore_image_set(draft->image, RESOURCE_BROKER, set->name, key, NULL);
     suspend_listener_marks(draft);
+}
+
+/* A single node compares its clock with this time. The restore's clock or the source's may have been ahead.
+ */
+static void record_time(const struct restore *restore, struct restore_draft *draft)
+{
+    int64_t known_ms = draft->source->set.newest_ms;
+    char text[sizeof "-9223372036854775808"];
+
+    /* The nodes of a drill each make the same plan. */
+    if (restore->generation && restore->now_ms < known_ms)
+        known_ms = restore->now_ms;
+
+    snprintf(text, sizeof text, "%lld", (long long)known_ms);
+    if (image_checks_nodes(draft->image))
+        restore_image_set(draft->image, RESOURCE_CLOCKS, "", CLOCKS_KEY_RECORDED, text);
 }
 
 static void make_drill(struct restore *restore, struct restore_draft *draft)
@@ -301,6 +315,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         review_topics(draft);
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
+        record_time(restore, draft);
         if (restore->options.drill)
             make_drill(restore, draft);
         for (int32_t i = 0; i < restore->voters->voters.count; i++) {

@@ -26,7 +26,7 @@ def wait_for_rounds(cluster, store):
 
 @pytest.mark.parametrize("nodes, wrong, seconds, restarts", [
     (1, "all", 2 * HOUR_S, False), (1, "all", 600, True), (1, "all", MONTH_S, False), (1, "all", MONTH_S, True),
-    (3, "one", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, True)])
+    (3, "one", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, False), (3, "all", 2 * HOUR_S, True), (3, "all", MONTH_S, False)])
 def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, nodes, wrong, seconds, restarts):
     cluster = clusters(nodes, **{**backup_settings(tmp_path, 400), **PATIENT})
     cluster.place("idle", "1")
@@ -59,14 +59,17 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     assert counter.check_restored() >= 9
 
 
-def test_a_restored_node_compares_its_clock_with_the_time_of_the_restore(clusters, tmp_path):
+def test_a_restored_node_compares_its_clock_with_its_backup(clusters, tmp_path, monkeypatch):
     cluster = clusters(1, **backup_settings(tmp_path))
     cluster.create("kept")
     write(cluster, "kept", ["one"])
     wait_for_backup(cluster)
     lose(cluster)
 
-    restore(cluster.nodes[1])
+    with monkeypatch.context() as patch:
+        for name, value in {**cluster.environment, "BAD_CLOCK_SECONDS": str(MONTH_S)}.items():
+            patch.setenv(name, value)
+        restore(cluster.nodes[1])
     cluster.boot(cluster.nodes[1], MONTH_S)
     wait_for(lambda: "30 days ahead of the time that it last knew" in cluster.run("doctor").stdout, "the finding")
     wait_for_rounds(cluster, tmp_path)

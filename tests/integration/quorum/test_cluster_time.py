@@ -143,6 +143,25 @@ def in_days(days):
     return int((time.time() + days * DAY_S) * 1000)
 
 
+def test_a_jump_of_all_clocks_waits_for_a_confirmation(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    fill(cluster, "kept", "1:2:3")
+    wait_for_retention(cluster, *cluster.nodes.values())
+    cluster.turn_all(MONTH_S)
+    wait_for_finding(cluster, "most clocks of the cluster have jumped ahead")
+
+    for node in cluster.nodes.values():
+        assert node.stop() == 0
+        node.start()
+        cluster.wait_ready()
+        wait_for_retention(cluster, node)
+        assert len(stored(node, "kept")) == metric(node, "cairn_clock_doubted") == 1
+
+    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
+    wait_for(lambda: not any(stored(node, "kept") for node in cluster.nodes.values()), "retention by the confirmed time")
+    assert "jumped" not in cluster.run("doctor").stdout
+
+
 def test_the_only_node_never_believes_a_jump_by_itself(clusters):
     cluster = clusters(1, **QUICK)
     fill(cluster, "kept", "1")

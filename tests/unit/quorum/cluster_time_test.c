@@ -99,7 +99,7 @@ Test(cluster_time, of_two_clocks_the_one_that_has_not_jumped_holds)
         cluster_time_take(&time, time_range_of((int64_t[]){TRUE_MS, TRUE_MS}, 2, 2));
         cluster_time_take(&time, time_range_of((int64_t[]){TRUE_MS, own.wall_ms}, 2, 2));
 
-        cr_assert_eq(cluster_time_for_deletion(&time, own), TRUE_MS);
+        cr_assert_eq(cluster_time_for_deletion(&time, own), TRUE_MS - 10, "less an allowance for rounding");
         cr_assert_eq(cluster_time_for_stamps(&time, own), TRUE_MS);
         cr_assert_eq(cluster_time_error_ms(&time, own), jump_ms);
     }
