@@ -176,6 +176,8 @@ SECONDS ?= 60
 $(B)/sim: $(SIM_O) $(B)/libcairn.a
 	$(SIM_LINK) -o $@ $^ $(LIBS)
 
+include tests/sim/marks.mk
+
 .PHONY: sim swarm faults bugs hashes
 sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
 	@deploy/progress.sh $(MAKE) $(B)/sim
@@ -194,8 +196,8 @@ hashes: ## Check that simulations are identical with gcc and clang, with and wit
 	@tests/sim/hashes.sh $(or $(COUNT),50) $(B)/sim $(COMPILERS:%=build/%/sim)
 
 swarm: ## Simulate clusters from random seeds on every core (SECONDS=60), or from the first seeds (COUNT=500)
-	@deploy/progress.sh $(MAKE) $(B)/sim
-	@$(B)/sim $(if $(COUNT),--first $(COUNT),--swarm $(SECONDS))
+	@deploy/progress.sh $(MAKE) $(B)/swarm
+	@$(B)/swarm $(if $(COUNT),--first $(COUNT),--swarm $(SECONDS))
 
 faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of each (0: at every operation)
 	@deploy/progress.sh $(MAKE) $(B)/sim

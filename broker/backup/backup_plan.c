@@ -4,6 +4,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/restore/cut.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 enum { UPLOAD_MS_MIN = 1000, DAY_MS = 86400000 };
 
@@ -187,6 +188,9 @@ static void examine(struct backup_work *work, const struct partition_figures *fi
     work->must_restart = diverges || is_overtaken(work, figures) || is_of_other_generation(work);
     work->has_diverged = diverges && backup_size(state) > 0 && partition->mirror.phase == PHASE_LOCAL;
 
+    mark_if(work->has_diverged, "backup,unclean-elections", "a leader lacks records that its backup has");
+    mark_if(work->must_restart && !work->has_diverged && state->version, "backup",
+            "a leader's log no longer continues its backup");
     if (work->has_diverged)
         log_event(
             partition->replicas->logger, LOG_ERROR, "backup",
@@ -223,6 +227,7 @@ static enum upload_plan plan_upload(struct backup_work *work, struct backup_task
 
     enum err err = plog_read(partition->log, &want, &upload->slice);
     if (err) {
+        mark_reached("backup", "a local read for a backup upload fails");
         remote_on_local_fault(partition, err, upload->base, !work->base.failures[PURPOSE_UPLOAD].why);
         task_note_failure(&work->base, PURPOSE_UPLOAD, STR(TIER_LOCAL_FAULT));
         return UPLOAD_FAILED;
@@ -380,6 +385,7 @@ void backup_finish_draft(struct backup_work *work)
         next.next = draft->base;
         backup_propose(work, next);
     } else { /* It ends with a gap, which the log does not reach back to. */
+        mark_reached("backup,compaction", "a new backup base ends before the previous one");
         work->must_restart = work->has_garbage = true;
     }
 
@@ -414,6 +420,7 @@ static bool plan_base(struct backup_work *work, struct backup_task *task)
 static bool plan_uploads(struct backup_work *work, struct backup_task *task,
                          const struct partition_figures *figures)
 {
+    mark_if(is_draft_spoiled(work), "backup", "a log changes during the upload of its backup base");
     if (is_draft_spoiled(work))
         backup_drop_draft(work);
     if (backup_now(work) < work->base.failures[PURPOSE_UPLOAD].due_ms)
@@ -501,6 +508,7 @@ bool backup_plan(struct backup_work *work, struct backup_task *task)
         return true;
 
     bool has_new_start = figures.local_start_offset > state.start && !work->must_restart;
+    mark_if(ends_restart, "backup", "a restarted backup releases its earlier objects");
     if (ends_restart)
         state.restarted_ms = 0;
     if ((ends_restart || has_new_start) && work->proposed.version <= state.version)

@@ -2,6 +2,7 @@
 #include "broker/backup/backup_work.h"
 
 #include "broker/replica/ownership.h"
+#include "common/marks.h"
 
 enum { LOSS_ATTEMPTS = 3, DAY_MS = 86400000 };
 
@@ -18,6 +19,7 @@ static void note_loss(struct backup_work *work, int purpose)
     log_event(partition->replicas->logger, LOG_ERROR, "backup",
               "an object of the backup is missing or damaged; the backup begins again from the local log",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, failure->why);
+    mark_reached("backup", "a backup restarts because an object is lost");
     work->must_restart = true;
     work->base.coverage.covered_ms = 0;
     task_forget_failure(&work->base, purpose);
@@ -40,6 +42,9 @@ static void take_error(struct backup_work *work, const struct backup_task *task)
     task_note_failure(&work->base, task->base.purpose, task_error(&task->base));
 
     work->has_garbage |= is_upload;
+    mark_if(task->kind == BACKUP_LOG, "backup", "an upload of new records to the backup fails");
+    mark_if(task->kind == BACKUP_BASE, "backup", "an upload of a backup base fails");
+    mark_if(!is_upload, "backup", "a cleanup of the backup fails");
     if (task->kind == BACKUP_BASE && tier_is_loss(task->base.err))
         backup_drop_draft(work);
     else if (has_found_loss(task) && !task->base.upload.local_fault)
@@ -126,6 +131,7 @@ void backup_task_take(struct remote_work *base, struct remote_task *task_base)
     struct backup_work *work = backup_work_of(base);
     struct backup_task *task = container_of(task_base, struct backup_task, base);
     if (task->base.upload.has_gaps) {
+        mark_reached("backup,compaction", "a backup upload finds its records compacted");
         work->must_restart = true;
         return;
     }
@@ -159,6 +165,7 @@ void backup_task_count(const struct partition *partition, const struct remote_ta
 
 void backup_task_drop(struct remote_work *base)
 {
+    mark_reached("backup", "a backup task ends after its log has failed or was replaced");
     backup_work_of(base)->has_garbage = true;
 }
 

@@ -5,6 +5,7 @@
 #include "broker/metadata/drill.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 #include <stdlib.h>
 
@@ -113,6 +114,7 @@ static void release_purge(struct backup_work *work)
         work->purge_ms = backup_now(work) + 1;
     int64_t wait_ms = is_failing(work) ? PURGE_WAIT_MS : SLOW_STORE_MS;
     if (backup_now(work) - work->purge_ms >= wait_ms && partition_try_pause(work->base.partition)) {
+        mark_reached("backup,delete-records", "DeleteRecords stops waiting for the backup");
         backed_up_move_start(work->base.partition);
         work->purge_ms = 0;
     }
@@ -122,6 +124,9 @@ static void release_purge(struct backup_work *work)
 
 static void reset_work(struct backup_work *work)
 {
+    mark_if(work->draft.phase == DRAFT_UPLOADING, "backup",
+            "a leadership ends during the upload of a backup base");
+    mark_if(has_proposal(&work->base), "backup", "a leadership ends before its backup state is committed");
     backup_drop_draft(work);
     task_work_reset(&work->base);
     list_unlink(&work->base.in_due);
@@ -288,6 +293,7 @@ bool backups_delay_stop(struct backups *backups)
         backups->stop_ms = now + BEGIN_WAIT_MS;
         remote_pass_now(backups->remote);
     }
+    mark_if(now >= backups->stop_ms, "backup", "a broker shuts down before the backup has begun");
     if (now >= backups->stop_ms)
         log_event(&backups->runtime->logger, LOG_WARN, "backup",
                   "shutting down before the backup has begun; the remote store lacks this broker's records",
@@ -462,6 +468,7 @@ void backups_take_over(struct backups *backups, const struct tier_checkpoint *la
         if (!partition || !partition->backup || partition->backup->state.version < entry.state.version)
             continue;
 
+        mark_reached("backup", "a broker recovers a backup's coverage from its checkpoint");
         entry.covered_ms = checkpoint_covered_ms(last, entry.covered_ms);
         partition->backup->work->base.coverage.covered_ms = entry.covered_ms;
         keep_if_former(partition->backup->work, entry, &partition->backup->state);

@@ -4,6 +4,7 @@
 #include "broker/coordinator/owners.h"
 #include "broker/metadata/levels.h"
 #include "broker/share/ledger.h"
+#include "common/marks.h"
 
 static void add_ledgers(const struct ledgers *ledgers, struct checkpoint_groups *out)
 {
@@ -26,6 +27,8 @@ void checkpoint_add_shares(const struct coordinators *coordinators, const struct
         return;
 
     for (struct shard_cursor at = {0}; (shard = coordinators_next(coordinators, COORDINATOR_SHARE, &at));) {
+        mark_if(shard->loading || shard->lost, "backup,share-groups",
+                "a checkpoint omits a share coordinator that is not loaded");
         if (shard->loading || shard->lost)
             continue;
 

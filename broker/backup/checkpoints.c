@@ -10,6 +10,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/replica/wall_clock.h"
 #include "broker/restore/cut.h"
+#include "common/marks.h"
 
 /* In one remote.log.upload.interval.ms: */
 enum { ROUNDS = 4, TICKS = 16 };
@@ -49,6 +50,8 @@ static void take_over_coverage(struct backups *backups, const struct buf *bytes)
     for (size_t i = 0; !err && i < last.partitions.count; i++) {
         const struct checkpoint_partition *entry = &last.partitions.items[i];
         struct partition *partition = replicas_peek(backups->replicas, entry->topic_id, entry->index);
+        mark_if(partition && partition->tier, "tiers",
+                "a broker recovers tiered coverage from its checkpoint");
         if (partition && partition->tier)
             backups->remote->tiered.kind->work_of(partition)->coverage.covered_ms =
                 checkpoint_covered_ms(&last, entry->covered_ms);
@@ -106,6 +109,8 @@ static void add_groups(const struct backups *backups, struct tier_checkpoint *st
     const struct shard *shard;
     for (struct shard_cursor at = {0};
          (shard = coordinators_next(backups->coordinators, COORDINATOR_GROUP, &at));) {
+        mark_if(shard->loading || shard->lost, "backup,groups",
+                "a checkpoint omits a group coordinator that is not loaded");
         if (shard->loading || shard->lost)
             continue;
         const struct groups *groups = shard->state;
@@ -186,6 +191,8 @@ static void on_job_done(struct job *job)
 
     self->problem.size = 0;
     if (self->err) {
+        mark_if(self->phase == ROUND_OPENING, "backup", "a broker cannot read its last checkpoint");
+        mark_if(self->final == FINAL_WRITING, "backup", "a checkpoint fails during a shutdown");
         complain(backups);
         self->extra_ms = env_now(backups->runtime->env) + RETRY_MS;
     } else if (self->lacks_key) {
@@ -301,6 +308,7 @@ static void on_applied(struct timer *timer)
     struct checkpoints *self = &backups->checkpoints;
     verify(self->phase == ROUND_CATCHING_UP);
     if (!may_write(backups)) {
+        mark_reached("backup", "a checkpoint is cancelled because the store's claim is lost");
         schema_backup_cancel(&self->schemas);
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
@@ -324,6 +332,7 @@ static void on_confirmed(void *context, enum err err, void *body, struct arena *
         return;
     verify(self->phase == ROUND_ASKING);
     if (err || response->error_code || response->metadata_end_offset < 0 || backups->runtime->closing) {
+        mark_reached("backup", "the controller does not confirm a checkpoint");
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
         return;
@@ -472,6 +481,7 @@ enum final_checkpoint checkpoints_finish(struct backups *backups)
         return FINAL_DONE;
     if (!try_pause_coordinators(backups))
         return FINAL_COLLECTING;
+    mark_reached("backup", "a final checkpoint is written without confirmation");
     timer_cancel(&backups->runtime->timers, &self->applied);
     self->asked_final = true;
     start_writing(backups);

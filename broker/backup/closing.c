@@ -5,6 +5,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/restore/cut.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 enum { METADATA_WAIT_MS = 500, STALL_MS = 10000 };
 
@@ -103,6 +104,7 @@ static void start_part(struct backups *backups, struct closing_part *part)
     if (step == PART_WAITS)
         return;
     if (step == PART_FAILED) {
+        mark_reached("backup", "a shutdown gives up the last upload of a partition");
         self->failed++;
         closing_part_free(part);
         return;
@@ -161,6 +163,7 @@ static void end_closing(struct backups *backups, const char *problem)
     struct closing *self = &backups->closing;
     self->phase = CLOSING_DONE;
 
+    mark_if(problem, "backup", "a broker shuts down without its last uploads");
     if (problem)
         log_event(&backups->runtime->logger, LOG_WARN, "backup",
                   "shutting down without the last uploads; if the whole cluster stops, its backup lacks the "

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/coordinator.h"
 #include "broker/txn/txn.h"
+#include "common/marks.h"
 
 /* Small parts show progress, by which a closing tells a slow store from one that is down. */
 enum { PART_BYTES_MAX = 16 << 20, ATTEMPTS_MAX = 4, RETRY_MS = 250 };
@@ -166,6 +167,8 @@ enum part_step closing_part_step(struct closing_part *part, struct partition *pa
 {
     if (!partition || !closing_part_is_wanted(partition) || part->attempts >= ATTEMPTS_MAX)
         return PART_FAILED;
+    mark_if(part->is_begun && has_changed(part, partition), "backup",
+            "a log changes during its last upload at shutdown");
     if (!part->is_begun || has_changed(part, partition))
         begin(part, partition);
 
@@ -207,6 +210,7 @@ void closing_part_take(struct closing_part *part)
         part->has_gaps = true;
         part->is_begun = false;
     } else if (part->err) {
+        mark_reached("backup", "a partition's last upload or read at shutdown fails");
         part->attempts++;
         part->due_ms = env_now(backups->runtime->env) + RETRY_MS;
     } else if (is_upload) {

@@ -7,6 +7,7 @@
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 enum { COMPLAIN_MS = 30000 };
 
@@ -26,6 +27,7 @@ static void on_caught_up(void *context, bool is_current)
     self->task = NULL;
     self->generation = registry_generation(backups->registry);
     self->phase = is_current ? BACKUP_CURRENT : BACKUP_FAILED;
+    mark_if(!is_current, "backup,schemas", "the schema registry fails to catch up for a checkpoint");
     if (is_current || now < self->complain_ms || backups->runtime->closing)
         return;
 
@@ -84,6 +86,7 @@ void schema_backup_take(struct backups *backups, struct checkpoint_round *round)
 
 void schema_backup_cancel(struct schema_backup *self)
 {
+    mark_if(self->task, "backup,schemas", "a checkpoint cancels its wait for the schema registry");
     if (self->task)
         registry_cancel(self->task);
     self->task = NULL;

@@ -17,6 +17,7 @@
 #include "broker/metadata/rules.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
+#include "common/marks.h"
 
 enum { BUSY_TICK_MS = 100, IDLE_TICK_MS = 500, GRACE_MS_MAX = 60000, INTEREST_MS = 30000 };
 enum { INQUIRY_IDLE_MS = 10000 }; /* After this without a repetition, its command has given up. */
@@ -98,6 +99,7 @@ static struct watched_broker *watch(struct balancer *balancer, int32_t id, int64
     watched = mem_alloc(sizeof *watched);
     *watched = (struct watched_broker){.id = id, .shape = ~0U, .down_ms = now_ms, .offline_ms = -1};
     watched->was_found_down = !image_broker_alive(balancer->controller->image, id);
+    mark_if(watched->was_found_down, "balancer", "the balancer begins to watch a broker that is down");
     map_put_int(&balancer->brokers, id, watched);
     return watched;
 }
@@ -488,6 +490,8 @@ void balancer_take_plan(struct balancer *balancer, struct balancer_plan *plan, i
     balancer_plan_release_inputs(plan);
 
     if (plan->is_trial) {
+        mark_if(!balancer->inquiry.is_open || balancer->trial_number != balancer->inquiry.number, "balancer",
+                "a trial plan ends after its command was abandoned");
         if (inquiry_needs_trial(balancer) && balancer->trial_number == balancer->inquiry.number)
             balancer->inquiry.verdict = plan;
         else
@@ -498,6 +502,7 @@ void balancer_take_plan(struct balancer *balancer, struct balancer_plan *plan, i
     balancer_plan_free(balancer->plan);
     balancer->plan = plan;
     balancer->planned_ms = now_ms;
+    mark_if(plan->changes != balancer->changes, "balancer", "a balancer plan is outdated when it is ready");
     if (plan->changes == balancer->changes)
         balancer->may_have_work =
             plan->has_factor_changes || (plan->is_evening && !plan->settings.is_enabled);
@@ -523,6 +528,8 @@ void balancer_free(struct balancer *balancer)
 {
     if (!balancer)
         return;
+    mark_if(balancer->is_planning, "balancer", "a controller's leadership ends while its balancer plans");
+    mark_if(balancer->moves.count > 0, "balancer", "a controller's leadership ends during balancer moves");
     forget_all(balancer);
     mem_free(balancer);
 }

@@ -10,6 +10,7 @@
 #include "broker/controller/maintenance.h"
 #include "broker/controller/owners.h"
 #include "broker/metadata/levels.h"
+#include "common/marks.h"
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */
 enum { ABANDONED_MS = 2000 };
@@ -216,6 +217,7 @@ static void set_removing(const struct command *command, const struct meta_broker
               removing ? "removing a broker: it is cordoned, and its replicas move to other brokers"
                        : "the removal of a broker is cancelled",
               "broker=%d", broker->id);
+    mark_if(!removing, "balancer", "the removal of a broker is cancelled");
     record.broker.removing = removing;
     prepare_mark(command);
     controller_decide(command->controller, &record);

@@ -8,6 +8,7 @@
 #include "broker/balancer/state.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 
 enum { STARTS_MAX = 200 }; /* In one tick. */
 enum { NO_GROUND_MS_MIN = 10000, NO_GROUND_INTERVALS = 4, BATCH_BYTES_MAX = 100 << 20, MS_PER_S = 1000 };
@@ -41,6 +42,8 @@ static struct own_move *track(struct balancer *balancer, const struct running_mo
 
 void moves_take_plan(struct balancer *balancer, int64_t now_ms)
 {
+    mark_if(!balancer->moves.count && balancer->plan->own_moves.count, "balancer",
+            "the balancer takes over moves that it does not track");
     for (size_t i = 0; i < balancer->plan->own_moves.count; i++)
         track(balancer, balancer->plan->own_moves.items[i], now_ms);
 }
@@ -199,6 +202,7 @@ static void start_planned(struct balancer *balancer, int64_t now_ms)
         const struct meta_partition *state = move_partition(balancer->controller->image, move->key);
         bool is_valid = state && state->partition_epoch == move->partition_epoch;
 
+        mark_if(!is_valid, "balancer", "a planned move is dropped because its partition changed");
         if (is_valid &&
             (started == STARTS_MAX || !may_start(balancer, move, state) || !has_level(balancer))) {
             plan->moves.items[kept++] = *move;
@@ -239,6 +243,8 @@ static void cancel(struct controller *controller, const struct topic *topic, int
 
     for (int32_t i = 0; i < state->adding.count; i++) {
         int32_t id = state->adding.ids[i];
+        mark_if(meta_counts_on(state, id), "balancer",
+                "a cancelled move keeps a replica with committed records");
         if (!meta_counts_on(state, id))
             ids_add(&withdrawn, id);
     }
@@ -258,6 +264,7 @@ void moves_cancel_all(struct balancer *balancer)
             struct uuid id = topic->id;
             if (topic->partitions[i].move_reason == MOVE_MANUAL)
                 continue;
+            mark_reached("balancer", "an operator cancels a running balancer move");
             cancel(controller, topic, i);
             topic = image_topic_by_id(controller->image, id);
         }

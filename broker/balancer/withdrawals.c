@@ -7,6 +7,7 @@
 #include "broker/balancer/planner.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 
 static int32_t next_kept(const struct meta_partition *partition, const struct id_list *target,
                          const struct id_list *kept)
@@ -52,6 +53,8 @@ static bool overfills(struct planner *planner, int32_t index, int32_t slot)
     int64_t left = planner->balance.partitions[index].size - partition->copied[slot];
     if (reported->total_bytes <= 0)
         return false;
+    mark_if(reported->is_full || left > disk->room, "balancer",
+            "a move's target disk no longer has space for it");
     if (reported->is_full || left > disk->room)
         return true;
 
@@ -116,6 +119,10 @@ static void review_own(struct planner *planner, int32_t index)
 
     /* A move that only removes waits for all other replicas, so it is planned again without the lost one. */
     if (withdrawn.count || state->adding.count == 0) {
+        mark_if(unwanted, "balancer", "the balancer withdraws a move that is no longer wanted");
+        mark_if(returned.count > 0, "balancer", "the balancer withdraws a move as the old replica may stay");
+        mark_if(withdrawn.count && !unwanted && !returned.count, "balancer",
+                "the balancer withdraws a move to an unusable broker");
         struct id_list target = move_target_without(state, &withdrawn, &returned);
         planner_add_withdrawal(planner, index, &target);
     }
@@ -158,6 +165,7 @@ void plan_withdrawals(struct planner *planner)
 
         if (state->move_reason != MOVE_MANUAL && state->leader >= 0)
             review_own(planner, index);
+        mark_if(state->leader < 0, "balancer", "the balancer finds a reassignment without a leader");
         if (state->leader < 0)
             planner_stall(
                 planner, index,

@@ -2,6 +2,7 @@
 #include "broker/checkpoint/checkpoint_set.h"
 
 #include "broker/checkpoint/encryption.h"
+#include "common/marks.h"
 #include "storage/tier.h"
 
 #include <limits.h>
@@ -166,6 +167,8 @@ static enum err load_one(struct loading *self, const struct listed_checkpoint *l
         return err;
 
     self->why->size = 0;
+    mark_if(err == ERR_MISSING, "backup", "a listed checkpoint is missing when it is read");
+    mark_if(err != ERR_MISSING, "backup", "a damaged checkpoint is skipped");
     if (err == ERR_MISSING)
         self->is_complete &= count_newer(self->set, &listed->name) > 0;
     else

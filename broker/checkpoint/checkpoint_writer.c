@@ -4,6 +4,7 @@
 #include "broker/checkpoint/encryption.h"
 #include "broker/registry/snapshot.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 #include <stdio.h>
 
@@ -71,6 +72,8 @@ enum err checkpoint_writer_open(struct checkpoint_writer *writer)
     if (!err && checkpoint_read_stamp(&writer->last_state, &stamp) &&
         !checkpoint_id_fits(listing.state.id, &stamp))
         writer->last_state.size = 0;
+    mark_if(err == ERR_MISSING || err == ERR_CORRUPT, "backup",
+            "a broker's last checkpoint is missing or damaged");
     return err == ERR_MISSING || err == ERR_CORRUPT ? OK : err;
 }
 
@@ -107,6 +110,10 @@ static enum err put_object(struct checkpoint_writer *writer, const struct checkp
     if (encrypts)
         encryption_apply(&encrypted_checkpoint, round->encryption_key, key, bytes);
     enum err err = checkpoint_put(writer->store, key, bytes, &writer->why);
+    mark_if(err && kind == CHECKPOINT_METADATA, "backup", "a write of a metadata checkpoint fails");
+    mark_if(err && kind == CHECKPOINT_STATE, "backup", "a write of a state checkpoint fails");
+    mark_if(err && kind == CHECKPOINT_RENEWAL, "backup", "a write of a checkpoint renewal fails");
+    mark_if(err && kind == CHECKPOINT_SCHEMAS, "backup,schemas", "a write of a schemas checkpoint fails");
     if (err)
         return err;
 
@@ -233,6 +240,7 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
     enum err err = keys.count ? writer->store->ops->remove(writer->store, (const char *const *)keys.items,
                                                            keys.count, &writer->why)
                               : OK;
+    mark_if(err, "backup", "the deletion of old checkpoints fails");
     for (size_t i = 0; i < keys.count; i++)
         mem_free(keys.items[i]);
     vec_free(&keys);

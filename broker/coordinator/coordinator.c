@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/owners.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 enum { REPLAY_BYTES = 1024 * 1024, UNPACK_MAX = 128 * 1024 * 1024 };
@@ -46,6 +47,7 @@ static void drop_shard(struct shard *shard)
     struct coordinators *coordinators = shard->coordinators;
     map_remove_int(&coordinators->shards[shard->type], shard->partition->index);
     timer_cancel(coordinators->timers, &shard->timer);
+    mark_if(!list_empty(&shard->replies), "", "a coordinator unloads while it waits for a commit");
     list_each_safe(&shard->replies, link) {
         struct shard_wait *wait = container_of(link, struct shard_wait, link);
         list_unlink(&wait->wait.link);
@@ -72,6 +74,7 @@ static size_t replay_batch(struct shard *shard, const struct record_batch *batch
     enum err err = batch_crc_ok(batch) ? record_iter_init(&iter, batch, UNPACK_MAX) : ERR_CORRUPT;
     while (!err && record_next(&iter, &record))
         shard->kind->replay(shard->state, &record, batch);
+    mark_if(err || iter.in.bad, "bit-rot", "a loading coordinator skips a corrupt batch");
     if (err || iter.in.bad)
         log_event(shard->coordinators->logger, LOG_ERROR, "coordinator",
                   "skipped a corrupt batch while loading coordinator state",
@@ -129,6 +132,7 @@ static void replay_some(struct timer *timer)
     }
     bool done = !err && (bytes.size == 0 || shard->next_offset >= log->end_offset);
     buf_free(&bytes);
+    mark_if(err, "", "a loading coordinator cannot read its log");
     if (err)
         log_event(coordinators->logger, LOG_ERROR, "coordinator",
                   "cannot load coordinator state from its partition; retrying",
@@ -164,6 +168,7 @@ void coordinators_on_role(struct coordinators *coordinators, struct partition *p
         if (shard && leads && shard->leader_epoch == partition->state.leader_epoch &&
             shard->partition == partition)
             return;
+        mark_if(shard && shard->loading, "", "a coordinator's leadership ends while it loads");
         if (shard)
             drop_shard(shard);
         if (!leads)
@@ -192,6 +197,7 @@ void coordinators_on_marker(struct coordinators *coordinators, struct partition 
         if (!shard || shard->partition != partition)
             continue;
         shard->last_offset = partition->log->end_offset;
+        mark_if(shard->loading, "transactions", "a transaction marker reaches a loading coordinator");
         /* A shard that is still loading meets the marker in the log. */
         if (!shard->loading && shard->kind->on_marker)
             shard->kind->on_marker(shard->state, producer_id, epoch, commit);
@@ -327,6 +333,7 @@ static void write_batch(struct shard *shard, const struct batch_meta *meta)
     int16_t error = shard->lost ? KE_NOT_COORDINATOR
                                 : partition_append(shard->partition, &how, batch.data, batch.size, &result);
     buf_free(&batch);
+    mark_if(shard->lost, "", "a coordinator drops records after a failed write");
     if (!error) {
         shard->last_offset = result.wait_offset;
     } else if (!shard->lost) {
@@ -334,6 +341,9 @@ static void write_batch(struct shard *shard, const struct batch_meta *meta)
                   "cannot write coordinator records; reloading the state from the log",
                   "topic=%s partition=%d error=%s", shard->kind->topic, shard->partition->index,
                   kafka_error_name(error));
+        mark_if(shard->type == COORDINATOR_GROUP, "groups", "a write to __consumer_offsets fails");
+        mark_if(shard->type == COORDINATOR_TXN, "transactions", "a write to __transaction_state fails");
+        mark_if(shard->type == COORDINATOR_SHARE, "share-groups", "a write to __share_group_state fails");
         shard->lost = true;
         shard->timer.fire = start_anew;
         timer_set(coordinators->timers, &shard->timer, env_now(coordinators->env));
@@ -359,6 +369,7 @@ static void on_committed(struct commit_wait *commit, int16_t error)
 {
     struct shard_wait *wait = (struct shard_wait *)(void *)commit;
     list_unlink(&wait->link);
+    mark_if(error, "", "a coordinator's wait for a commit fails");
     wait->done(wait, error ? KE_NOT_COORDINATOR : KE_NONE);
 }
 
@@ -393,6 +404,7 @@ struct reply { /* In the request's arena. */
 /* franz-go gives up when a connection ends at its first request, and these often are the first. */
 static void take_back(struct request *request)
 {
+    mark_reached("", "a coordinator withdraws a response that was not committed");
     switch (request->key) {
     case API_INIT_PRODUCER_ID: SAY_MOVED(request, init_producer_id_response); break;
     case API_ADD_OFFSETS_TO_TXN: SAY_MOVED(request, add_offsets_to_txn_response); break;

@@ -1,5 +1,6 @@
 /* classic.c - the classic rebalance protocol: phases and requests; see classic.h. */
 #include "broker/group/classic_parts.h"
+#include "common/marks.h"
 #include "common/utf8.h"
 
 enum { NEW_MEMBER_MS = 5 * 60 * 1000 }; /* How long the first join of a member may wait. */
@@ -314,6 +315,8 @@ static int16_t check_join(const struct groups *groups, const struct join_group_r
         return KE_INVALID_SESSION_TIMEOUT;
     if (body->protocols.count > PROTOCOLS_MAX)
         return KE_INCONSISTENT_GROUP_PROTOCOL;
+    mark_if(!coordinator_writable(groups->shard), "groups",
+            "JoinGroup reaches a coordinator that cannot write");
     return coordinator_writable(groups->shard) ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
 }
 
@@ -451,6 +454,8 @@ void classic_sync(struct groups *groups, struct request *request)
         return;
     }
     if (error) {
+        mark_if(error == KE_COORDINATOR_NOT_AVAILABLE, "groups",
+                "SyncGroup reaches a coordinator that cannot write");
         classic_reply_sync(request, NULL, error);
         return;
     }

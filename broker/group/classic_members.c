@@ -2,6 +2,7 @@
 #include "broker/group/classic_parts.h"
 
 #include "broker/group/consumer_protocol.h"
+#include "common/marks.h"
 
 #include <stdio.h>
 
@@ -60,6 +61,10 @@ void classic_remove(struct classic_member *member, int16_t error)
 {
     struct group *group = member->group;
     struct classic *classic = &group->classic;
+    mark_if(error == KE_NOT_COORDINATOR && member->join, "groups",
+            "a coordinator unloads while a JoinGroup waits");
+    mark_if(error == KE_NOT_COORDINATOR && member->sync, "groups",
+            "a coordinator unloads while a SyncGroup waits");
     classic_answer_join(member, error);
     classic_answer_sync(member, error);
     timer_cancel(timers_of(group), &member->session);

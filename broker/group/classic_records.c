@@ -1,6 +1,8 @@
 /* classic_records.c - a classic group as a record of __consumer_offsets, there and back; see classic.h. */
 #include "broker/group/classic_parts.h"
 
+#include "common/marks.h"
+
 void classic_record(struct group *group)
 {
     const struct classic *classic = &group->classic;
@@ -80,6 +82,8 @@ void classic_replay(struct group *group, const struct group_metadata_value *valu
 void classic_loaded(struct group *group)
 {
     struct classic_member *member;
+    mark_if(group->classic.members.count > 0, "groups",
+            "a classic group is loaded or downgraded with members");
     for (size_t at = 0; map_next(&group->classic.members, &at, &member);)
         classic_heard(member);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/group/group.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 #include <stdlib.h>
 
@@ -379,6 +380,8 @@ static void make_target(struct group *group)
 static void on_delay(struct timer *timer)
 {
     struct group *group = container_of(timer, struct consumer, delay)->group;
+    mark_if(!coordinator_writable(group->groups->shard), "groups",
+            "a consumer group's delayed assignment cannot be written");
     if (!coordinator_writable(group->groups->shard) || group->consumer->members.count == 0)
         return; /* The next heartbeat does it. */
     consumer_retarget(group, false);

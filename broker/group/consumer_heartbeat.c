@@ -2,6 +2,7 @@
 #include "broker/group/consumer.h"
 
 #include "broker/group/group.h"
+#include "common/marks.h"
 
 #include <stdlib.h>
 
@@ -347,6 +348,7 @@ void consumer_heartbeat(struct groups *groups, struct request *request)
     struct match *match = NULL;
     struct buf why = {0};
     if (!refusal.error && !coordinator_writable(groups->shard)) {
+        mark_reached("groups", "a consumer heartbeat reaches a coordinator that cannot write");
         if (goes_on(groups, request))
             return;
         refusal = (struct refusal){KE_COORDINATOR_NOT_AVAILABLE,

@@ -3,6 +3,7 @@
 #include "broker/group/consumer.h"
 
 #include "broker/group/group.h"
+#include "common/marks.h"
 #include "storage/partition_metadata.h"
 
 #define PUT(group, kind, key, value) \
@@ -268,6 +269,8 @@ void consumer_loaded(struct group *group)
     for (size_t at = 0; map_next(&group->consumer->members, &at, &member);) {
         consumer_resolve(member);
         consumer_heard(member);
+        mark_if(member->state == MEMBER_REVOKING, "groups",
+                "a consumer group is loaded or upgraded during a revocation");
         consumer_set_deadline(member);
     }
     group->consumer->unjudged = true;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "broker/group/mirror_marks.h"
+#include "common/marks.h"
 
 struct group *group_find(const struct groups *groups, struct str id)
 {
@@ -241,6 +242,8 @@ void groups_topic_gone(struct coordinators *coordinators, const struct topic *go
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
         struct groups *groups = shard->state;
         struct group *group;
+        mark_if(shard->loading || !coordinator_writable(shard), "groups,topic-deletion",
+                "a coordinator cannot remove a deleted topic's offsets");
         if (shard->loading || !coordinator_writable(shard))
             continue; /* They expire in their time. */
         for (size_t g = 0; map_next(&groups->by_id, &g, &group);) {

@@ -4,6 +4,7 @@
 #include "broker/group/mirror_marks.h"
 #include "broker/metadata/rules.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 /* What a transaction will commit: group id -> struct map: partition and topic -> struct group_offset. */
 struct txn_offsets {
@@ -294,6 +295,8 @@ void offsets_replay(struct groups *groups, const struct offset_commit_key *key,
                                   .expire_ms = value->expire_timestamp,
                                   .record = record->offset};
     struct group *group = group_make(groups, key->group); /* Who wants stable offsets has to hear of it. */
+    mark_if(batch->attributes & BATCH_TRANSACTIONAL, "transactions",
+            "a new coordinator replays a transactional offset commit");
     if (batch->attributes & BATCH_TRANSACTIONAL)
         keep_for_txn(groups, batch->producer_id, str_of(group->id), &offset);
     else

@@ -2,6 +2,7 @@
 #include "broker/group/share_group.h"
 
 #include "broker/group/group.h"
+#include "common/marks.h"
 
 static struct timers *timers_of(const struct group *group)
 {
@@ -164,6 +165,8 @@ static void make_target(struct group *group)
 static void on_delay(struct timer *timer)
 {
     struct group *group = container_of(timer, struct share_group, delay)->group;
+    mark_if(!coordinator_writable(group->groups->shard), "share-groups",
+            "a share group's delayed assignment cannot be written");
     if (!coordinator_writable(group->groups->shard) || group->share->members.count == 0)
         return;                       /* The next heartbeat does it. */
     share_group_begin_ledgers(group); /* Or nobody would begin those of a topic that has come meanwhile. */

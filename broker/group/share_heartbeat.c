@@ -1,6 +1,8 @@
 /* share_heartbeat.c - ShareGroupHeartbeat: joining, staying and leaving; see share_group.h. */
 #include "broker/group/group.h"
 
+#include "common/marks.h"
+
 /* So long a member that joins waits for the ledgers of what it wants to read. */
 enum { LEDGERS_MS = 3000 };
 
@@ -61,6 +63,7 @@ static void end_call(struct caller *caller, bool lost)
     struct share_member *member = share_member_find(caller->group, ((const beat *)request->body)->member_id);
     list_unlink(&caller->link);
     timer_cancel(coordinators_of(caller->group->groups)->timers, &request->timer);
+    mark_if(lost, "share-groups", "a coordinator unloads while a share heartbeat waits");
     if (lost)
         refuse(request, KE_NOT_COORDINATOR, NULL);
     else if (member)
@@ -197,6 +200,8 @@ void share_heartbeat(struct groups *groups, struct request *request)
     int64_t most = config_int(coordinators_of(groups)->settings->config, "group.share.max.size");
     bool joins = body->member_epoch == EPOCH_JOIN;
     int16_t error;
+    mark_if(!fault && !coordinator_writable(groups->shard), "share-groups",
+            "a share heartbeat reaches a coordinator that cannot write");
     if (fault)
         refuse(request, KE_INVALID_REQUEST, fault);
     else if (!coordinator_writable(groups->shard) && member && !joins &&

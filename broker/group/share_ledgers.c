@@ -1,6 +1,8 @@
 /* share_ledgers.c - which partitions a share group has ledgers for; see share_group.h. */
 #include "broker/group/group.h"
 
+#include "common/marks.h"
+
 static bool is_ending(const struct share_group *share, struct uuid topic_id)
 {
     for (size_t i = 0; i < share->ending.count; i++)
@@ -66,6 +68,8 @@ static void on_sure(struct shard_wait *wait, int16_t error)
 {
     struct share_round *round = container_of(wait, struct share_round, sure);
     const struct group *group = round->context;
+    mark_if(error || group->groups->shard->lost, "share-groups",
+            "a share group's partition metadata is not committed");
     if (!error && !group->groups->shard->lost)
         send(round);
 }
@@ -99,11 +103,17 @@ static void on_begun(struct share_round *round)
     struct partition_set stale = {0};
     share->busy = NULL;
     share->resolved = false;
+    mark_if(!coordinator_writable(group->groups->shard), "share-groups",
+            "a group coordinator cannot record initialized share state");
     if (!coordinator_writable(group->groups->shard))
         return; /* The next heartbeat asks anew. */
     for (int32_t i = 0; i < round->count; i++) {
         const struct share_stop *stop = &round->stops[i];
         struct group_partition partition = partition_of(stop->topic_id, stop->partition);
+        mark_if(stop->error == KE_FENCED_STATE_EPOCH, "share-groups",
+                "InitializeShareGroupState is fenced by a state epoch");
+        mark_if(stop->error == KE_COORDINATOR_NOT_AVAILABLE, "share-groups",
+                "InitializeShareGroupState times out");
         if (stop->error == KE_FENCED_STATE_EPOCH)
             pset_add(&stale, partition);
         if (stop->error == KE_FENCED_STATE_EPOCH || stop->error == KE_COORDINATOR_NOT_AVAILABLE)
@@ -194,6 +204,7 @@ static void tell_caller(struct share_round *round, int32_t count)
 
 static void on_lost(struct share_round *round)
 {
+    mark_reached("share-groups", "a coordinator unloads during a change of share offsets");
     tell_caller(round, -1);
 }
 
@@ -224,6 +235,7 @@ static void on_moved(struct share_round *round)
     struct share_group *share = ((struct group *)round->context)->share;
     for (int32_t i = 0; i < round->count; i++) {
         struct group_partition partition = partition_of(round->stops[i].topic_id, round->stops[i].partition);
+        mark_if(round->stops[i].error, "share-groups", "a change of a share partition's start offset fails");
         if (round->stops[i].error)
             continue;
         pset_remove(&share->beginning, partition);
@@ -240,6 +252,7 @@ static void on_removed(struct share_round *round)
         for (next = i; next < round->count && uuid_eq(round->stops[next].topic_id, round->stops[i].topic_id);
              next++)
             gone &= !round->stops[next].error;
+        mark_if(!gone, "share-groups", "DeleteShareGroupState fails for a topic");
         if (gone)
             forget_ending(share, round->stops[i].topic_id);
     }

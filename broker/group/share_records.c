@@ -1,6 +1,7 @@
 /* share_records.c - a share group in __consumer_offsets, kinds 10 to 15 of its records; see share_group.h. */
 #include "broker/group/group.h"
 
+#include "common/marks.h"
 #include "storage/partition_metadata.h"
 
 #define PUT(group, kind, key, value) \
@@ -235,6 +236,8 @@ void share_group_replay(struct groups *groups, int16_t kind, struct cursor key_i
 void share_group_loaded(struct group *group)
 {
     struct share_member *member;
+    mark_if(group->share->beginning.list.count > 0, "share-groups",
+            "a new coordinator finds share partitions initializing");
     for (size_t at = 0; map_next(&group->share->members, &at, &member);)
         share_member_heard(member);
 }

@@ -5,6 +5,7 @@
 #include "broker/group/streams_description.h"
 #include "broker/group/task_assignor.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 static struct timers *timers_of(const struct group *group)
 {
@@ -203,6 +204,8 @@ void streams_set_topology(struct group *group, const topology_value *topology)
 static void on_delay(struct timer *timer)
 {
     struct group *group = container_of(timer, struct streams, delay)->group;
+    mark_if(!coordinator_writable(group->groups->shard), "groups",
+            "a streams group's delayed assignment cannot be written");
     if (!coordinator_writable(group->groups->shard) || group->streams->members.count == 0)
         return; /* The next heartbeat does it. */
     streams_retarget(group, false);

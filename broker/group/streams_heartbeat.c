@@ -4,6 +4,7 @@
 #include "broker/group/streams_offsets.h"
 #include "broker/group/streams_static.h"
 #include "broker/group/streams_tags.h"
+#include "common/marks.h"
 
 /* Whoever waits for others, or for topics that are being made, is asked to come back so soon. */
 enum { SOON_MS = 500 };
@@ -504,6 +505,7 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
     *opened = NULL;
     if (!refusal.error && !coordinator_writable(groups->shard)) {
         struct streams_member *member = group && group->streams ? streams_find(group, body->member_id) : NULL;
+        mark_reached("groups", "a streams heartbeat reaches a coordinator that cannot write");
         if (goes_on(member, body)) {
             streams_heard(member);
             task_offsets_store(member, body);

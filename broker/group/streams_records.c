@@ -1,6 +1,8 @@
 /* streams_records.c - a streams group in __consumer_offsets, kinds 17 to 23 of its records; see streams.h. */
 #include "broker/group/group.h"
 
+#include "common/marks.h"
+
 #include <stdlib.h>
 
 #define PUT(group, kind, key, value) \
@@ -219,11 +221,13 @@ void streams_loaded(struct group *group)
     int64_t tasks = 0, given = 0;
     for (size_t at = 0; map_next(&streams->members, &at, &member);) {
         if (!member->info.value || !streams->topology.value) { /* The log does not tell who it is. */
+            mark_reached("groups", "a new coordinator drops an incomplete streams member");
             streams_forget(member);
             continue;
         }
         given += (int64_t)member->target.of[TASK_ACTIVE].list.count;
         streams_heard(member);
+        mark_if(member->state == STREAMS_REVOKING, "groups", "a streams group is loaded during a revocation");
         streams_set_deadline(member);
     }
     if (!streams->topology.value)

@@ -12,6 +12,7 @@
 #include "broker/registry/parts.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 
 /* The list stays in the order of rounds, and tasks with a target come first. */
 void catch_up_await(struct registry_task *task)
@@ -57,6 +58,7 @@ static void on_end_offset(void *context, enum err err, void *response, struct ar
         return;
 
     int64_t offset = leader_read_offset(registry, err, response);
+    mark_if(offset < 0, "schemas", "the _schemas leader does not return its end offset");
     if (offset >= 0)
         end_round(registry, offset);
     else
@@ -127,6 +129,8 @@ void catch_up_settle(struct registry *registry)
     if (registry->metadata_offset < 0)
         return;
 
+    mark_if(first && first->round > registry->rounds.number && registry->rounds.phase != ROUND_NONE,
+            "schemas", "a registry catch-up that no request awaits is cancelled");
     /* A round that nobody waits for any more may be stuck at a leader or an offset of long ago. */
     if (first && first->round > registry->rounds.number)
         registry->rounds.phase = ROUND_NONE;

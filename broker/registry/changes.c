@@ -1,6 +1,8 @@
 /* changes.c - takes queued changes to where they are decided; see parts.h. */
 #include "broker/registry/parts.h"
 
+#include "common/marks.h"
+
 static bool is_misdirected(const struct registry_task *task)
 {
     const struct registry *registry = task->registry;
@@ -20,8 +22,10 @@ static bool dispatch(struct registry_task *task)
     if (!task_is_current(task) && !is_forwardable) {
         catch_up_await(task);
     } else if (task->is_forwarded && is_misdirected(task)) {
+        mark_reached("schemas", "a forwarded schema change reaches the wrong leader");
         task_redirect(task);
     } else if (is_forwardable && task->may_have_written && !task_is_repeatable(task)) {
+        mark_reached("schemas", "the _schemas leader changes during a deletion");
         task_fail(task, REGISTRY_STORE_FAILED,
                   "The leader of " REGISTRY_TOPIC " changed during the deletion.");
     } else if (why_read_only) {

@@ -9,6 +9,7 @@
 #include "broker/metadata/cordons.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/topic_configs.h"
+#include "common/marks.h"
 
 /* The connection is shared with heartbeats, and a timeout would close it. */
 enum { CREATE_MS = 30000, CREATE_VERSION = 7 };
@@ -51,6 +52,7 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
         return;
 
     const struct create_topics_response_topic *topic = &response->topics.items[0];
+    mark_reached("schemas", "CreateTopics for _schemas returns an error");
     registry_note_obstacle(registry, "Creating the topic " REGISTRY_TOPIC " failed with %s: %.*s",
                            kafka_error_name(topic->error_code), STR_ARG(topic->error_message));
     if (may_pass(topic->error_code))

@@ -7,6 +7,7 @@
 #include "broker/registry/parts.h"
 
 #include "broker/replica/tiered.h"
+#include "common/marks.h"
 #include "messages.h"
 
 enum { READ_BYTES = 256 * 1024, FETCH_WAIT_MS = 2000, AFTER_DAMAGE_MS = 1000, COMPLAIN_MS = 60000 };
@@ -73,11 +74,15 @@ static void note_no_response(struct registry *registry, enum err err)
 static bool check_read(struct registry *registry, int16_t error, bool has_diverged)
 {
     if (error == KE_OFFSET_OUT_OF_RANGE) {
+        mark_reached("schemas", "the registry reloads after OFFSET_OUT_OF_RANGE");
         follow_reload(registry, "the offset is out of range");
         registry->follower.needs_start = true;
     } else if (error) {
+        mark_if(error == KE_NOT_LEADER_OR_FOLLOWER || error == KE_FENCED_LEADER_EPOCH, "schemas",
+                "the registry fetches with an outdated leader or epoch");
         note_error(registry, error);
     } else if (has_diverged) {
+        mark_reached("schemas,unclean-elections", "the registry reloads after _schemas was truncated");
         follow_reload(registry, "the log was truncated");
     }
     return !error && !has_diverged;

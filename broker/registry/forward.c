@@ -6,6 +6,7 @@
  */
 #include "broker/registry/parts.h"
 
+#include "common/marks.h"
 #include "messages.h"
 
 /* The leader gives up this much sooner than this broker, so that its reason arrives in time. */
@@ -24,6 +25,7 @@ static void on_no_response(struct registry_task *task, enum err err)
     task->may_have_written |= task->is_sent;
     registry_note_obstacle(registry, "Forwarding to the leader of " REGISTRY_TOPIC " failed: %s.",
                            err_text(err));
+    mark_if(task->is_sent, "schemas", "a forwarded schema change gets no response");
     if (!task->is_sent || task_is_repeatable(task))
         retry(task);
     else
@@ -78,6 +80,7 @@ bool forward_on_connected(const struct call *call)
 
     if (call->key != API_SCHEMA_REGISTRY)
         return true;
+    mark_if(task->has_ended, "schemas", "a schema change ends before it can be forwarded");
     task->is_sent = !task->has_ended;
     return task->is_sent;
 }

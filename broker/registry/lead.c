@@ -7,6 +7,7 @@
 #include "broker/registry/parts.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 
 bool lead_may_decide(const struct registry *registry)
 {
@@ -59,6 +60,7 @@ void lead_append(struct registry_task *task, bool has_more_parts)
     /* A failed write may leave a whole batch in the file, which the next start finds. */
     task->may_have_written |= !error || result.disk == ERR_IO;
     if (error) {
+        mark_reached("schemas", "an append to _schemas fails");
         task_fail(task, REGISTRY_STORE_FAILED, "Writing to " REGISTRY_TOPIC " on broker %d failed: %s.",
                   registry->parts.runtime->id, result.reason ? result.reason : kafka_error_name(error));
         return;
@@ -77,12 +79,14 @@ static void give_up(struct registry_task *task)
     struct registry *registry = task->registry;
 
     if (!task_is_repeatable(task)) {
+        mark_reached("schemas", "the _schemas leadership ends with a deletion uncommitted");
         task_fail(task, REGISTRY_STORE_FAILED,
                   "Broker %d lost the leadership of " REGISTRY_TOPIC " before the change was committed.",
                   registry->parts.runtime->id);
         return;
     }
 
+    mark_reached("schemas", "a schema change is retried after a lost leadership");
     registry->decider = NULL;
     task->current_generation = 0;
     task_restart(task);

@@ -9,6 +9,7 @@
  */
 #include "broker/registry/parts.h"
 
+#include "common/marks.h"
 #include "common/sort.h"
 
 enum { UNPACKED_BYTES_PER_STEP = 2 * 1024 * 1024, SKIPPED_LOGGED_MAX = 10, LOADING_AWAY_MS = 10000 };
@@ -102,6 +103,7 @@ static bool pass_gap(struct registry *registry, const struct fetched *fetched)
     struct registry_follower *follower = &registry->follower;
 
     if (may_have_missed_tombstones(registry)) {
+        mark_reached("schemas", "the registry reloads as it may have missed tombstones");
         follow_reload(registry, "compaction may have removed tombstones that this broker has not read");
         return false;
     }

@@ -2,6 +2,7 @@
 #include "broker/registry/parts.h"
 
 #include "common/job_lanes.h"
+#include "common/marks.h"
 
 #include <stdio.h>
 
@@ -105,6 +106,7 @@ void task_redirect(struct registry_task *task)
 
 void registry_cancel(struct registry_task *task)
 {
+    mark_reached("schemas", "a registry request is cancelled");
     task_end(task);
     task_release(task);
 }
@@ -140,11 +142,13 @@ static void on_timeout(struct timer *timer)
     const struct registry *registry = task->registry;
 
     if (task->phase == TASK_REPLICATING) {
+        mark_reached("schemas", "a committed schema change times out before it is read back");
         task_respond(task);
         return;
     }
 
     task->may_have_written |= task->phase == TASK_FORWARDED && task->is_sent;
+    mark_if(task->may_have_written, "schemas", "a schema change times out with an unknown outcome");
     if (registry_has_topic(registry) && registry->topic.leader < 0)
         task_fail(task, REGISTRY_NO_LEADER,
                   "The topic " REGISTRY_TOPIC " has no leader. Start the brokers that have its replicas.");
@@ -201,6 +205,7 @@ bool task_take_back(struct registry_task *task)
 {
     verify(is_lent(task));
     if (task->has_ended) {
+        mark_reached("schemas", "a registry request has ended before its job or forwarding");
         task_free(task);
         return false;
     }

@@ -2,6 +2,7 @@
 #include "broker/remote/claims.h"
 
 #include "broker/checkpoint/checkpoint_writer.h"
+#include "common/marks.h"
 
 #include <stdio.h>
 
@@ -41,6 +42,7 @@ static enum err write_claim(struct claims_visit *visit)
 
     buf_printf(&text, "%s\n", key);
     enum err err = checkpoint_put(visit->store, key, &text, &visit->why);
+    mark_if(err, "backup", "a write of a claim to the remote store fails");
     buf_free(&text);
     return err;
 }

@@ -8,6 +8,7 @@
 #include "broker/metadata/encryption.h"
 #include "broker/metadata/remote_deletions.h"
 #include "broker/remote/task.h"
+#include "common/marks.h"
 
 #include <stdlib.h>
 
@@ -60,6 +61,7 @@ static void on_swept(struct job *job)
     if (self->err || self->sweep.removed)
         remote_count(remote, TIER_DELETE, self->err, 0);
     remote_note_result(remote, self->err, &self->access.why);
+    mark_if(self->err, "tiers,topic-deletion", "the removal of a deleted topic's objects fails");
     if (deletion && deletion->first_ms <= self->begun_ms && (self->err || !self->sweep.more)) {
         deletion->swept = !self->err && self->begun_ms - deletion->first_ms >= GRACE_MS;
         deletion->due_ms = now + AGAIN_MS + (self->err ? 0 : now - deletion->first_ms);

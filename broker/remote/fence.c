@@ -5,6 +5,7 @@
 #include "broker/quorum/channel.h"
 #include "broker/remote/task.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 #define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
@@ -96,6 +97,7 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     const struct update_tier_response *response = body;
     (void)arena;
     remote->fence.is_asking = false;
+    mark_if(err || response->error_code, "backup", "a request to commit a claim on the store fails");
     if (!err && !response->error_code)
         remote->fence.awaits_upgrade = !response->takes_claims;
 }
@@ -129,6 +131,7 @@ static void propose(struct remote_store *remote, bool new_generation)
     request->broker_epoch = remote->replicas->broker_epoch;
     request->generation = (int64_t)self->view.generation;
     request->claim = str_of(claim_print(&self->view.proposed, text));
+    mark_if(new_generation, "backup", "a broker requests a new generation in the remote store");
     request->new_generation = new_generation;
 
     self->is_asking = true;
@@ -211,9 +214,12 @@ static void take_listing(struct remote_store *remote)
     view->only_lags = claims_show_lag(&self->visit.listed, &view->claim, seal_of(remote));
     view->has_lease = view->state == FENCE_OWN && found.number > view->first_number;
     watch_inherited(remote);
+    mark_if(could_write && !fence_may_write(remote), "backup",
+            "a broker can no longer confirm its claim on the store");
     if (could_write || !fence_may_write(remote))
         return;
 
+    mark_if(lacked_claim, "backup", "a broker finds the claim that the store had lacked");
     if (lacked_claim)
         tasks_look_again(remote, LOOK_FOR_LOSSES);
     remote_pass_now(remote);
@@ -284,6 +290,7 @@ static bool is_next_claim_due(const struct remote_store *remote)
 {
     const struct fence *self = &remote->fence;
     const struct fence_view *view = &self->view;
+    mark_if(is_overdue(remote), "backup", "a broker renews an overdue claim on the store");
     if (is_overdue(remote))
         return true;
     if (!view->has_lease)

@@ -6,6 +6,7 @@
 #include "broker/remote/task.h"
 
 #include "broker/quorum/channel.h"
+#include "common/marks.h"
 
 enum { REPORT_MS = 10000, RETRY_MS = 200 };
 
@@ -21,6 +22,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     const struct update_tier_response *response = body;
     (void)arena;
     remote->is_reporting = false;
+    mark_if(err || response->error_code, "backup", "a report of uploads to the controller fails");
     if (err || response->error_code)
         remote->report_ms = env_now(remote->runtime->env) + RETRY_MS;
     if (!remote->runtime->closing && (has_report(&remote->tiered) || has_report(&remote->backed_up)))

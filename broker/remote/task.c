@@ -4,6 +4,7 @@
 #include "broker/replica/backed_up.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
+#include "common/marks.h"
 
 enum { UNFINISHED_MS = 300000 };
 
@@ -235,6 +236,9 @@ static void on_task_done(struct job *job)
     tier_slot_return(&remote->slots, task->slot);
     kind->count(partition, task);
 
+    mark_if(!work, "backup", "a remote task ends after its partition was removed");
+    mark_if(work && work->serial != task->serial, "backup",
+            "a remote task ends after its leader epoch has changed");
     if (work && work->serial == task->serial) {
         work->busy = false;
         if (has_log(partition) && partition->number == task->number)

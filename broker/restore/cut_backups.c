@@ -9,6 +9,7 @@
 
 #include "broker/metadata/remote_deletions.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 struct lost_part { /* No state with this base is complete if it goes beyond this offset. */
     int64_t taken_ms;
@@ -130,6 +131,7 @@ static enum err try_entry(struct choosing *self, const struct backup_entry *entr
 
         err = plan_option(self, &option, &lost);
         *found = !err && lost == INT64_MAX;
+        mark_if(!err && !*found, "backup", "a restore skips a backup that lacks an object");
         if (!err && !*found)
             vec_push(&self->lost, ((struct lost_part){option.base->taken_ms, lost}));
     }
@@ -174,6 +176,8 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
             cut_ms = joined_ms;
 
         err = try_entry(self, entry, cut_ms, found);
+        mark_if(*found && cut_ms < *whole_ms, "backup",
+                "a restore goes back to the time of an earlier backup");
         if (*found && cut_ms < *whole_ms)
             *whole_ms = cut_ms;
         if (*found && cut_ms < self->cut->cut_ms && has_begun_again(self) && !self->lost.count)
@@ -243,6 +247,7 @@ enum err cut_backup(struct cut *cut, const struct topic *topic, struct tier_acce
         err = choose_fitting(&self, whole_ms, &found);
 
     known->is_doubtful = has_part && !found;
+    mark_if(!err && known->is_doubtful, "backup", "a restore finds no complete backup of a partition");
     if (!err && !found && known->tail && known->tail->is_whole_log)
         err = choose_closed(&self, &found);
     if (!err && !found)
@@ -274,6 +279,7 @@ enum err cut_former_backup(struct cut *cut, const struct topic *topic, struct ti
             vec_push(&known->runs, former.runs.items[i]);
         known->start = former.start;
         known->end = former.end;
+        mark_reached("backup,tiers", "a restore uses the former backup of a tiered partition");
         known->has_former_backup = true;
     }
 

@@ -8,6 +8,7 @@
 #include "broker/restore/cut.h"
 
 #include "broker/metadata/cut_topics.h"
+#include "common/marks.h"
 
 /* The checkpoints are in order, so a broker's first state is its newest. */
 const struct tier_checkpoint *cut_closing_of(const struct cut *cut, int32_t broker_id)
@@ -113,6 +114,7 @@ static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_ta
             if (*tail)
                 continue;
 
+            mark_reached("backup", "a restore finds a shutdown without its last uploads");
             vec_push(&cut->notes,
                      arena_printf(&cut->arena,
                                   "the cluster was shut down without the last uploads of %s-%d, so "

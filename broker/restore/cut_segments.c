@@ -3,6 +3,7 @@
 
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/remote_deletions.h"
+#include "common/marks.h"
 
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs)
 {
@@ -216,6 +217,7 @@ static void add_notes(struct cut *cut, int64_t chosen_ms)
 
 static void give_up_shutdown(struct cut *cut)
 {
+    mark_reached("backup", "a restore falls back to a time before the shutdown");
     cut->is_shut_down = false;
     cut->committing.count = 0;
     cut->cut_ms = cut->cut_ms < cut->running_cut_ms ? cut->cut_ms : cut->running_cut_ms;

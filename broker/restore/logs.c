@@ -3,6 +3,7 @@
 #include "broker/metadata/mirrors.h"
 #include "broker/restore/restore_shares.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "storage/log_dir.h"
 #include "storage/partition_metadata.h"
 
@@ -77,6 +78,7 @@ static bool open_log(struct restore *restore, struct local_log *local)
 
     enum err err = open_directory(local, &config);
     if (err && local->resumes) {
+        mark_reached("backup", "a restore cannot resume a log and copies it again");
         local->resumes = false;
         err = open_directory(local, &config);
     }

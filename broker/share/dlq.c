@@ -6,6 +6,7 @@
 #include "broker/share/dlq_batch.h"
 #include "broker/share/leader.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 #include "storage/proof.h"
 
@@ -231,6 +232,7 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
     if (leader && error && !has_bug(BUG_DEAD_LETTER_LOST)) {
         leader->dlq.too_large +=
             leader->dlq.too_large < 2 && (error == KE_MESSAGE_TOO_LARGE || error == KE_RECORD_LIST_TOO_LARGE);
+        mark_reached("dead-letters", "a write to a dead-letter topic fails");
         fail(leader, kafka_error_name(error));
     } else if (leader) {
         add_counts(leader, (struct dlq_counts){.records = write->batch.count});
@@ -293,6 +295,10 @@ static void on_built(struct job *job)
     struct partition *source = leader ? share_leader_partition(leader) : NULL;
     if (source && source->log && write->proof.err)
         partition_fail_proof(source, &write->proof); /* Starts the repair. */
+    mark_if(leader && write->batch.count == 0, "dead-letters",
+            "the original of a dead-letter record cannot be read");
+    mark_if(leader && write->batch.count > 0, "dead-letters",
+            "a dead-letter topic becomes unavailable before the write");
     if (leader && write->batch.count == 0)
         fail(leader, "the original record is corrupt or unreadable");
     else if (leader)
@@ -387,6 +393,8 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
     if (!err && response->topics.count == 1)
         error = response->topics.items[0].error_code;
     (void)arena;
+    mark_if(leader && error && error != KE_TOPIC_ALREADY_EXISTS, "dead-letters",
+            "the creation of a dead-letter topic fails");
     if (leader && error && error != KE_TOPIC_ALREADY_EXISTS)
         fail(leader, arena_printf(&write->arena, "it cannot be created: %s", kafka_error_name(error)).data);
     else if (leader)
@@ -455,6 +463,7 @@ static void start(struct share_leader *leader)
     } else if (!topic) {
         create_topic(leader, name);
     } else if (!target_of(leader, topic)) {
+        mark_reached("dead-letters", "a dead-letter partition has no leader");
         fail(leader, kafka_error_name(KE_LEADER_NOT_AVAILABLE));
     } else {
         start_write(leader, name);
@@ -480,6 +489,7 @@ void dlq_stop(struct share_leader *leader)
     list_unlink(&leader->dlq.queued);
     list_unlink(&leader->dlq.source.link);
     timer_cancel(coordinators_of(leader)->timers, &leader->dlq.backoff);
+    mark_if(leader->dlq.write, "dead-letters", "a share partition is dropped during a dead-letter write");
     if (leader->dlq.write)
         detach(leader->dlq.write);
 }

@@ -4,6 +4,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/share/start_offset.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 enum { AGAIN_MS = 50, FAILED_MS = 500 };
@@ -52,6 +53,7 @@ static void answer_waits(struct list *waits, int16_t error)
 /* It goes on, but nobody here is at its other end any more. */
 static void let_go(struct share_leader *leader)
 {
+    mark_if(leader->post, "share-groups", "a share partition is dropped during a state write");
     if (leader->post)
         leader->post->leader = NULL;
     leader->post = NULL;
@@ -78,6 +80,8 @@ static void free_leader(struct share_leader *leader)
 /* Nothing that it knows counts any more. */
 static void fail(struct share_leader *leader, int16_t error)
 {
+    mark_if(leader->phase == LEADER_ACTIVE && error == KE_NOT_LEADER_OR_FOLLOWER, "share-groups",
+            "an active share partition loses its leadership");
     let_go(leader);
     leader->phase = LEADER_FAILED;
     leader->error = error;
@@ -110,6 +114,7 @@ static void on_told(void *context, int16_t error, const void *result)
     error = error ? error_for_members(error) : KE_NONE;
     if (leader)
         leader->post = NULL;
+    mark_if(leader && error, "share-groups", "a share partition fails because its state write does");
     if (leader && error)
         fail(leader, error);
     else if (leader)
@@ -120,6 +125,7 @@ static void on_told(void *context, int16_t error, const void *result)
     }
     if (leader)
         share_leader_changed(leader);
+    mark_if(uncertain, "share-groups", "a share state write fails with an unknown outcome");
     answer_waits(&post->waits, uncertain ? KE_NETWORK_EXCEPTION : error);
     mem_free(post);
 }
@@ -224,6 +230,7 @@ static void on_start_found(struct share_leader *leader, int16_t error, int64_t o
     if (error == KE_OFFSET_NOT_AVAILABLE) {
         timer_set(timers_of(leader), &leader->timer, now_ms(leader) + AGAIN_MS);
     } else if (error) {
+        mark_reached("share-groups", "a share partition cannot find its start offset");
         fail(leader, error);
     } else {
         verify(share_load(&leader->share, offset, NULL, 0));
@@ -280,6 +287,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
     const struct read_share_group_state_response_partition *state = result;
     leader->letter = NULL;
     if (error) {
+        mark_reached("share-groups", "a share partition cannot read its state");
         fail(leader, error_for_members(error));
         return;
     }
@@ -287,6 +295,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
     leader->state_epoch = state->state_epoch;
     leader->phase = LEADER_BEGINNING;
     if (!here || partition_peek_leader(here, leader->leader_epoch)) {
+        mark_reached("share-groups", "a leadership ends while its share partition loads");
         fail(leader, KE_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -296,6 +305,8 @@ static void on_loaded(void *context, int16_t error, const void *result)
     }
     int64_t end = partition_figures(here).end_offset;
     if (is_of_another_log(state, end)) {
+        mark_reached("share-groups,unclean-elections",
+                     "a share partition's state is beyond the log end offset");
         begin_anew(leader, state->start_offset < end ? state->start_offset : end);
         return;
     }
@@ -307,6 +318,8 @@ static void on_loaded(void *context, int16_t error, const void *result)
         fail(leader, KE_UNKNOWN_SERVER_ERROR);
         return;
     }
+    mark_if(state->state_batches.count > 0, "share-groups",
+            "a share partition recovers its in-flight records");
     leader->phase = LEADER_ACTIVE;
     wake(leader);
     share_leader_changed(leader);

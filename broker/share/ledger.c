@@ -2,6 +2,7 @@
 #include "broker/share/ledger.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 /* So many records come in before the log is freed of those that nobody needs, if no segment is full before.
@@ -208,6 +209,8 @@ int16_t ledger_lead(struct ledgers *ledgers, struct share_id id, int32_t leader_
         error = KE_INVALID_REQUEST;
     if (!error && leader_epoch != -1 && leader_epoch < ledger->leader_epoch)
         error = KE_FENCED_LEADER_EPOCH;
+    mark_if(error == KE_FENCED_LEADER_EPOCH, "share-groups",
+            "a former leader's ReadShareGroupState is fenced");
     if (error || leader_epoch == -1 || leader_epoch == ledger->leader_epoch)
         return error;
     ledger->leader_epoch = leader_epoch;
@@ -229,6 +232,10 @@ int16_t ledger_write(struct ledgers *ledgers, struct share_id id, const struct l
         if (news->batches[i].first < 0 || news->batches[i].last < news->batches[i].first ||
             news->batches[i].last == INT64_MAX)
             error = KE_INVALID_REQUEST;
+    mark_if(error == KE_FENCED_LEADER_EPOCH, "share-groups",
+            "a former leader's WriteShareGroupState is fenced");
+    mark_if(error == KE_FENCED_STATE_EPOCH, "share-groups",
+            "WriteShareGroupState is fenced by a state epoch");
     if (error)
         return error;
     if (news->leader_epoch > ledger->leader_epoch)
@@ -258,6 +265,8 @@ void ledgers_topic_gone(struct coordinators *coordinators, struct uuid topic_id)
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_SHARE], &at, &shard);) {
         struct ledgers *ledgers = shard->state;
         struct ledger *ledger;
+        mark_if(shard->loading || !coordinator_writable(shard), "share-groups,topic-deletion",
+                "a coordinator cannot remove a deleted topic's share state");
         if (shard->loading || !coordinator_writable(shard))
             continue; /* They go when the next coordinator has loaded them. */
         for (size_t l = 0; map_next(&ledgers->by_key, &l, &ledger);)
@@ -350,6 +359,8 @@ static void loaded(void *state)
     struct ledgers *ledgers = state;
     const struct image *image = ledgers->shard->coordinators->settings->image;
     struct ledger *ledger;
+    mark_if(!coordinator_writable(ledgers->shard), "share-groups",
+            "a share coordinator has loaded and cannot write");
     if (!coordinator_writable(ledgers->shard))
         return;
     for (size_t at = 0; map_next(&ledgers->by_key, &at, &ledger);)

@@ -1,6 +1,7 @@
 /* letter.c - see letter.h. */
 #include "broker/share/letter.h"
 
+#include "common/marks.h"
 #include "messages.h"
 
 enum { AGAIN_MS = 50, CALL_MS = 10000 };
@@ -56,12 +57,15 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     letter->away = false;
     letter->uncertain |= err != OK;
     if (letter->dropped) {
+        mark_reached("share-groups", "a share state request ends after it was cancelled");
         end(letter);
         return;
     }
     if (!err && answer->results.count == 1 && answer->results.items[0].partitions.count == 1)
         result = answer->results.items[0].partitions.items;
     if (!result || is_passing(letter, result->error_code)) {
+        mark_if(result && result->error_code == KE_NOT_COORDINATOR, "share-groups",
+                "a share state request is retried after NOT_COORDINATOR");
         timer_set(letter->coordinators->timers, &letter->timer,
                   env_now(letter->coordinators->env) + AGAIN_MS);
         return;

@@ -2,6 +2,7 @@
 #include "broker/share/start_offset.h"
 
 #include "broker/replica/ownership.h"
+#include "common/marks.h"
 
 struct start_search {
     struct job job;
@@ -80,6 +81,7 @@ void start_offset_find(struct share_leader *leader, int64_t timestamp, start_fou
 
 void start_offset_cancel(struct share_leader *leader)
 {
+    mark_if(leader->search, "share-groups,tiers,loops", "the search for a share start offset is cancelled");
     if (leader->search)
         leader->search->leader = NULL;
     leader->search = NULL;

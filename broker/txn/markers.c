@@ -9,6 +9,7 @@
 #include "broker/metadata/tiers.h"
 #include "broker/txn/txn.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 enum { RETRY_MS = 50, CALL_MS = 10000 };
@@ -80,6 +81,12 @@ static int32_t leader_of(const struct image *image, const struct txn_partition *
 
 static void take_result(struct txn *txn, struct txn_partition *partition, int16_t error)
 {
+    mark_if(error == KE_INVALID_PRODUCER_EPOCH, "transactions",
+            "a transaction marker meets a newer producer epoch");
+    mark_if(error == KE_TRANSACTION_COORDINATOR_FENCED, "transactions",
+            "a marker of a replaced transaction coordinator is fenced");
+    mark_if(error == KE_NOT_LEADER_OR_FOLLOWER, "transactions",
+            "a transaction marker reaches a broker that does not lead");
     switch (error) {
     case KE_NONE:
     case KE_INVALID_PRODUCER_EPOCH: /* A later life of the producer is known there: this one has ended. */
@@ -97,6 +104,7 @@ static void on_marked(void *context, enum err err, void *body, struct arena *are
     const struct write_txn_markers_response *response = body;
     struct txn_partition *partition;
     (void)arena;
+    mark_if(!txn, "transactions", "WriteTxnMarkers ends after its coordinator or transaction");
     if (!txn)
         return;
     for (int32_t m = 0; !err && m < response->markers.count; m++)
@@ -111,6 +119,7 @@ static void on_marked(void *context, enum err err, void *body, struct arena *are
         }
     for (size_t at = 0; err && map_next(&txn->partitions, &at, &partition);)
         if (partition->marking && partition->broker == broker) {
+            mark_reached("transactions", "WriteTxnMarkers gets no response and is retried");
             partition->marking = false;
             try_again(txn);
         }
@@ -161,6 +170,9 @@ static void send_missing(struct txn *txn)
         int32_t leader = leader_of(image, partition);
         if (partition->marking)
             continue;
+        mark_if(leader == -2, "transactions,topic-deletion",
+                "a transaction ends after its topic was deleted");
+        mark_if(leader == -1, "transactions", "a transaction marker waits for a partition leader");
         if (leader == -2)
             forget(txn, partition); /* And the transaction's part of it with it. */
         else if (leader < 0)
@@ -175,6 +187,7 @@ static void send_missing(struct txn *txn)
 static void on_decided(struct shard_wait *wait, int16_t error)
 {
     struct txn *txn = errand_done((struct errand *)(void *)wait);
+    mark_if(error, "transactions", "a transaction's decision is not confirmed as committed");
     if (txn && !error)
         send_missing(txn);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/partition_key.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 /* franz-go waits 10 s for an answer. A leader asks for all his producers over one connection, and answers
@@ -132,6 +133,7 @@ int16_t txn_init(struct txns *txns, const struct txn_init *init, struct txn **ou
         *out = txn;
         if (!known || late)
             return KE_PRODUCER_FENCED;
+        mark_if(txn->state == TXN_ONGOING, "transactions", "InitProducerId aborts an ongoing transaction");
         if (txn->state == TXN_ONGOING)
             txn_fence(txn, "a producer called InitProducerId with the same transactional id",
                       init->producer_id >= 0);
@@ -318,6 +320,7 @@ static void release(struct txn *txn, int16_t error)
         struct request *request = waiting->request;
         list_unlink(&waiting->link);
         timer_cancel(coordinators_of(txn)->timers, &request->timer);
+        mark_if(error, "transactions", "a coordinator unloads while a request awaits markers");
         if (error)
             waiting->refuse(request, error);
         else
@@ -350,8 +353,10 @@ static void on_timer(struct timer *timer)
     if (txn_is_ending(txn)) {
         txn_mark(txn);
     } else if (txn->state == TXN_ONGOING && !coordinator_writable(txn->txns->shard)) {
+        mark_reached("transactions", "a transaction times out while its coordinator cannot write");
         timer_set(coordinators_of(txn)->timers, timer, env_now(coordinators_of(txn)->env) + 1000);
     } else if (txn->state == TXN_ONGOING) {
+        mark_reached("transactions", "a transaction is aborted after its timeout");
         txn_fence(txn, "the transaction timed out (transaction.timeout.ms)", true);
         coordinator_write(txn->txns->shard);
     }

@@ -3,6 +3,7 @@
 #include "broker/txn/txn.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 #include "messages.h"
 
 void txn_record(struct txn *txn)
@@ -128,10 +129,15 @@ static void loaded(void *state)
     struct txn *txn;
     for (size_t at = 0; map_next(&txns->by_id, &at, &txn);) {
         if (txn_is_ending(txn)) {
+            mark_if(txn->state == TXN_PREPARE_COMMIT, "transactions",
+                    "a new coordinator resumes a transaction's commit");
+            mark_if(txn->state == TXN_PREPARE_ABORT, "transactions",
+                    "a new coordinator resumes a transaction's abort");
             timer_cancel(txns->shard->coordinators->timers, &txn->timer);
             if (!has_bug(BUG_MARKERS_FORGOTTEN))
                 txn_mark(txn);
         } else if (txn->state == TXN_ONGOING) {
+            mark_reached("transactions", "a new coordinator takes over an ongoing transaction");
             txn_set_timer(txn);
         }
     }

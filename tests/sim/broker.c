@@ -7,6 +7,7 @@
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/node/mistakes.h"
@@ -184,7 +185,8 @@ static void gave_up(struct process *process, const char *why)
     struct machine *machine = process->machine;
     const struct node *node = broker_node(machine);
     bool runs = node && node->runtime.published; /* Who only begins may refuse to. */
-    if (machine->sync_failed || mistakes_explain_exit(machine)) {
+    if (excused(machine->sync_failed, "S0: a node exited after a failed sync") ||
+        excused(mistakes_explain_exit(machine), "S0: a node exited with another node's volume")) {
         process->dead = machine->blown = true;
         return;
     }

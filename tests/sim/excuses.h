@@ -2,35 +2,14 @@
 #ifndef TESTS_SIM_EXCUSES_H
 #define TESTS_SIM_EXCUSES_H
 
-#include <stdint.h>
+#include "common/marks.h"
 
-enum excuse {
-    EXCUSE_ONLY_VOTER,
-    EXCUSE_ONLY_CLOCK,
-    EXCUSE_TIMED_ROLL,
-    EXCUSE_UNEVEN_FILES,
-    EXCUSE_STALE_COORDINATOR,
-    EXCUSE_UNREACHABLE_LEADER,
-    EXCUSE_WANTED_DIR,
-    EXCUSE_DELETED_START,
-    EXCUSE_SLOW_UPLOADS,
-    EXCUSE_PENDING_TOPIC,
-    EXCUSE_SHUTDOWN_TIMEOUT,
-    EXCUSE_FORMER_BACKUP,
-    EXCUSE_LOAD_CHANGED,
-    EXCUSE_FORMER_BACKUP_KEPT,
-    EXCUSES,
-};
+/*
+ * Returns the condition, and counts the seed if it holds. The text begins with the invariant: "P9: ...". Test
+ * it last, so that it counts only where the check would otherwise fail.
+ */
+#define excused(condition, text) CODE_MARK(condition, "", text, true)
 
-struct excuse_counts {
-    int seeds[EXCUSES];
-};
-
-/* In the process of one seed. */
-void excuses_note(enum excuse excuse);
-uint32_t excuses_take(void); /* A bit for each that was noted since the last call. */
-
-void excuse_counts_add(struct excuse_counts *counts, uint32_t noted);
-void excuse_counts_print(const struct excuse_counts *counts);
+#define excuses_note(text) ((void)excused(true, text))
 
 #endif

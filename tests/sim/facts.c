@@ -1,6 +1,8 @@
 /* facts.c - see facts.h. */
 #include "tests/sim/facts.h"
 
+#include "tests/sim/excuses.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -153,7 +155,9 @@ void facts_free(struct world *world)
     for (size_t i = 0; i < facts->waiting.count; i++) {
         const struct waiting_claim *waiting = &facts->waiting.items[i];
         struct str topic = waiting->claim.topic;
-        if (!holds(&waiting->call, &waiting->claim) && !may_lack_records(world, topic))
+        if (!holds(&waiting->call, &waiting->claim) &&
+            !excused(may_lack_records(world, topic),
+                     "K6: a leader may have committed unseen records (also K7, K8)"))
             fail(&waiting->call, &waiting->claim);
     }
 

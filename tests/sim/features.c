@@ -72,6 +72,14 @@ static int find_feature(struct str name)
     exit(2);
 }
 
+uint32_t features_named(const char *list)
+{
+    uint32_t set = 0;
+    for (struct str item; list_next(&list, &item);)
+        set |= with_whole(find_feature(item));
+    return set;
+}
+
 static void read_variable(uint32_t *forced, uint32_t *banned)
 {
     struct str item;

@@ -53,6 +53,7 @@ enum sim_feature {
  * the first and none the second, and "only,tiers" leaves out all that are not named.
  */
 uint32_t features_draw(struct prng *prng);
+uint32_t features_named(const char *list); /* An unknown name ends the process. */
 void features_print(uint32_t features, struct buf *out);
 
 struct feature_pairs {

@@ -9,6 +9,7 @@
 #include "tests/sim/truth.h"
 
 #include "common/crc32c.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/tier.h"
 
@@ -72,7 +73,9 @@ static bool metadata_is_equal(struct world *world, const struct node *leader, st
     uint64_t sum = sum_of(leader->view.image);
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct image *image = broker_node(&world->machines[i])->view.image;
-        if (image->next_offset != leader->view.image->next_offset && backup_only_point_follows(world, image))
+        if (image->next_offset != leader->view.image->next_offset &&
+            excused(backup_only_point_follows(world, image),
+                    "R6: a node lacks only restore points (also P15)"))
             continue;
         if (image->next_offset != leader->view.image->next_offset) {
             buf_printf(why, "n%d has metadata up to %lld of %lld", i, (long long)image->next_offset,

@@ -6,6 +6,7 @@
 #include "tests/sim/calls.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/txn/markers.h"
@@ -101,12 +102,19 @@ static enum lateness lateness_of(const struct world *world, const struct late_co
     /* A leader that got INELIGIBLE_REPLICA forgets its proposal; a duplicate may find the replica eligible.
      */
     if (copy->key == API_ALTER_PARTITION)
-        return copy->held || is_all_stale(world, copy) ? LATE_GUARDED : LATE_UNGUARDED;
+        return excused(!copy->held && !is_all_stale(world, copy),
+                       "P7: a duplicate AlterPartition request waited for a stale epoch")
+                   ? LATE_UNGUARDED
+                   : LATE_GUARDED;
     if (copy->key != API_WRITE_TXN_MARKERS)
         return LATE_GUARDED;
     const struct write_txn_markers_request *request = copy->request;
     verify(request->markers.count == 1);
-    return markers_lateness(world, &request->markers.items[0]);
+    /* Kafka has no defence against a marker from before KIP-890 until a later epoch fences it. */
+    enum lateness lateness = markers_lateness(world, &request->markers.items[0]);
+    if (lateness == LATE_UNGUARDED)
+        excuses_note("T6: a late marker waited until the protocol could fence it");
+    return lateness;
 }
 
 /* ---- delivering ---- */

@@ -35,7 +35,7 @@ struct pool {               /* Seeds under way, one on each core. */
     int passed, failed;
     double simulated; /* Seconds. */
     struct feature_pairs pairs;
-    struct excuse_counts excuses;
+    struct mark_counts marks;
 };
 
 static void pool_init(struct pool *pool)
@@ -96,7 +96,8 @@ static bool pool_wait(struct pool *pool, struct trial *trial, struct result *res
                 strsignal(WTERMSIG(status)), name, plan_forced());
     bool good = WIFEXITED(status) && WEXITSTATUS(status) == 0;
     feature_pairs_add(&pool->pairs, result->exercised);
-    excuse_counts_add(&pool->excuses, result->excused);
+    if (good)
+        mark_counts_add(&pool->marks, &result->marks);
     pool->passed += good;
     pool->failed += !good;
     pool->simulated += good ? (double)result->simulated_us / 1e6 : 0;
@@ -210,7 +211,7 @@ static double seconds(void)
 static int report(const struct pool *pool)
 {
     feature_pairs_print(&pool->pairs);
-    excuse_counts_print(&pool->excuses);
+    mark_counts_print(&pool->marks);
     printf("%d seeds, %d failed; %.0f simulated seconds, %.0f times faster than life on a core\n",
            pool->passed + pool->failed, pool->failed, pool->simulated, speed(pool));
     return pool->failed > 0;

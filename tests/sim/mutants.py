@@ -26,7 +26,8 @@ from mutations import mutations_of
 # Two of three seeds are given the features that reach a folder's code.
 FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "transactions", "broker/tier": "tiers",
            "broker/mirror": "mirror", "broker/checkpoint": "backup", "broker/restore": "backup",
-           "broker/backup": "backup", "broker/remote": "backup,tiers"}
+           "broker/backup": "backup", "broker/remote": "backup,tiers", "broker/registry": "schemas",
+           "broker/balancer": "balancer"}
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
 HANG_S, SEED_S, UNIT_TEST_S, DATA_BYTES = 1800, 15, 60, 6 << 30

@@ -4,7 +4,7 @@ import re
 
 NOT_CODE = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|^#(?:\\\n|[^\n])*""", re.S | re.M)
 # Changing an assertion, a message or a release of memory is not what seeds are there to notice.
-IGNORED_CALL = re.compile(r"\b(verify|implies|_Static_assert|log_event|buf_printf|\w*_free)\(")
+IGNORED_CALL = re.compile(r"\b(verify|implies|_Static_assert|log_event|mark_if|mark_reached|buf_printf|\w*_free)\(")
 STATEMENT = re.compile(r"^ +((?!(?:if|for|while|switch|return|list_each\w*)\b)[*a-z_][\w.>\[\]-]*(?:\(|\+\+|--| [-+|&]?= ))", re.M)
 OTHER_BOUND = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 

@@ -177,7 +177,7 @@ static void draw_files(struct plan *plan, struct prng of)
         return;
     plan->uneven = !plan_has(plan, WITH_BALANCER); /* That gives nothing to a broker whose file differs. */
     if (!plan->uneven)
-        excuses_note(EXCUSE_UNEVEN_FILES);
+        excuses_note("B1: no differing min.insync.replicas beside the balancer");
     plan->min_isr = 1;
 }
 

@@ -3,6 +3,9 @@
  *
  * Each seed has some kinds of faults and not others, and limits so small that what is rare in life (a full
  * segment, a snapshot, a split frame) happens all the time.
+ *
+ * In three quarters of the seeds a node creates or deletes only one or three replicas in an iteration, and
+ * leaves the rest to broker/replica/backlog.h.
  */
 #ifndef TESTS_SIM_PLAN_H
 #define TESTS_SIM_PLAN_H

@@ -6,6 +6,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/ghost.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/group/shares.h"
 #include "tests/sim/late.h"
@@ -54,7 +55,7 @@ static bool has_uploaded_more(const struct world *world, int64_t *most)
     if (uploaded <= *most)
         return false;
 
-    excuses_note(EXCUSE_SLOW_UPLOADS);
+    excuses_note("P15: the recovery got more time while the backup made progress");
     *most = uploaded;
     return true;
 }
@@ -86,6 +87,8 @@ static void get_well(struct world *world)
             world_fail(world, "P15", "not well %lld s after the last fault: %.*s; %.*s",
                        (long long)(world->now_us - begun) / 1000000, (int)clients.size, clients.data,
                        (int)nodes.size, nodes.data);
+        if (world->now_us > begun + PATIENCE_US)
+            excuses_note("P15: the recovery got more time while anything made progress");
         world_run(world, world->now_us + STEP_US);
     }
     truth_check_promises(world);
@@ -307,14 +310,17 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
         do_mischief(world);
     check_told(world);
     late_end(world);
-    *result = (struct result){world->hash, world->now_us,    world->machines[1].flaw.seen,
-                              "",          world->exercised, excuses_take()};
+    *result = (struct result){.hash = world->hash,
+                              .simulated_us = world->now_us,
+                              .operations = world->machines[1].flaw.seen,
+                              .exercised = world->exercised};
     for (int i = 1; i <= world->machine_count; i++) {
         process_kill(&world->machines[i]);
         sim_disk_free(&world->machines[i].disk);
         sim_disk_free(&world->machines[i].other_disk);
     }
     truth_free(world);
+    marks_take(&result->marks, world->plan.features);
     vec_free(&world->events.heap);
     mem_free(world);
 }

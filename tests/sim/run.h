@@ -2,6 +2,7 @@
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H
 
+#include "tests/sim/marks.h"
 #include "tests/sim/world.h"
 
 struct result {
@@ -10,7 +11,7 @@ struct result {
     int64_t operations;          /* Of the disk in a scenario. */
     char broken[INVARIANT_TEXT]; /* Empty: none, though a signal may have ended it. */
     uint32_t exercised;          /* See world_exercise(). */
-    uint32_t excused;            /* See excuses.h. */
+    struct seed_marks marks;
 };
 
 void run_trial(const struct trial *trial, bool trace, struct result *result);

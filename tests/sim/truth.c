@@ -10,6 +10,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/decisions.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"
 #include "tests/sim/group/shares.h"
 #include "tests/sim/late.h"
@@ -187,7 +188,9 @@ static void note_producer(const struct world *world, struct history *history, in
     if (batch->producer_epoch > sequence->epoch)
         *sequence = (struct sequence){batch->producer_epoch, 0, INT64_MAX};
     bool forgotten = sequence->end <= tier_start(world, history->place, start_offset);
-    if (batch->producer_epoch != sequence->epoch || (batch->base_sequence != sequence->next && !forgotten))
+    if (batch->producer_epoch != sequence->epoch ||
+        (batch->base_sequence != sequence->next &&
+         !excused(forgotten, "I1: all batches of a producer were deleted")))
         world_fail(world, "I1",
                    "%s: producer %lld wrote sequence %d of epoch %d at offset %lld; %d was to come",
                    history->name, (long long)batch->producer_id, batch->base_sequence, batch->producer_epoch,
@@ -254,7 +257,8 @@ static void agree(struct world *world, const struct machine *machine, const stru
         history->agreed[machine->number] = watermark;
         return;
     }
-    if (watermark > history->end && !leads && !is_unseen(world, history))
+    if (watermark > history->end && !leads &&
+        !excused(is_unseen(world, history), "P10: a leader may have committed unseen records (also R5)"))
         world_fail(world, broken, "%s: the follower %s takes %lld for committed, and only %lld is",
                    history->name, machine->host, (long long)watermark, (long long)history->end);
     /* A power failure can bring back what is left of a deleted topic. */
@@ -283,7 +287,8 @@ static void agree(struct world *world, const struct machine *machine, const stru
                        history->name, leads ? "the leader" : "the follower", machine->host,
                        batch->leader_epoch, (long long)batch->base_offset, known->epoch);
     }
-    if (history->end < watermark && !truth_is_deleted(world, history->place)) /* Or its start may be gone. */
+    if (history->end < watermark && /* Or its start may be gone. */
+        !excused(truth_is_deleted(world, history->place), "P1: the topic may be deleted (also P10)"))
         world_fail(world, broken, "%s: %s commits up to %lld, and its log ends before", history->name,
                    machine->host, (long long)watermark);
     history->agreed[machine->number] = watermark;
@@ -346,7 +351,8 @@ static void check_remote_producers(const struct world *world, const struct machi
     const struct sequence *sequence;
     struct str key;
     int64_t id, start = tier_start(world, history->place, 0);
-    if (truth_is_deleted(world, history->place) || !ids_has(&partition->state.isr, machine->number))
+    if (truth_is_deleted(world, history->place) ||
+        excused(!ids_has(&partition->state.isr, machine->number), "I2: a tiered replica is not in the ISR"))
         return;
     for (size_t at = 0; map_next_key(&history->producers, &at, &key, &sequence);) {
         memcpy(&id, key.data, sizeof id);
@@ -378,11 +384,12 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
     cleaned_watch(machine, partition, history);
     replication_watch(world, machine, partition, history);
-    if (leads && watermark > seen && !history->mirrored)
+    if (leads && watermark > seen && !excused(history->mirrored, "P2: the partition is mirrored"))
         commits_check(machine, partition);
     takings_watch(world, partition, history);
     if (partition->tier &&
-        (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))
+        !excused(leads ? tiered_lacks_producers(partition) : partition->log->producers.unknown_before != 0,
+                 "I2: a tiered log waits for its producer snapshot"))
         check_remote_producers(world, machine, partition, history);
     if (leads && watermark >= partition->isr.epoch_start && is_latest_leader(history, machine))
         history->unseen = false; /* It has all that earlier leaders committed. */
@@ -422,7 +429,7 @@ void truth_watch(struct world *world, struct machine *machine)
     size_t i = 0;
     platter_watch(world, machine); /* First: a log that was opened wrongly breaks much else. */
     watch_quorum(world, machine, &node->quorum);
-    if (node->replicas.rot_found && !world->truth->rotted.count)
+    if (node->replicas.rot_found && !excused(world->truth->rotted.count, "S6: some log has had bit rot"))
         world_fail(world, "S6", "%s takes good records for damaged", machine->host);
     throttles_watch(machine);
     rot_watch(world, machine);
@@ -511,7 +518,8 @@ static bool check_batch(const struct world *world, const struct history *history
                         const struct committed *batch, const char *invariant, const char *who)
 {
     const char *name = history ? history->name : "an unknown partition";
-    if (history && batch->next > history->end && is_unseen(world, history))
+    if (history && batch->next > history->end &&
+        excused(is_unseen(world, history), "P11: a leader may have committed unseen records (P1 waits)"))
         return false;
     if (!history || batch->next > history->end)
         world_fail(world, invariant, "%s: %s up to %lld, and %lld are committed", name, who,
@@ -561,23 +569,12 @@ void truth_read(struct world *world, struct place place, int64_t from, const str
     check_batch(world, history, &read, "P11", who);
 }
 
-/* A client asks by name: a broker that has not heard of the new topic yet answers for the one before. */
-bool truth_fits_another(const struct world *world, struct place place, int64_t end)
-{
-    const struct history *asked = find_history(world, place.topic_id, place.index);
-    struct history *history;
-    if (!asked)
-        return false;
-    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
-        if (history != asked && strcmp(history->name, asked->name) == 0 && end <= history->end)
-            return true;
-    return false;
-}
-
 void truth_told(struct world *world, struct place place, int64_t end, const char *who)
 {
     const struct history *history = find_history(world, place.topic_id, place.index);
-    if (end > 0 && (!history || (end > history->end && !is_unseen(world, history))))
+    if (end > 0 &&
+        (!history || (end > history->end &&
+                      !excused(is_unseen(world, history), "P5: a leader may have committed unseen records"))))
         world_fail(world, "P5", "%s is told that %lld records of %s are committed, and %lld are", who,
                    (long long)end, history ? history->name : "an unknown partition",
                    history ? (long long)history->end : 0);

@@ -6,6 +6,10 @@
  * and every record that a reader gets has to agree with it. The metadata log is held to the same.
  *
  * README.md lists all invariants, by the ids that failures are reported under.
+ *
+ *   P10 below its high watermark a follower has the committed batches, without gaps; epochs do not decrease
+ *   P11 consumers get exactly the committed records, in order; a leader's log start offset does not decrease
+ *   I1  a producer's batches are in a partition once, and their sequence numbers have no gap
  */
 #ifndef TESTS_SIM_TRUTH_H
 #define TESTS_SIM_TRUTH_H

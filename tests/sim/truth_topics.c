@@ -37,3 +37,16 @@ void truth_delete(struct world *world, const char *topic, struct uuid *id)
     if (!uuid_is_zero(*id))
         map_put(&world->truth->deleted, id, sizeof *id, (void *)(intptr_t)world->now_us);
 }
+
+/* A client asks by name: a broker that has not heard of the new topic yet answers for the one before. */
+bool truth_fits_another(const struct world *world, struct place place, int64_t end)
+{
+    const struct history *asked = map_get(&world->truth->partitions, &place, sizeof place);
+    struct history *history;
+    if (!asked)
+        return false;
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (history != asked && strcmp(history->name, asked->name) == 0 && end <= history->end)
+            return true;
+    return false;
+}

@@ -7,6 +7,7 @@
 #include "broker/api/common/loading.h"
 
 #include "broker/api/common/seekers.h"
+#include "common/marks.h"
 
 enum { LOAD_MS = 2000 };
 
@@ -40,6 +41,7 @@ bool loads_first(struct api_common *common, struct request *request, enum coordi
     if (env_now(common->runtime->env) - request->arrived_ms >= LOAD_MS ||
         coordinator_find(common->coordinators, type, key, &shard) != KE_COORDINATOR_LOAD_IN_PROGRESS)
         return false;
+    mark_reached("", "a request waits for its coordinator to load");
     struct loading *loading = arena_alloc(&request->arena, sizeof *loading);
     *loading = (struct loading){type, key, handle};
     request->context = loading;

@@ -19,6 +19,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/replica/ownership.h"
+#include "common/marks.h"
 
 enum { CALL_MS = 5000, KEY_SIZE = 16 + 4 + 8 };
 enum {
@@ -164,6 +165,7 @@ static void ask(struct question *question)
         txns ? txns->partitions[coordinator_partition(str_of(question->txn_id), txns->partition_count)].leader
              : -1;
     if (leader < 0) {
+        mark_reached("transactions", "a transaction verification finds no coordinator");
         conclude(question, KE_COORDINATOR_NOT_AVAILABLE);
         return;
     }

@@ -6,6 +6,7 @@
 #include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 #include "broker/group/mirror_marks.h"
+#include "common/marks.h"
 
 static int16_t check_partition(const struct topic *topic, int32_t partition)
 {
@@ -55,6 +56,8 @@ static int16_t open_group(struct group_api *api, struct str group_id, const stru
     int16_t error = find_groups(api->common, group_id, &groups);
     if (error)
         return error;
+    mark_if(!coordinator_writable(groups->shard), "groups",
+            "an offset commit reaches a coordinator that cannot write");
     if (!coordinator_writable(groups->shard))
         return KE_COORDINATOR_NOT_AVAILABLE;
     *group = group_find(groups, group_id);
@@ -254,6 +257,8 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     bool later =
         error == KE_CONCURRENT_TRANSACTIONS || error == KE_NETWORK_EXCEPTION || error == KE_NOT_COORDINATOR ||
         error == KE_COORDINATOR_NOT_AVAILABLE; /* Of the transaction's coordinator, not of the group's. */
+    mark_if(later && error != KE_CONCURRENT_TRANSACTIONS, "transactions",
+            "TxnOffsetCommit cannot reach the transaction coordinator");
     if (error == KE_TRANSACTION_ABORTABLE && request->version < 4)
         error = KE_INVALID_TXN_STATE;
     if (error == KE_PRODUCER_FENCED)

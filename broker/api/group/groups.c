@@ -5,6 +5,7 @@
 #include "broker/api/common/loading.h"
 #include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
+#include "common/marks.h"
 
 #include <ctype.h>
 
@@ -45,6 +46,7 @@ void handle_sync_group(struct group_api *api, struct request *request)
         return;
     }
     struct sync_group_response *response = wire_new(&request->arena, sync_group_response);
+    mark_if(error == KE_COORDINATOR_LOAD_IN_PROGRESS, "groups", "SyncGroup reaches a loading coordinator");
     /* Who was to hear of his share has lost that with the old shard. Kafka's clients take any other word for
      * a fault of the broker, and end. */
     response->error_code = error == KE_COORDINATOR_LOAD_IN_PROGRESS ? KE_REBALANCE_IN_PROGRESS : error;
@@ -57,6 +59,7 @@ void handle_heartbeat(struct group_api *api, struct request *request)
     struct heartbeat_response *response = wire_new(&request->arena, heartbeat_response);
     struct groups *groups;
     int16_t error = find_groups(api->common, body->group_id, &groups);
+    mark_if(error == KE_COORDINATOR_LOAD_IN_PROGRESS, "groups", "Heartbeat reaches a loading coordinator");
     /* While the shard loads nobody can be told anything about his membership, so he keeps it. */
     response->error_code = error == KE_COORDINATOR_LOAD_IN_PROGRESS ? KE_NONE
                            : error                                  ? error
@@ -72,6 +75,8 @@ void handle_leave_group(struct group_api *api, struct request *request)
     response->error_code =
         str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
+    mark_if(!response->error_code && !coordinator_writable(groups->shard), "groups",
+            "LeaveGroup reaches a coordinator that cannot write");
     if (!response->error_code && !coordinator_writable(groups->shard))
         response->error_code = KE_COORDINATOR_NOT_AVAILABLE;
     else if (!response->error_code && !group)

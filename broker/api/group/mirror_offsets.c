@@ -13,6 +13,7 @@
 #include "broker/group/share_mirror.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/share/ledger.h"
+#include "common/marks.h"
 
 struct delivery { /* In the request's arena. */
     struct group_api *api;
@@ -173,6 +174,8 @@ static int16_t take_group(struct delivery *self, const struct commit_mirror_offs
     struct group *group = group_find(groups, sent->group_id);
     if (group && group->share)
         return KE_NON_EMPTY_GROUP;
+    mark_if(!coordinator_writable(groups->shard), "mirrored-offsets",
+            "mirrored offsets reach a coordinator that cannot write");
     if (!coordinator_writable(groups->shard) || (!group && !group_has_room(groups, sent->group_id)))
         return KE_COORDINATOR_NOT_AVAILABLE;
     use_shard(self, groups->shard);
@@ -208,6 +211,8 @@ static int32_t write_shards(struct delivery *self)
             self->written[count++] = shard;
     }
 
+    mark_if((size_t)count != self->shards.count, "mirrored-offsets",
+            "a coordinator is lost while it stores mirrored offsets");
     if ((size_t)count != self->shards.count)
         self->response->error_code = KE_NOT_COORDINATOR;
     return count;

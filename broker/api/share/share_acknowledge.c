@@ -3,6 +3,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/share/share_sessions.h"
 #include "broker/replica/ownership.h"
+#include "common/marks.h"
 
 /*
  * So long an acknowledgement may take to be written down: coordinators that hang are replaced in less, and
@@ -76,6 +77,7 @@ static void on_late(struct timer *timer)
 {
     struct acknowledging *self = container_of(timer, struct acknowledging, late);
     list_unlink(&self->wait.link);
+    mark_reached("share-groups", "an acknowledgement times out before its state is written");
     on_safe(&self->wait, KE_COORDINATOR_NOT_AVAILABLE);
 }
 

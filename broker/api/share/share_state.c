@@ -9,6 +9,7 @@
 #include "broker/api/share/share_api.h"
 #include "broker/share/letter.h"
 #include "common/bugs.h"
+#include "common/marks.h"
 
 struct answer {
     struct shard **shards; /* That had a part in it. */
@@ -25,6 +26,8 @@ static int16_t find_ledgers(struct share_api *api, struct answer *answer, struct
         return KE_INVALID_REQUEST;
     int16_t error = coordinator_find(api->coordinators, COORDINATOR_SHARE, share_id_key(id, &arena), &shard);
     arena_free(&arena);
+    mark_if(!error && !coordinator_writable(shard), "share-groups",
+            "a request reaches a share coordinator that cannot write");
     if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (error)

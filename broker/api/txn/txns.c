@@ -13,6 +13,7 @@
 #include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/partition_key.h"
 #include "broker/txn/txn.h"
+#include "common/marks.h"
 
 static int16_t find_txns(struct txn_api *api, struct str id, struct txns **txns)
 {
@@ -21,6 +22,8 @@ static int16_t find_txns(struct txn_api *api, struct str id, struct txns **txns)
     if (str_empty(id))
         return KE_INVALID_REQUEST;
     int16_t error = coordinator_find(api->coordinators, COORDINATOR_TXN, id, &shard);
+    mark_if(!error && !coordinator_writable(shard), "transactions",
+            "a request reaches a transaction coordinator that cannot write");
     if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (!error)
@@ -67,6 +70,7 @@ static void init_again(struct request *request)
 
 static void on_fresh_id(void *context, int64_t id)
 {
+    mark_if(id < 0, "transactions", "no producer id is available for a transactional id");
     if (id < 0)
         refuse_init(context, KE_COORDINATOR_LOAD_IN_PROGRESS);
     else

@@ -5,11 +5,14 @@
  * administrator was told must be so in the end. A try that seemed lost can still arrive, long after the next
  * one has worked: so topics are deleted by their ids, and one that such a try could bring back is not deleted
  * at all.
+ *
+ *   A1  what an admin client is told is true, on every broker that serves and has no blocked loop
  */
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
@@ -244,7 +247,8 @@ static void check_spread(const struct admin *admin)
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && !is_slow(world, i) && !(world->plan.blocks && is_blocked(node)) &&
+        if (node && !excused(is_slow(world, i), "A1: a broker had slow links") &&
+            !excused(world->plan.blocks && is_blocked(node), "A1: a broker had a blocked loop") &&
             image_broker_alive(latest, node->runtime.id) && node->runtime.state == NODE_RUNNING &&
             !image_topic(node->view.image, str_of(admin->subject->name)))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",
@@ -276,7 +280,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     int16_t error = err ? KE_NETWORK_EXCEPTION : operations[admin->operation].error(body);
     bool done = !error || error == operations[admin->operation].done;
     /* While brokers are missing a topic cannot be made, and one may hear of a change late. */
-    bool may_pass = error == KE_NETWORK_EXCEPTION || error == KE_INVALID_REPLICATION_FACTOR;
+    bool may_pass = error == KE_NETWORK_EXCEPTION ||
+                    excused(error == KE_INVALID_REPLICATION_FACTOR, "A1: brokers may have been missing");
     /* The first tiered topic needs every controller to have registered. */
     may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE &&
                 tier_awaits_nodes(
@@ -286,7 +291,9 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
                    subject->name, kafka_error_name(error));
     world_say(world, "admin: %s %s: %s", operations[admin->operation].name, subject->name,
               kafka_error_name(error));
-    if (admin->operation == OP_CREATE && !error && client_now(&admin->client) - admin->asked_ms < SPREAD_MS)
+    if (admin->operation == OP_CREATE && !error &&
+        !excused(client_now(&admin->client) - admin->asked_ms >= SPREAD_MS,
+                 "A1: a topic's creation was slow"))
         check_spread(admin);
     if (admin->operation == OP_TRIM && !err)
         check_trimmed(admin, body);

@@ -3,6 +3,7 @@
 
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/tier/tier.h"
 #include "tests/sim/txn/ledger.h"
@@ -61,7 +62,8 @@ static void take_records(struct feed *feed, struct lane *lane,
     size_t size = records->size > 0 ? (size_t)records->size : 0;
     for (size_t at = 0; at < size && !batch_view(records->data + at, size - at, &batch);
          at += (size_t)batch.size) {
-        if (!batch_crc_ok(&batch) && rot_was_in(world, lane->known->place)) {
+        if (!batch_crc_ok(&batch) &&
+            excused(rot_was_in(world, lane->known->place), "P11: the partition has had bit rot")) {
             lane->retry_ms = client_now(feed->client) + RETRY_MS;
             break;
         }
@@ -109,7 +111,8 @@ static void take_partition(struct feed *feed, struct lane *lane, int32_t node,
     bool may_be_deleted =
         partition->error_code && (lane->next <= deletions_start(world, lane->known->place) ||
                                   truth_is_deleted(world, lane->known->place));
-    if (partition->error_code != KE_OFFSET_OUT_OF_RANGE || !has_passed_leader(world, lane, node))
+    if (partition->error_code != KE_OFFSET_OUT_OF_RANGE ||
+        !excused(has_passed_leader(world, lane, node), "O3: a consumer had passed a deposed leader"))
         tier_check_error(world, lane->known->place, lane->next, partition->error_code);
     if (partition->error_code == KE_OFFSET_OUT_OF_RANGE && world->plan.trim && may_be_deleted) {
         pass_over(feed, lane);
@@ -176,7 +179,8 @@ static void check_proved(const struct asked *asked, const struct records *record
 {
     struct world *world = asked->feed->client->process.world;
     struct record_batch batch;
-    if (!world->plan.proves_all || asked->at_us <= world->truth->rot.at_us)
+    if (!world->plan.proves_all ||
+        excused(asked->at_us <= world->truth->rot.at_us, "S8: a bit flipped during a fetch"))
         return;
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);

@@ -2,6 +2,9 @@
  * feed.h - records of the partitions that a client wants, from their leaders or a replica in its rack.
  *
  * Whatever comes must be committed, in order and without a gap.
+ *
+ * With follower-fetching there are three racks, and a consumer stays with a follower for 8 s or until an
+ * error. P5, P11 and T2 hold there too.
  */
 #ifndef TESTS_SIM_FEED_H
 #define TESTS_SIM_FEED_H

@@ -1,6 +1,8 @@
 /* feed_session.c - see feed_session.h. */
 #include "tests/sim/api/feed_session.h"
 
+#include "tests/sim/excuses.h"
+
 enum { REOPEN_PER_MILLE = 5, PAUSE_PER_MILLE = 30, SLOW_READ_US = 90000000 };
 
 static struct session_partition *find(struct feed_session *session, struct place place)
@@ -137,7 +139,8 @@ static void check_served(const struct feed_session *session, struct session_part
 
     bool may_be_slow = world->plan.cold_percent || world->plan.tier.is_tiered || world->plan.blocks;
     int64_t waited_us = world->now_us - partition->served_us;
-    if (++partition->skipped > FEED_PARTITIONS_MAX && (!may_be_slow || waited_us > SLOW_READ_US))
+    if (++partition->skipped > FEED_PARTITIONS_MAX &&
+        !excused(may_be_slow && waited_us <= SLOW_READ_US, "K2: the plan has slow reads"))
         world_fail(world, "K2",
                    "n%d has skipped %s at %lld in %d responses and %lld ms; it has reported %lld",
                    session->node, truth_name(world, partition->place), (long long)partition->offset,

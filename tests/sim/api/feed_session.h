@@ -3,6 +3,9 @@
  *
  *   K1  a response names only partitions of the session, each once, and a full response names all of them
  *   K2  no partition with new records or a new high watermark is starved
+ *
+ * Consumers use limits from 1 byte, forget partitions and reopen sessions. A broker has 1 to 1,000 slots, so
+ * followers evict consumers. A correct consumer gets no error but that.
  */
 #ifndef TESTS_SIM_FEED_SESSION_H
 #define TESTS_SIM_FEED_SESSION_H

@@ -2,6 +2,7 @@
 #include "tests/sim/api/node_acks.h"
 
 #include "broker/txn/txn.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/mirror/mirror.h"
@@ -46,7 +47,8 @@ static void check_marker(const struct seen_call *call, const struct write_txn_ma
         bool needs_none = source_topic(call->world, topic->name) &&
                           !facts_were_ever_true(
                               call->world, arena_printf(arena, TXN_RECORDS, STR_ARG(topic->name), index, id));
-        if (topic->partitions.items[p].error_code || needs_none)
+        if (topic->partitions.items[p].error_code ||
+            excused(needs_none, "K6: a mirrored partition needed no marker"))
             continue;
 
         struct str text = arena_printf(arena, MARKER, STR_ARG(topic->name), index, id, marker->producer_epoch,

@@ -6,6 +6,7 @@
 #include "tests/sim/api/feed.h"
 #include "tests/sim/api/searcher.h"
 #include "tests/sim/api/throttles.h"
+#include "tests/sim/excuses.h"
 
 enum { CALL_MS = 5000 };
 
@@ -65,7 +66,8 @@ static void on_latest(void *context, enum err err, void *body, struct arena *are
         response->topics.items[0].partitions.items[0].error_code)
         return;
     int64_t latest = response->topics.items[0].partitions.items[0].offset;
-    if (truth_fits_another(world, lane->known->place, latest))
+    if (excused(truth_fits_another(world, lane->known->place, latest),
+                "P5: the offset fits another topic of that name"))
         return;
     truth_told(world, lane->known->place, latest, reader->client.process.machine->host);
     if (latest < known)

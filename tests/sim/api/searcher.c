@@ -3,6 +3,7 @@
 
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 
 enum { CALL_MS = 5000, PAUSE_MS = 500 };
@@ -79,13 +80,15 @@ static const char *find_fault(const struct question *question,
     struct searchable record = record_at(question, found->offset);
     bool may_go_on = truth_may_go_on(question->world, question->place);
     if (found->offset >= question->history->end)
-        return may_go_on ? NULL : "is not committed";
+        return excused(may_go_on, "N1: a leader may have committed unseen records") ? NULL
+                                                                                    : "is not committed";
     if (!record.is_record || record.crc != crc_with(crc_with(0, found->key), found->value))
         return "is not the one that was committed";
     if (question->filters && !record.passes)
         return "does not pass the filter";
     enum fate fate = fate_at(question, found->offset);
-    if (fate == FATE_ABORTED || (fate == FATE_OPEN && !may_go_on))
+    if (fate == FATE_ABORTED ||
+        (fate == FATE_OPEN && !excused(may_go_on, "N1: a leader may have committed unseen markers")))
         return "is of an open or aborted transaction";
     return NULL;
 }
@@ -133,7 +136,7 @@ static void on_searched(void *context, enum err err, void *body, struct arena *a
     if (err || response->error_code || truth_is_deleted(question.world, question.place))
         return;
     question.history = map_get(&question.world->truth->partitions, &question.place, sizeof question.place);
-    if (!question.history || question.history->mirrored)
+    if (!question.history || excused(question.history->mirrored, "N1: the partition is mirrored (also N2)"))
         return;
     truth_told(question.world, question.place, response->end_offset, "a search");
     check_response(&question, response);

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 #include <stdlib.h>
 
@@ -200,7 +201,7 @@ static void check_client(const struct seen_call *call, enum rate_kind kind, int6
 
     /* A quota starts afresh when another event loop takes it over. */
     bool may_move = world->plan.loops > 1 && (world->plan.uneven_loops || world->plan.blocks);
-    if (!rate || !bytes || may_move)
+    if (!rate || !bytes || excused(may_move, "K4: the plan's loops are blocked or change in number"))
         return;
 
     /* A consumer pays for a response afterwards, and a producer by the pause that it is told. */
@@ -247,8 +248,10 @@ static void check_replica(const struct seen_call *call, enum rate_kind kind,
     int node = kind == RATE_LEADER ? call->to : call->from;
     const struct throttled_node *seen = &world->truth->throttles->nodes[node];
     struct node_rate *rate = steady_rate(call, node, kind);
-    if (!rate || seen->applied != world->truth->metadata.end || seen->applied_us >= call->sent_us ||
-        world->now_us - call->sent_us > SECOND_US)
+    if (!rate ||
+        excused(seen->applied != world->truth->metadata.end || seen->applied_us >= call->sent_us,
+                "K5: a node's metadata was not current") ||
+        excused(world->now_us - call->sent_us > SECOND_US, "K5: a response took more than a second"))
         return;
 
     /* The window is a second, and the response may have been under way for another. */

@@ -4,9 +4,13 @@
  * What was not answered, or with an error that may pass, is sent again in the old order once nothing of the
  * partition is in flight any more. An idempotent producer numbers its batches, so the leader can tell a
  * repetition; from a correct one like this no error is final.
+ *
+ *   I4  with up to five batches in flight, they are committed in the order in which the producer created
+ *       them
  */
 #include "common/crc32c.h"
 #include "tests/sim/client.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/tier/tier.h"
 
@@ -184,8 +188,10 @@ static bool may_pass(const struct writer *writer, const struct lane *lane, const
      * what may be written as the first that is, and give up when the next one is out of order.
      */
     case KE_OUT_OF_ORDER_SEQUENCE_NUMBER:
-        return writer->idempotent && (place_in(lane, entry) > (size_t)lane->entries.items[0]->doubtful ||
-                                      truth_leader(writer->client.process.world, lane->known->place) != node);
+        return writer->idempotent &&
+               (place_in(lane, entry) > (size_t)lane->entries.items[0]->doubtful ||
+                excused(truth_leader(writer->client.process.world, lane->known->place) != node,
+                        "I3: a deposed leader found a gap in a sequence"));
     case KE_NETWORK_EXCEPTION:
     case KE_NOT_LEADER_OR_FOLLOWER:
     case KE_UNKNOWN_TOPIC_OR_PARTITION:
@@ -217,7 +223,8 @@ static void take_result(struct writer *writer, const struct sent *sent, int16_t 
               sent->entry->sequence, topic ? topic : "?", sent->place.index, sent->entry->tries,
               kafka_error_name(error));
     if (!may_pass(writer, lane, sent->entry, error, node) &&
-        !(error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && begin_anew(writer, lane)))
+        !(error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+          excused(begin_anew(writer, lane), "I3: all batches of a producer were deleted")))
         world_fail(world, "I3", "a correct producer (id %lld) got %s for sequence %d of %s-%d, try %d",
                    (long long)writer->id, kafka_error_name(error), sent->entry->sequence, topic ? topic : "?",
                    sent->place.index, sent->entry->tries);

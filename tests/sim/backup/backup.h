@@ -15,6 +15,12 @@
  * Times are those of world_wall_ms(), from which no node's clock differs by more than plan.skew_ms.
  *
  * What other files call does nothing in a seed without the feature.
+ *
+ * Every topic that is not tiered is backed up. About once a second the store is restored onto one new
+ * broker's disk, with the plan and the log writer of `cairn restore`. Clocks stay within the cut's margin
+ * and do not jump. P15 includes that the restore point catches up, that each base follows its leader's
+ * compaction and deletions, and that replaced objects and orphans leave the store. Then mirrored topics and
+ * u0 are compared with their leaders' logs.
  */
 #ifndef TESTS_SIM_BACKUP_H
 #define TESTS_SIM_BACKUP_H

@@ -1,9 +1,21 @@
-/* backup_cluster.c - V12 to V14: what a restore brings back besides records and offsets; see backup.h. */
+/*
+ * backup_cluster.c - V12 to V14: what a restore brings back besides records and offsets; see backup.h.
+ *
+ *   V12 a restored share group's start offset passes only records that were accepted or rejected before the
+ *       cut, or that Q2 lets it pass undelivered; unless the report says that share groups are in no
+ *       checkpoint from before the cut
+ *   V13 each schema id that a client was told before the cut, and that a restored record may therefore
+ *       carry, resolves, unless it was deleted or the report says that the registry is older or missing; no
+ *       id resolves to another schema
+ *   V14 the restored leader epochs and producer ids are above all that the source has used, also after the
+ *       cut
+ */
 #include "broker/registry/state.h"
 #include "broker/restore/restore_shares.h"
 #include "broker/share/ledger.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/share/takings.h"
 
@@ -43,7 +55,9 @@ static void check_share_start(void *context, const struct record *record)
 static void check_shares(struct restoring *self)
 {
     const struct topic *topic = image_topic(self->restore->plan.metadata.image, STR(SHARE_STATE_TOPIC));
-    if (!topic || report_says(self, "share groups are in no checkpoint from before the cut"))
+    /* Without a checkpoint from before the cut, a restore promises no start offsets and reports that. */
+    if (!topic || excused(report_says(self, "share groups are in no checkpoint from before the cut"),
+                          "V12: the report says that share groups are in no earlier checkpoint"))
         return;
 
     for (int32_t i = 0; i < topic->partition_count; i++)
@@ -65,10 +79,13 @@ static void apply_schema_record(void *state, const struct record *record)
 /* The restored registry is complete up to the cut, unless the report says otherwise. */
 static int64_t schemas_due_ms(const struct restoring *self)
 {
-    if (report_says(self, "may name unknown ids") ||
-        report_says(self, "no checkpoint has the schema registry"))
+    if (excused(report_says(self, "may name unknown ids"),
+                "V13: the report says that the registry is older") ||
+        excused(report_says(self, "no checkpoint has the schema registry"),
+                "V13: the report says that the registry is missing"))
         return 0;
-    if (report_says(self, "the schema registry was empty at the last checkpoint"))
+    if (excused(report_says(self, "the schema registry was empty at the last checkpoint"),
+                "V13: the report says that the registry was empty"))
         return self->cut->stamp.confirmed_ms;
     return self->due_ms;
 }

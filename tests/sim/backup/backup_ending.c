@@ -82,6 +82,7 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 {
     int64_t wanted_ms = world_wall_ms(world);
     int64_t until_us = world->now_us + PATIENCE_US;
+    int64_t first_until_us = until_us;
     int64_t most_uploaded = 0;
     struct buf why = {0};
     if (!world->truth->backup)
@@ -98,6 +99,8 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 
         if (world->now_us > until_us)
             world_fail(world, "P15", "the backup does not catch up: %.*s", WHY_ARG(why));
+        if (world->now_us > first_until_us)
+            excuses_note("P15: the backup got more time to catch up while it made progress");
         world_run(world, world->now_us + STEP_US);
     }
 
@@ -171,7 +174,7 @@ static void shut_down(struct world *world, struct prng *prng)
     bool could_upload = stop_all(world, prng);
     world->quiet = true;
     if (!could_upload)
-        excuses_note(EXCUSE_SHUTDOWN_TIMEOUT);
+        excuses_note("V10: steady uploads of the smallest segments outlasted a shutdown");
     backup_restore(world, could_upload ? RESTORE_SHUT_DOWN : RESTORE_ANY);
 
     for (int i = 1; i <= world->plan.nodes; i++) {

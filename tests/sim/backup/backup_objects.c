@@ -1,4 +1,9 @@
-/* backup_objects.c - V8: the store has the objects that the committed states list; see backup.h. */
+/*
+ * backup_objects.c - V8: the store has the objects that the committed states list; see backup.h.
+ *
+ *   V8  every object that a committed backup state lists is in the store; once the topic is tiered, only
+ *       while the state has records that tiered storage lacks
+ */
 #include "broker/metadata/remote_deletions.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
@@ -69,6 +74,7 @@ static void add_list(const struct world *world, struct place place, const struct
  * A topic that has become tiered keeps its backup's states until their objects have been deleted. Such a
  * state counts only while it has records that tiered storage lacks.
  */
+/* Once a topic is tiered, V8 holds only while its backup has records that tiered storage lacks. */
 static struct backup_state state_in_force(const struct image *image, const struct topic *topic, int32_t index)
 {
     struct backup_state state = image_backup_state(image, str_of(topic->name), index);
@@ -81,7 +87,7 @@ static struct backup_state state_in_force(const struct image *image, const struc
     if (has_more && image_wants_backup(image, str_of(topic->name)))
         return state;
 
-    excuses_note(EXCUSE_FORMER_BACKUP);
+    excuses_note("V8: a topic that had become tiered no longer needed its former backup");
     return (struct backup_state){0};
 }
 
@@ -153,6 +159,7 @@ static void add_lost_records(const struct world *world, struct place place, stru
     struct tier_place in_store = place_in_store(world, place);
     if (!keeping.kept_epoch)
         return;
+    excuses_note("P15: a backup may keep the objects of lost records");
 
     tier_prefix(&in_store, image_tier_generations(image).ids[0], prefix);
     enum err err = store->ops->list(store, prefix, "", keep_if_early, &keeping, &(struct buf){0});
@@ -189,7 +196,7 @@ static void add_former_backup(const struct world *world, const struct topic *top
     struct buf why = {0};
     char prefix[STORE_KEY_MAX];
 
-    excuses_note(EXCUSE_FORMER_BACKUP_KEPT);
+    excuses_note("P15: a tiered topic with remote.log.copy.disable kept its former backup");
     tier_prefix(&in_store, image_tier_generations(image).ids[0], prefix);
     if (store->ops->list(store, prefix, "", add_former_object, &former, &why))
         world_fail(world, "P15", "%s cannot be listed: %.*s", prefix, BUF_ARG(why));

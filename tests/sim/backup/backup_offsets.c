@@ -1,8 +1,14 @@
-/* backup_offsets.c - V5: the restored group offsets against all that were committed; see backup.h. */
+/*
+ * backup_offsets.c - V5: the restored group offsets against all that were committed; see backup.h.
+ *
+ *   V5  a group gets its last offsets from before the cut, and those of a transaction exactly if that stays
+ *       committed; the new __consumer_offsets has them, up to each partition's restored end
+ */
 #include "broker/coordinator/coordinator.h"
 #include "messages.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup/backup.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/tier/store.h"
 
 #include <stdio.h>
@@ -123,7 +129,7 @@ void backup_check_offsets(const struct restored_log *log)
     struct checkpoint_groups groups = {0};
     struct map restored = {0};
     struct buf why = {0};
-    if (log->end < log->known->end)
+    if (excused(log->end < log->known->end, "V5: the backup has offsets that are not known to be committed"))
         return; /* It has records that are not known to be committed. */
 
     if (cut_group_offsets(self->cut, store_direct(self->world), log->place.index, &groups, &why))

@@ -1,10 +1,16 @@
-/* backup_records.c - V1 to V4, V6 and V10: a restored partition against the committed records; see backup.h.
+/*
+ * backup_records.c - V1 to V4, V6 and V10: a restored partition against the committed records; see backup.h.
+ *
+ *   V3  a compacted topic lacks a record only for a later one of its key that is from before the cut and
+ *       stays committed; no deleted key comes back
+ *   V4  a transaction is committed in all of its partitions or in none, and none stays open
  */
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/keys.h"
@@ -83,10 +89,13 @@ static void check_outcomes(const struct comparing *self)
         /* A cluster that starts again may lose a decision that was uploaded and not committed. */
         bool may_be_decided = log->restoring->cut->is_shut_down && counts &&
                               (known->fate == FATE_OPEN || ended_ms >= self->due_ms);
-        if (commits && known->fate != FATE_COMMITTED && !may_be_decided)
+        if (commits && known->fate != FATE_COMMITTED &&
+            !excused(may_be_decided, "V1: a shutdown may have uploaded an uncommitted decision"))
             world_fail(self->world, "V1", "%s: a restore commits the batch at %lld, which was not",
                        self->history->name, (long long)known->base);
-        if (log->outcomes[i] && log->is_promised && commits != counts)
+        if (log->outcomes[i] && commits != counts &&
+            !excused(!log->is_promised,
+                     "V4: an outcome differs in a partition that the cut does not promise"))
             world_fail(self->world, "V4", "%s: a restore %s the batch at %lld, against the rule of its cut",
                        self->history->name, commits ? "commits" : "aborts", (long long)known->base);
     }
@@ -140,10 +149,13 @@ static bool may_be_uncommitted(const struct comparing *self, int64_t offset)
     const struct restored_log *log = self->log;
     const struct committed *known = truth_batch(self->world, log->place, offset);
     if (!known)
-        return log->known->tail || truth_may_go_on(self->world, log->place);
+        return excused(log->known->tail, "V1: a shutdown uploaded uncommitted records") ||
+               excused(truth_may_go_on(self->world, log->place),
+                       "V1: a leader may have committed unseen records");
 
     int64_t at_ms = log->noted->batches.items[known - self->history->batches.items].at_ms;
-    return log->known->tail && at_ms + self->world->plan.skew_ms >= log->restoring->cut->closed_ms;
+    return excused(log->known->tail && at_ms + self->world->plan.skew_ms >= log->restoring->cut->closed_ms,
+                   "V1: other records were committed after a shutdown");
 }
 
 static void check_batches(struct comparing *self)
@@ -157,7 +169,10 @@ static void check_batches(struct comparing *self)
         bool is_known = batch.base_offset >= log->end || is_committed(self, &batch);
         if (!is_known && may_be_uncommitted(self, batch.base_offset))
             log->end = batch.base_offset;
-        else if (batch.base_offset < next || (!is_known && (!is_marker || log->is_promised)))
+        else if (batch.base_offset < next ||
+                 (!is_known &&
+                  !excused(is_marker && !log->is_promised,
+                           "V1: an unknown marker in a partition that the cut does not promise")))
             world_fail(self->world, "V1", "%s: the restored batch at %lld is not the committed one",
                        self->history->name, (long long)batch.base_offset);
 
@@ -189,7 +204,9 @@ static void check_branch(const struct restored_log *log)
 static bool is_same_batch(const struct record_batch *a, const struct record_batch *b, bool is_compacted)
 {
     return batch_next_offset(a) == batch_next_offset(b) && a->leader_epoch == b->leader_epoch &&
-           a->producer_id == b->producer_id && (is_compacted || a->crc == b->crc);
+           a->producer_id == b->producer_id &&
+           (a->crc == b->crc ||
+            excused(is_compacted, "V1: a marker or compacted batch differs from the leader's"));
 }
 
 /* An unclean election or a crash may bring back records that a leader has deleted, also from the backup. */
@@ -224,7 +241,8 @@ static void compare_with_leader(const struct restored_log *log)
 
         bool is_found = batch.base_offset == walk.batch.base_offset;
         bool may_differ = is_compacted || (batch.attributes & BATCH_CONTROL);
-        if (is_found ? !is_same_batch(&batch, &walk.batch, may_differ) : !is_compacted)
+        if (is_found ? !is_same_batch(&batch, &walk.batch, may_differ)
+                     : !excused(is_compacted, "V1: a compacted backup lacks a batch of its leader"))
             world_fail(world, "V1", "%s-%d is not restored with its leader's batch at %lld", topic->name,
                        log->place.index, (long long)walk.batch.base_offset);
     }
@@ -243,7 +261,8 @@ static void check_start(const struct comparing *self)
             deleted = log->noted->starts.items[i].offset;
 
     /* While it was tiered, its start could be beyond that of any replica's log. */
-    if (log->start > deleted && log->start > tier_start(self->world, log->place, 0))
+    if (log->start > deleted && !excused(log->start <= tier_start(self->world, log->place, 0),
+                                         "V6: the start is that of tiered storage"))
         world_fail(self->world, "V6", "%s is restored from %lld on, and it started at %lld at the cut",
                    self->history->name, (long long)log->start, (long long)deleted);
 }
@@ -256,7 +275,8 @@ static void check_whole(const struct comparing *self, size_t index)
     struct restored_part part = {self->history->name, known->base, backup_batch_counts(self->log, index)};
     int64_t since_ms = image_backup_since_ms(restoring->cut->settings.image);
     bool is_aborted = known->fate == FATE_ABORTED && !part.is_committed;
-    if (noted->producer_id < 0 || noted->is_marker || is_aborted || self->cut_ms <= since_ms)
+    if (noted->producer_id < 0 || noted->is_marker || is_aborted ||
+        excused(self->cut_ms <= since_ms, "V4: the cut is from before the backup was enabled"))
         return;
 
     int64_t ended_ms = self->log->noted->batches.items[noted->marker].at_ms;
@@ -345,7 +365,7 @@ void backup_check_records(struct restored_log *log)
         check_branch(log);
     if (!log->history && log->known->is_backup && log->restoring->demand == RESTORE_CAUGHT_UP)
         compare_with_leader(log);
-    if (!log->history)
+    if (excused(!log->history, "V2: the partition has no single history (also V3 to V6)"))
         return;
 
     log->end = log->known->end;

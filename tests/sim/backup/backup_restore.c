@@ -1,8 +1,21 @@
-/* backup_restore.c - runs the restore of broker/restore/, and checks V2, V9 and V10; see backup.h. */
+/*
+ * backup_restore.c - runs the restore of broker/restore/, and checks V2, V9 and V10; see backup.h.
+ *
+ *   V1  a restore succeeds; each restored record is the committed one at its offset, and no aborted
+ *       transaction is committed; u0 gets records of one history
+ *   V2  every partition, batch and transaction that was committed before the cut is restored
+ *   V9  a restore reaches the published restore point with no doubtful partition, unless a topic's backup or
+ *       tiered storage was switched since; a partition may be doubtful if it has joined the cut or got its
+ *       first record since; on a healed cluster every partition is covered
+ *   V10 after a controlled shutdown of all nodes with a healthy store, also if a broker has missed the last
+ *       claim, unless steady uploads of the smallest segments outlast its timeout, the cut is after it, so
+ *       V2 to V5 cover all that is committed, and each transaction whose PrepareCommit record is
+ */
 #include "broker/metadata/cut_topics.h"
 #include "storage/tier_batches.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/store.h"
 
@@ -43,13 +56,18 @@ static bool is_covered(const struct cut_partition *known)
     return known->covered_ms && known->covered_ms >= known->untiered_ms;
 }
 
+/* V2 to V6 do not apply to a partition that the cut reports as doubtful, not covered, or left out. */
 static bool is_promised(const struct cut *cut, const struct topic *topic, const struct cut_partition *known)
 {
     for (size_t i = 0; i < known->segments.losses.count; i++)
-        if (known->segments.losses.items[i].kind != LOSS_OLDEST)
+        if (excused(known->segments.losses.items[i].kind != LOSS_OLDEST,
+                    "V2: the cut reports lost segments (also V3 to V6)"))
             return false;
-    return (is_covered(known) || cut->is_shut_down) && !known->is_doubtful &&
-           !cut_reason_to_pass_over(cut, topic);
+    return !excused(!is_covered(known) && !cut->is_shut_down,
+                    "V2: a partition is not covered (also V3 to V6)") &&
+           !excused(known->is_doubtful, "V2: a partition is doubtful (also V3 to V6)") &&
+           !excused(cut_reason_to_pass_over(cut, topic),
+                    "V2: the cut leaves out a topic (also V3 to V6, V9)");
 }
 
 static void restore_partition(struct restoring *self, const struct topic *topic, int32_t index)
@@ -86,7 +104,8 @@ static void check_topics(const struct restoring *self)
 {
     const struct world *world = self->world;
     const struct history *history;
-    if (self->cut->cut_ms <= world->truth->backup->switched_ms)
+    if (excused(self->cut->cut_ms <= world->truth->backup->switched_ms,
+                "V2: some uploads were switched since the cut"))
         return;
 
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);) {
@@ -115,8 +134,11 @@ static void check_point(const struct restoring *self)
     int64_t point_ms = image_restore_point(brokers_image(world)).cut_ms;
     const struct cut_partition *known;
     const struct topic *topic;
-    if (point_ms <= world->truth->backup->switched_ms + world->plan.skew_ms)
+    if (point_ms <= world->truth->backup->switched_ms + world->plan.skew_ms) {
+        if (point_ms)
+            excuses_note("V9: some uploads were switched since the restore point");
         return;
+    }
 
     if (cut->cut_ms < point_ms)
         world_fail(world, "V9", "the restore point is %lld, and a restore cuts at %lld", (long long)point_ms,
@@ -125,7 +147,10 @@ static void check_point(const struct restoring *self)
         for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++) {
             bool is_new = was_empty_at(world, (struct place){topic->id, i}, point_ms);
             bool has_joined_since = image_joined_cut_ms(cut->settings.image, str_of(topic->name)) >= point_ms;
-            if (known->is_doubtful && is_covered(known) && !is_new && !has_joined_since)
+            /* A partition may be doubtful if it has joined the cut or got its first record since. */
+            if (known->is_doubtful && is_covered(known) &&
+                !excused(is_new, "V9: a doubtful partition was empty at the restore point") &&
+                !excused(has_joined_since, "V9: a doubtful partition has joined the cut since"))
                 world_fail(world, "V9",
                            "the restore point is %lld, and %s-%d has no backup that fits the cut",
                            (long long)point_ms, topic->name, i);

@@ -1,4 +1,8 @@
-/* backup_truth.c - when things were committed, V7 and V11; see backup.h. */
+/*
+ * backup_truth.c - when things were committed, V7 and V11; see backup.h.
+ *
+ *   V11 a new base has every batch of the compacted part of its leader's log
+ */
 #include "broker/backup/backup_work.h"
 #include "broker/metadata/cut_topics.h"
 #include "broker/replica/backed_up.h"
@@ -6,6 +10,7 @@
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/txn/markers.h"
 
@@ -137,13 +142,15 @@ static void check_purge(const struct machine *machine, const struct partition *p
     int64_t start = partition->log->start_offset;
     bool has_other_reason = plan_has(&world->plan, WITH_RETENTION) || world->plan.tier.is_tiered ||
                             history->mirrored || truth_is_deleted(world, history->place);
-    if (has_other_reason || !partition->backup || start <= backup_end(&partition->backup->state))
+    if (!partition->backup || start <= backup_end(&partition->backup->state) ||
+        excused(has_other_reason, "V7: retention, tiers, a mirror or a topic's deletion may move the start"))
         return;
 
     /* A loop that was blocked may delete the records and then learn of the backup, both in one event. No pass
      * has seen the partition then. */
     const struct backup_work *work = partition->backup->work;
-    if (!work->is_examined && !work->hold.period_end_ms)
+    if (excused(!work->is_examined && !work->hold.period_end_ms,
+                "V7: no pass of the backup had seen the partition"))
         return;
 
     if (world->now_us - deletions_first_request_us(world, history) < PURGE_WAIT_US)
@@ -183,7 +190,9 @@ static void check_base(const struct world *world, const struct topic *topic, int
     const struct node *node = broker_node(machine);
     const struct partition *partition = node ? replicas_peek(&node->replicas, topic->id, index) : NULL;
     struct log_walk walk;
-    if (!partition || !partition->log || partition->state.leader_epoch != state->leader_epoch ||
+    if (!partition || !partition->log ||
+        excused(partition->state.leader_epoch != state->leader_epoch,
+                "V11: the leader is in another epoch") ||
         base->end >= base->clean_offset)
         return;
 

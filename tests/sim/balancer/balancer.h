@@ -11,6 +11,9 @@
  *
  * A lost broker and a failed disk outlast the other faults, until B1 holds without them. Then they return and
  * all marks are taken back, because the rest of a run needs every node. The balancer stays on.
+ *
+ * The cluster has a spare broker. An empty broker may join late, and a controller may be killed when it has
+ * started a move. All other invariants hold during the moves.
  */
 #ifndef TESTS_SIM_BALANCER_H
 #define TESTS_SIM_BALANCER_H

@@ -8,12 +8,16 @@
  * While producers write, a disk can pass the limit through no fault of a move. Then B4 only forbids a target
  * that has been above the limit from the start. The exact check counts the records that were committed before
  * the sizes in the controller's plan were measured.
+ *
+ *   B4  no move goes to a broker whose disks have always been above the limit; while no client writes, none
+ *       takes a disk over it
  */
 #include "tests/sim/balancer/balancer.h"
 
 #include "storage/log_dir.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum { SLACK_PERCENT = 20, RELIEF_PERCENT = 5, DISK_MIN = 256 << 10 };
 
@@ -125,7 +129,7 @@ static void forget_wanted_dirs(struct world *world)
         if (!node || !node->replicas.wanted_dirs.count)
             continue;
 
-        excuses_note(EXCUSE_WANTED_DIR);
+        excuses_note("B4: a broker forgot the log directories that a client had asked for");
         map_free(&node->replicas.wanted_dirs);
     }
 }
@@ -195,7 +199,9 @@ void balancer_disks_check_end(struct balancer_truth *truth, struct place place, 
     const struct machine *machine = &world->machines[id];
     const struct node *node = broker_node(machine);
     const struct partition *moved = node ? replicas_find(&node->replicas, place.topic_id, place.index) : NULL;
-    if (!truth->sizes_stand || !moved || !moved->log || !still_bytes(truth, machine, moved))
+    /* Sizes are reported late, so the limit holds only while no client writes. */
+    if (excused(!truth->sizes_stand, "B4: a move ended while sizes could change") || !moved || !moved->log ||
+        !still_bytes(truth, machine, moved))
         return;
 
     const struct partition *replica;

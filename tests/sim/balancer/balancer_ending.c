@@ -7,6 +7,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 
 enum { WRITING_US = 10000000 }; /* Throttled replicas can take minutes to catch up with a load. */
@@ -239,6 +240,8 @@ static void roll(const struct task *task)
 
     if (is_in_time)
         run_for(world, balancer_goals_rest_us(world));
+    else
+        excuses_note("B3: a rolling restart outlasted the threshold");
     world_say(world, "--- the rolling restart %s", is_in_time ? "has ended" : "took too long");
     task->truth->is_rolling = false;
 }

@@ -2,11 +2,16 @@
  * balancer_goals.c - what the balancer has to achieve when the faults have ended (B1, B2); see balancer.h.
  *
  * The goals follow from the committed metadata and from which machines run, never from the balancer's plan.
+ *
+ *   B1  when the faults end, every partition with a leader and a spare broker regains its replicas on live
+ *       brokers and disks; removals and changes of replication factors end; no broker stays empty, and
+ *       replicas spread over the racks
  */
 #include "tests/sim/balancer/balancer.h"
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum {
     PLANNING_US = 11000000, /* An idle balancer gets reports every 5 s, and plans as often. */
@@ -20,6 +25,8 @@ struct patience { /* It is renewed while replicas grow, because a throttled move
 static bool is_exhausted(struct world *world, struct patience *patience)
 {
     int64_t stored = truth_stored(world);
+    if (patience->until_us && stored > patience->stored_most)
+        excuses_note("B1: the timeout began again while logs grew (also B2)");
     if (!patience->until_us || stored > patience->stored_most)
         *patience = (struct patience){world->now_us + BALANCER_PATIENCE_US, stored};
     return world->now_us > patience->until_us;
@@ -77,12 +84,16 @@ static const char *find_lack(const struct balancer_truth *truth, const struct to
     }
 
     bool is_manual = meta_is_moving(state) && state->move_reason == MOVE_MANUAL;
-    if (out && (state->leader < 0 || is_manual))
+    if (out && (state->leader < 0 || excused(is_manual, "B1: a manual reassignment has a lost replica")))
         return NULL;
     if (state->isr.count + out < state->replicas.count)
         return "has a replica that is not in sync";
     if (meta_is_moving(state))
-        return out && (!has_spare(truth, state) || awaits_repair(truth, state)) ? NULL : "is still moving";
+        return out && (!has_spare(truth, state) ||
+                       excused(awaits_repair(truth, state),
+                               "B1: a move needs a repair, and the balancer is off"))
+                   ? NULL
+                   : "is still moving";
     if (wanted && wanted < state->replicas.count)
         return "has more replicas than a client has asked for";
 
@@ -183,7 +194,8 @@ void balancer_goals_check_spread(struct balancer_truth *truth)
         replicas += balancer_goals_replicas_on(world, id);
     }
     for (int32_t i = 0; i < all.count; i++)
-        if (replicas >= 2 * all.count && !balancer_goals_replicas_on(world, all.ids[i]))
+        if (!balancer_goals_replicas_on(world, all.ids[i]) &&
+            !excused(replicas < 2 * all.count, "B1: a broker is empty in a cluster with few replicas"))
             world_fail(world, "B1", "n%d stays empty, and the others have %d replicas", all.ids[i], replicas);
 
     int32_t racks = count_racks(image, &all);

@@ -3,6 +3,12 @@
  *
  * B5 compares each committed record with the state before it. The times of B3 are taken from the active
  * controller's own image, because a commit can take longer than the threshold.
+ *
+ *   B3  no repair is decided before the threshold, or while a maintenance holds it; a rolling restart moves
+ *       nothing
+ *   B5  the balancer moves no partition without a leader, and none to a broker that is fenced or being
+ *       removed; it touches no manual reassignment; off or paused, it starts only what a command needs; it
+ *       changes a replication factor, marks a broker or unregisters one only at a client's request
  */
 #include "tests/sim/balancer/balancer.h"
 
@@ -160,7 +166,8 @@ static void check_withdrawal(const struct step *step)
     world_say(world, "the move of %s is taken back to %llx", step->name,
               (unsigned long long)set_of(meta_target(step->next)));
 
-    if (step->old->leader < 0 && !step->truth->asked[BALANCER_CANCEL_ALL])
+    if (step->old->leader < 0 &&
+        !excused(step->truth->asked[BALANCER_CANCEL_ALL], "B5: a client has once asked to cancel all moves"))
         world_fail(world, "B5", "the balancer takes back a move of %s, which has no leader", step->name);
     if ((count < origin && count < planned) || (count > origin && count > planned))
         world_fail(world, "B5", "%s had %d replicas, was to get %d, and is left with %d", step->name, origin,
@@ -232,7 +239,7 @@ static void check_reason(const struct step *step)
         world_fail(world, "B5", "%s moves for the reason %s, and the balancer is off or paused", step->name,
                    reason);
     if (step->truth->is_rolling && has_load_changed(step)) {
-        excuses_note(EXCUSE_LOAD_CHANGED);
+        excuses_note("B3: the load changed during a rolling restart with ANY_UNEVEN_LOAD");
         step->truth->is_rolling = false;
     }
     if (step->truth->is_rolling)
@@ -396,6 +403,8 @@ static void watch_partition(const struct machine *machine, const struct image *i
     struct moved_partition *seen =
         balancer_truth_partition(truth, (struct place){state->topic_id, state->index});
     uint64_t leaving = set_of(state->removing), begun = is_new_controller ? 0 : leaving & ~seen->leaving;
+    if (is_new_controller && (leaving & ~seen->leaving) && state->move_reason == MOVE_REPAIR)
+        excuses_note("B3: a repair was first seen at a new controller");
     seen->leaving = leaving;
     if (!begun || state->move_reason == MOVE_MANUAL)
         return;

@@ -1,7 +1,13 @@
-/* controller_acks.c - the acknowledgements of the controller (K8); see node_acks.h. */
+/*
+ * controller_acks.c - the acknowledgements of the controller (K8); see node_acks.h.
+ *
+ *   K8  a successful AlterPartition, AllocateProducerIds, registration, tier or mirror update, or forwarded
+ *       change of topics, configs, assignments or leaders is committed; no producer id is given out twice
+ */
 #include "broker/net/header.h"
 #include "tests/sim/api/node_acks.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"
 #include "tests/sim/replica/proposals.h"
 
@@ -162,7 +168,8 @@ static void check_offset(const struct seen_call *call, const void *body, struct 
     else
         offset = ((const struct alter_mirror_response *)body)->metadata_offset;
 
-    if (offset > metadata->end && !metadata->unseen)
+    if (offset > metadata->end &&
+        !excused(metadata->unseen, "K8: a leader may have committed unseen metadata"))
         world_fail(call->world, "K8",
                    "the %s response to n%d names metadata up to %lld, and %lld is committed",
                    wire_apis[call->key].name, call->from, (long long)offset, (long long)metadata->end);
@@ -221,7 +228,9 @@ static void check_configs(const struct seen_call *call, const void *body, struct
             /* A topic's configs go with it without a record, so a deletion may find nothing to write. */
             if (config->config_operation == CONFIG_SET)
                 claim(call, arena_printf(arena, "%s: " VALUE, subject.data, STR_ARG(config->value)));
-            else if (config->config_operation == CONFIG_DELETE && !call->world->truth->deleted.count)
+            else if (config->config_operation == CONFIG_DELETE &&
+                     !excused(call->world->truth->deleted.count,
+                              "K8: a config was deleted after some topic was"))
                 claim(call, arena_printf(arena, "%s: " FACT_ABSENT, subject.data));
         }
     }

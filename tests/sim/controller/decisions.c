@@ -1,4 +1,14 @@
-/* decisions.c - see decisions.h. */
+/*
+ * decisions.c - see decisions.h.
+ *
+ *   P7  an ISR change applies once, to the state that it was proposed in; ISR members are replicas, and the
+ *       leader is one; an invalid change is rejected for the first of its errors, in Kafka's order
+ *   P8  each change has the next partition epoch; each leader has its own leader epoch, and appends and is
+ *       followed only in that
+ *   P12 an elected replica is unfenced and complete, or is marked as recovering when all complete ones have
+ *       crashed: it is then one of those, unless each that has returned has lost committed records and has
+ *       fewer than it; a replica that crashes is no longer complete
+ */
 #include "tests/sim/controller/decisions.h"
 
 #include "broker/cluster/replay.h"
@@ -78,7 +88,8 @@ static void check_epochs(const struct step *step)
         mirrored.set && (!mirrored.promoted_epoch || next->leader_epoch == mirrored.promoted_epoch);
     may_jump |= tier_is_disabled(image, image_topic_by_id(image, next->topic_id)->name); /* So does that. */
     may_jump |= backup_may_have_ended(step->decisions->world, image, next->topic_id);
-    if (rise > 1 && may_jump && next->leader == old->leader)
+    if (rise > 1 && next->leader == old->leader &&
+        excused(may_jump, "P8: a mirror, or the end of uploads, may skip leader epochs"))
         return;
     if (rise != 1 && (rise != 0 || next->leader != old->leader))
         world_fail(step->decisions->world, "P8", "%s: leader %d in epoch %d follows on leader %d in epoch %d",
@@ -120,7 +131,8 @@ static void check_asked(const struct step *step)
 {
     const struct world *world = step->decisions->world;
     const struct meta_partition *old = step->old, *next = step->next;
-    if (old->leader < 0 || next->leader_epoch != old->leader_epoch || is_leader_unseen(step))
+    if (old->leader < 0 || next->leader_epoch != old->leader_epoch ||
+        excused(is_leader_unseen(step), "P7: the leader may have proposed a change unseen"))
         return;
     bool asked = ids_eq(&old->isr, &next->isr) && ids_eq(&old->replicas, &next->replicas) &&
                  ids_eq(&old->eligible, &next->eligible) &&
@@ -151,7 +163,7 @@ static void check_joiner(const struct step *step, int32_t id)
     struct nomination asked = replication_nomination(world, (struct place){old->topic_id, old->index}, id);
     if (!is_in_service(step, id))
         world_fail(world, "P6", "%s: n%d joins those in sync, and is not in service", step->name, id);
-    if (is_leader_unseen(step))
+    if (excused(is_leader_unseen(step), "P6: the leader may have proposed a replica unseen (also P7)"))
         return;
     if (asked.partition_epoch < old->partition_epoch)
         world_fail(world, "P7", "%s: n%d joins behind partition epoch %d, and was last proposed in %d",
@@ -191,7 +203,9 @@ static void check_election(const struct step *step, bool joins)
                    next->leader);
     if (joins || is_complete(old, next->leader))
         return;
-    if (!ids_has(&old->last_eligible, next->leader) && !have_all_lost(step))
+    /* Another may lead if each that has returned has lost committed records and has fewer than it. */
+    if (!ids_has(&old->last_eligible, next->leader) &&
+        !excused(have_all_lost(step), "P12: all complete replicas that returned had lost records"))
         world_fail(decisions->world, "P12", "%s: n%d is elected, which nobody took for complete", step->name,
                    next->leader);
     if (!next->recovering)
@@ -201,7 +215,9 @@ static void check_election(const struct step *step, bool joins)
         int32_t id = next->replicas.ids[i];
         const struct meta_broker *broker = image_broker(decisions->image, id);
         /* This very step may be the one that stops counting on a broker that has just registered. */
-        if (is_complete(old, id) && broker && broker->epoch != decisions->lives[id].newcomer)
+        if (is_complete(old, id) && broker &&
+            !excused(broker->epoch == decisions->lives[id].newcomer,
+                     "P12: a complete replica has just registered"))
             world_fail(decisions->world, "P12", "%s: n%d is elected after a crash, and n%d is complete",
                        step->name, next->leader, id);
     }
@@ -219,7 +235,7 @@ bool decisions_hand_over(const struct image *image, const struct meta_partition 
     /* The controller treats a leader that other brokers cannot reach like one in maintenance. */
     bool is_unreachable = broker_reach(image, leader->id) == REACH_NO;
     if (is_unreachable && !is_complete(old, next->leader))
-        excuses_note(EXCUSE_UNREACHABLE_LEADER);
+        excuses_note("U1: an unreachable leader handed over to a replica as it joined the ISR");
     return leader->in_maintenance || is_unreachable;
 }
 
@@ -236,7 +252,8 @@ static void check_partition(struct decisions *decisions, const struct meta_parti
         return;
     }
     check_epochs(&step);
-    if (strcmp(topic->name, UNCLEAN_TOPIC) == 0)
+    if (excused(strcmp(topic->name, UNCLEAN_TOPIC) == 0,
+                "P7: the topic has unclean elections (also P6, P12)"))
         return;
     check_asked(&step);
     bool joins = decisions_hand_over(decisions->image, old, next) && !is_complete(old, next->leader);

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum { CALL_MS = 4000, STEP_US = 20000, PATIENCE_US = 10000000 };
 
@@ -70,8 +71,9 @@ bool ghost_is_refused(struct ghost *ghost, struct call call, const void *request
     process_wake(&ghost->client->process, 1);
     while (!ghost->answered)
         world_run(ghost->world, ghost->world->now_us + STEP_US);
-    return ghost->error == wanted || ghost->error == KE_NOT_CONTROLLER ||
-           ghost->error == KE_NETWORK_EXCEPTION;
+    return ghost->error == wanted ||
+           excused(ghost->error == KE_NOT_CONTROLLER || ghost->error == KE_NETWORK_EXCEPTION,
+                   "M4: a request reached no active controller (also M2, R13)");
 }
 
 /* ---- M2, M4 ---- */
@@ -139,7 +141,7 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
         int64_t answered_ms = broker->replicas.answered_ms;
         world_run(world, world->now_us + STEP_US);
         reports += broker->replicas.answered_ms != answered_ms;
-        if (world->now_us > until)
+        if (excused(world->now_us > until, "M2: no twin, as the broker's heartbeats were not answered"))
             return;
     }
     struct broker_registration_request *request = wire_new(&ghost->arena, broker_registration_request);
@@ -152,7 +154,8 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
     bool refused = ghost_is_refused(ghost, (struct call){.key = API_BROKER_REGISTRATION, .version = 4},
                                     request, KE_DUPLICATE_BROKER_REGISTRATION);
     bool calm = controller->quorum.raft.durable.epoch == epoch && controller->quorum.log->end_offset == end;
-    if (!refused && calm && image_broker_alive(brokers_image(world), broker->runtime.id))
+    if (!refused && !excused(!calm, "M2: the metadata changed during a twin's registration") &&
+        image_broker_alive(brokers_image(world), broker->runtime.id))
         world_fail(world, "M2", "n%d is in service, and a second process with its id is told %s",
                    broker->runtime.id, kafka_error_name(ghost->error));
 }

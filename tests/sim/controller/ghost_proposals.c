@@ -9,6 +9,7 @@
 #include "tests/sim/controller/ghost.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 
 enum { PROPOSALS = 24, FAR = 1000000, RECOVERING = 1 };
 
@@ -175,7 +176,9 @@ static void propose_wrongly(struct ghost *ghost, const struct machine *controlle
     ghost_is_refused(ghost, (struct call){.key = API_ALTER_PARTITION, .version = 3}, &proposal.request,
                      wanted);
     bool judged = ghost->error != KE_NETWORK_EXCEPTION && is_calm(controller, epoch, end);
-    if (ghost->error == KE_NONE || (judged && ghost->error != wanted))
+    if (ghost->error == KE_NONE ||
+        (ghost->error != wanted &&
+         !excused(!judged, "P7: an invalid proposal was lost, or the metadata changed")))
         world_fail(world, "P7", "%s: a proposal %s, and with %d later mistakes, is told %s and not %s",
                    truth_name(world, place), mistakes[first].what, more, kafka_error_name(ghost->error),
                    kafka_error_name(wanted));

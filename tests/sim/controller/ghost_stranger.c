@@ -11,6 +11,7 @@
 #include "tests/sim/controller/ghost.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 
 enum { AHEAD = 1000, LONG_LOG = 1 << 30, STEP_US = 20000 };
@@ -57,7 +58,9 @@ static void ask(struct stranger *stranger, const char *what, struct call call, c
 {
     struct ghost *ghost = &stranger->ghost;
     const char *host = stranger->whom->host;
-    if (!ghost_is_refused(ghost, call, request, KE_INCONSISTENT_CLUSTER_ID) && !stranger->unknowable)
+    /* An empty node without a cluster.id cannot detect it, but ignores requests for another directory. */
+    if (!ghost_is_refused(ghost, call, request, KE_INCONSISTENT_CLUSTER_ID) &&
+        !excused(stranger->unknowable, "R13: an empty node has no cluster.id"))
         world_fail(ghost->world, "R13", "a node of another cluster %s, and %s says %s", what, host,
                    kafka_error_name(ghost->error));
     struct node *node = broker_node(stranger->whom);

@@ -4,6 +4,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 
 struct commit {
@@ -55,7 +56,8 @@ void shares_free(struct world *world)
 static bool is_counted_on(const struct world *world, int machine)
 {
     return world->truth->counted_on_us[machine] > world->now_us &&
-           world->machines[machine].late_us < world->truth->asked_us[machine];
+           !excused(world->machines[machine].late_us >= world->truth->asked_us[machine],
+                    "G3: a late request may have replaced a member");
 }
 
 void shares_take(struct world *world, const struct member_name *who, struct place place)
@@ -168,7 +170,7 @@ void shares_begin(struct world *world, const struct member_name *who, struct pla
     }
     world_say(world, "%s: c%d begins %s at %lld", plan_group(who->group), who->machine - world->plan.nodes,
               truth_name(world, place), (long long)offset);
-    if (who->epoch < share->epoch)
+    if (excused(who->epoch < share->epoch, "G1: another member had the partition when the response arrived"))
         return; /* The answer was a long time under way, and somebody else has it by now. */
     if (!good || (offset > share->seen && offset > deletions_start(world, place)))
         world_fail(world, "G1",

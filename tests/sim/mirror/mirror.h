@@ -8,6 +8,21 @@
  * by more than one. A cut by the mirror lowers the high watermark, or raises it to the source's start offset,
  * and a replica that has not followed the cut may be elected. So from a cut until a leader has heard from all
  * of its ISR again, only what is below the cut counts as committed.
+ *
+ *   L1  a replica's committed batches are the source's at the same offsets, from one history and with no
+ *       gaps but the source's; byte for byte, unless the log cleaner here has removed records. The mirror's
+ *       own markers are only in the source's gaps. A partition is cut, stops or moves its start only for a
+ *       reason at the source. Once it has caught up, it has the source's transaction outcomes and last value
+ *       of each key
+ *   L2  after a promotion no transaction of the source is open; after a planned one the log is the source's,
+ *       and no record that the source has was aborted
+ *   L5  a read_committed consumer, and the remote store, get the source's batches without a gap, none of an
+ *       open transaction, and each with the outcome that the source or a forced promotion gave it
+ *
+ * In `a` seeds the mirror runs beside the other load, and its topics take part in tiered storage, retention,
+ * compaction and reassignment. With `promotion` they are promoted during the faults, and a group and a
+ * transactional producer go on here; without it, after the faults. P15 includes that a mirror catches up and
+ * that its promotion ends.
  */
 #ifndef TESTS_SIM_MIRROR_H
 #define TESTS_SIM_MIRROR_H

@@ -9,6 +9,7 @@
 
 #include "broker/metadata/mirror_settings.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000 };
@@ -219,8 +220,10 @@ static bool finish_topic(struct mirror_admin *admin, const struct config_set *mi
         if (failure && !has_cause_to_stop(world, &topic->partitions[i]))
             world_fail(world, "L1", "%s-%d has stopped without cause: %s", topic->name, i, failure);
         stopped |= failure != NULL;
-        heals &= !failure || !(has_uploaded_lost_records(world, &topic->partitions[i]) ||
-                               may_have_compacted_lost_records(&topic->partitions[i], failure));
+        heals &= !failure || !(excused(has_uploaded_lost_records(world, &topic->partitions[i]),
+                                       "P15: a mirror stays stopped, as it has uploaded lost records") ||
+                               excused(may_have_compacted_lost_records(&topic->partitions[i], failure),
+                                       "P15: a mirror stays stopped, as it may have compacted lost records"));
     }
     for (int32_t i = 0; i < topic->partition_count && !mirrored.promoting && !(stopped && topic->recreated);
          i++)

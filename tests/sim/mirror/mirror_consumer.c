@@ -10,6 +10,7 @@
 #include "tests/sim/txn/ledger.h"
 
 #include "protocol/list_offsets.h"
+#include "tests/sim/excuses.h"
 
 enum { CALL_MS = 2000, WAIT_MS = 200 };
 
@@ -92,7 +93,8 @@ static void take_records(struct consumer *consumer, const struct fetch_response_
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size) {
-        if (!batch_crc_ok(&batch) && rot_was_in(world_of(consumer), consumer->place))
+        if (!batch_crc_ok(&batch) &&
+            excused(rot_was_in(world_of(consumer), consumer->place), "L5: the partition has had bit rot"))
             break;
         if (batch.attributes & BATCH_CONTROL)
             map_put_int(&marker_ends, batch.producer_id, (void *)(intptr_t)batch_next_offset(&batch));

@@ -1,4 +1,9 @@
-/* mirror_groups.c - see mirror_groups.h. */
+/*
+ * mirror_groups.c - see mirror_groups.h.
+ *
+ *   L4  a group's reset here lasts; after a planned promotion a share group starts where it did at the
+ *       source; the source's topic is not auto-created
+ */
 #include "tests/sim/mirror/mirror_groups.h"
 
 #include "broker/metadata/mirrors.h"
@@ -204,7 +209,7 @@ static bool has_current_metadata(const struct world *world, int32_t id)
     const struct node *node = broker_node(&world->machines[id]);
     bool is_current = node && node->view.image->next_offset >= brokers_image(world)->next_offset;
     if (!is_current)
-        excuses_note(EXCUSE_STALE_COORDINATOR);
+        excuses_note("L4: a read waited for the broker's metadata");
     return is_current;
 }
 

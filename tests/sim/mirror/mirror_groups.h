@@ -3,6 +3,8 @@
  *
  * All read the first partition of the first topic. A consumer group and a share group have stopped at the
  * source, and the client resets them here. Another share group keeps up with the source's end.
+ *
+ * They exist with `mirrored-offsets`, and in `m` seeds that are a multiple of 5.
  */
 #ifndef TESTS_SIM_MIRROR_GROUPS_H
 #define TESTS_SIM_MIRROR_GROUPS_H

@@ -1,6 +1,13 @@
-/* mirror_offsets.c - see mirror_offsets.h. */
+/*
+ * mirror_offsets.c - see mirror_offsets.h.
+ *
+ *   L6  a group's offset here is one that it committed at the source, or a lower one without an epoch; it is
+ *       never beyond the copied records, is the source's last after a planned promotion, and does not
+ *       replace a commit of a group that has moved
+ */
 #include "tests/sim/mirror/mirror_offsets.h"
 
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 
 #include <stdlib.h>
@@ -79,7 +86,9 @@ static const char *judge_own(const struct world *world, const struct source_part
 
     if (commit->acknowledged && number < last_commit(partition, true))
         return "has lost a commit that was made here";
-    if (offset > commit->offset || (offset < commit->offset && !mirror_extent(world, partition).was_cut))
+    if (offset > commit->offset ||
+        (offset < commit->offset && !excused(mirror_extent(world, partition).was_cut,
+                                             "L6: the mirror has once truncated the partition")))
         return "has another offset than it committed here";
     return NULL;
 }

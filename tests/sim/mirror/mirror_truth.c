@@ -5,6 +5,7 @@
 #include "protocol/record_iter.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/replica/replication.h"
 
@@ -143,26 +144,6 @@ static _Noreturn void fail(const struct replica *replica, const char *invariant,
 
 /* ---- L1: batches ---- */
 
-/* The log cleaner here may have removed some of its records. */
-static bool is_part_of(const struct record_batch *batch, const struct source_batch *of)
-{
-    struct record_iter iter;
-    struct record record;
-    struct record_batch first;
-    verify(batch_view(of->versions.items[0].data, of->versions.items[0].size, &first) == OK);
-    bool same = batch->producer_id == first.producer_id && batch->producer_epoch == first.producer_epoch &&
-                batch->base_sequence == first.base_sequence && batch->max_timestamp == first.max_timestamp;
-    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
-    while (!err && same && !of->marker && record_next(&iter, &record)) {
-        int64_t index = record.offset - of->base;
-        same = record.key.size == 1 && record.key.data[0] == of->keys[index] &&
-               (of->tombstones >> index & 1 ? record.value.size < 0
-                                            : get_be32(record.value.data) == (uint32_t)of->serial);
-    }
-    record_iter_free(&iter);
-    return same && !err;
-}
-
 static bool is_copy_of(const struct replica *replica, const struct record_batch *batch,
                        const struct source_batch *of)
 {
@@ -170,14 +151,14 @@ static bool is_copy_of(const struct replica *replica, const struct record_batch 
         of->epoch != batch->leader_epoch)
         return false;
     /* A flipped bit is the business of rot.c. */
-    bool rotted = rot_was_in(replica->world, replica->place);
+    bool rotted = excused(rot_was_in(replica->world, replica->place), "L1: the partition has had bit rot");
     for (size_t i = 0; i < of->versions.count; i++)
         if (of->versions.items[i].size == (size_t)batch->size &&
             memcmp(of->versions.items[i].data, batch->data,
                    rotted ? BATCH_ATTRIBUTES_AT : (size_t)batch->size) == 0)
             return true;
     return replica->source->topic->policy == SOURCE_COMPACTS &&
-           ((rotted && !batch_crc_ok(batch)) || is_part_of(batch, of));
+           ((rotted && !batch_crc_ok(batch)) || source_is_part_of(batch, of));
 }
 
 /* The histories that have this batch, and nothing between `from` and it. */
@@ -192,8 +173,9 @@ static uint32_t histories_with(const struct replica *replica, const struct recor
         const struct source_batch *other = source->all.items[i];
         if (other->base == batch->base_offset && is_copy_of(replica, batch, other))
             with |= other->histories;
-        else if (other->next > from && other->next <= gap_end && !other->removed && !compacted &&
-                 other->next > source->highest_start && (other->kept || !replica->skips_empty))
+        else if (other->next > from && other->next <= gap_end && !other->removed &&
+                 other->next > source->highest_start && (other->kept || !replica->skips_empty) &&
+                 !excused(compacted, "L1: a compacted topic may lack any batch"))
             skipped |= other->histories;
     }
     if (!with)
@@ -210,7 +192,8 @@ static void check_marker(const struct replica *replica, const struct record_batc
         fail(replica, "L2", "has something other than an abort marker from the promotion",
              batch->base_offset);
     if (!replica->source->topic->forced &&
-        !source_has_deleted_open_txn(replica->world->source, replica->source, batch))
+        !excused(source_has_deleted_open_txn(replica->world->source, replica->source, batch),
+                 "L2: the source has deleted an open transaction"))
         fail(replica, "L2", "has aborted a transaction in a planned promotion", batch->base_offset);
 }
 
@@ -272,7 +255,8 @@ static void check_outcome(const struct replica *replica, const struct record_bat
 {
     aborted_list list = {0};
     bool hidden = false;
-    if (plog_aborted(replica->partition->log, batch->base_offset, batch_next_offset(batch), &list))
+    if (excused(plog_aborted(replica->partition->log, batch->base_offset, batch_next_offset(batch), &list),
+                "L1: the aborted transactions could not be read"))
         return;
     for (size_t i = 0; i < list.count; i++)
         hidden |= list.items[i].producer_id == batch->producer_id;
@@ -295,7 +279,8 @@ static void read_table(const struct replica *replica, struct table *table)
             continue;
         enum fate fate = source_fate(source, index);
         /* Nothing tells the outcome of a transaction whose records the source has all removed. */
-        if (batch->transactional && (batch->kept || fate == FATE_ABORTED))
+        if (batch->transactional && !excused(!batch->kept && fate != FATE_ABORTED,
+                                             "L1: the source has removed a transaction's batch"))
             check_outcome(replica, &walk.batch, fate);
         enum err err = record_iter_init(&iter, &walk.batch, BATCH_UNPACKED_MAX);
         while (!err && fate == FATE_COMMITTED && record_next(&iter, &record))
@@ -312,7 +297,8 @@ static void check_table(const struct replica *replica)
     read_table(replica, &ours);
     /* Here the cleaner may have removed a record for one that the source lost later, as in a Kafka replica.
      */
-    if (source->topic->policy == SOURCE_COMPACTS && source->history > 1)
+    if (excused(source->topic->policy == SOURCE_COMPACTS && source->history > 1,
+                "L1: a compacted source has lost records"))
         return;
     for (size_t i = 0; i < source->log.count; i++) {
         const struct source_batch *batch = source->log.items[i];
@@ -337,7 +323,8 @@ static bool may_end_so(const struct replica *view, const struct source_batch *ba
 
     /* At a gap the mirror writes a marker of its own, which aborts if the source has no record left. */
     bool is_gone = !batch->kept || batch->base < view->source->highest_start;
-    if (marker && batch->base < view->source->highest_cleaned && (aborted ? is_gone : marker->commit))
+    if (marker && batch->base < view->source->highest_cleaned &&
+        (aborted ? excused(is_gone, "L5: the source has removed a transaction's batch") : marker->commit))
         return true;
     if (marker && marker->base < end)
         return marker->commit != aborted;
@@ -365,14 +352,17 @@ bool mirror_check_read(const struct world *world, struct place place, const stru
     }
 
     uint32_t histories = batch->count ? histories_with(&view, batch, read->from) : 0;
-    if (histories && world->now_us - view.known->cut_us > RESPONSE_US_MAX &&
+    if (histories &&
+        !excused(world->now_us - view.known->cut_us <= RESPONSE_US_MAX,
+                 "L5: a read may precede a truncation") &&
         batch->base_offset >= view.source->highest_start) {
         histories &= ~view.known->left_histories;
         if (!histories)
             fail(&view, "L5", "gets a batch of another history than the leader's", batch->base_offset);
     }
     if (!histories || (batch->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) != BATCH_TRANSACTIONAL ||
-        (view.topic.detached_epoch && truth_may_go_on(world, place)))
+        (view.topic.detached_epoch &&
+         excused(truth_may_go_on(world, place), "L5: a leader may have committed unseen markers")))
         return true;
 
     for (size_t i = 0; i < view.source->all.count; i++) {
@@ -578,7 +568,8 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
-        if (!world->truth->rot.machine && replicas[i].partition->log->start_offset == source->start)
+        if (!excused(world->truth->rot.machine, "L1: some log has bit rot") &&
+            !excused(replicas[i].partition->log->start_offset != source->start, "L1: a copy starts later"))
             check_table(&replicas[i]);
     }
     return count > 0;

@@ -10,6 +10,7 @@
 #include "tests/sim/mirror/mirror.h"
 
 #include "broker/coordinator/coordinator.h"
+#include "tests/sim/excuses.h"
 
 enum { CALL_MS = 8000, TXN_MS = 60000 };
 #define TXN_ID STR("moved")
@@ -108,7 +109,8 @@ static void take_refusal(struct txn_writer *writer, int16_t error)
                   error == KE_INVALID_PRODUCER_ID_MAPPING;
     bool expired = world->now_us - writer->begun_us >= 1000LL * TXN_MS;
 
-    if (error != KE_POLICY_VIOLATION && !expired && !(fenced && writer->lost_init))
+    if (error != KE_POLICY_VIOLATION && !excused(expired, "L3: a transaction may have timed out") &&
+        !excused(fenced && writer->lost_init, "L3: a lost InitProducerId may have fenced the producer"))
         world_fail(world, "L3", "%s: step %d of the transactional producer %lld is refused with %s",
                    truth_name(world, writer->result.place), (int)writer->step, (long long)writer->id,
                    kafka_error_name(error));

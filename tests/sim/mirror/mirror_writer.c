@@ -4,6 +4,9 @@
  *
  * The first is refused until the promotion. The second begins under a later leader, which may have read the
  * producers' state from its disk. Each batch has one record with a key of its own.
+ *
+ *   L3  no record that is produced after the promotion is taken for a duplicate of the source's, or refused
+ *       because of a source producer; a transaction ends as it was acknowledged
  */
 #include "tests/sim/mirror/mirror.h"
 

@@ -6,6 +6,11 @@
  *
  * The model keeps every batch that was ever committed. An unclean election or a recreated topic begins a new
  * history of the partition. Each history has one bit, and a batch has the bits of all histories that have it.
+ *
+ * The releases are Kafka 2.1 to 4.1, with up to three brokers and no ACLs, SASL or TLS. Producers are plain,
+ * idempotent or transactional, and use the ids that this cluster gives out. Topics may be compacted, have
+ * gaps of more than 2^31 offsets, and get new partitions. The faults are elections, stale metadata, a high
+ * watermark that falls back, unclean truncation, a start offset that moves, a recreated topic and outages.
  */
 #ifndef TESTS_SIM_SOURCE_H
 #define TESTS_SIM_SOURCE_H
@@ -118,6 +123,8 @@ bool source_has_deleted_open_txn(const struct source_cluster *source,
                                  const struct source_partition *partition, const struct record_batch *marker);
 /* Only markers of such transactions may follow: the last stable offset has not shown that they were open. */
 bool source_ends_at(const struct source_partition *partition, int64_t offset);
+/* The mirror's log cleaner may have removed some of its records. */
+bool source_is_part_of(const struct record_batch *batch, const struct source_batch *of);
 int64_t source_stable_offset(const struct source_partition *partition);
 struct epoch_start source_end_of_epoch(const struct source_partition *partition, int32_t epoch);
 

@@ -2,6 +2,7 @@
 #include "tests/sim/mirror/source.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror_offsets.h"
 
 enum { HISTORIES_MAX = 6, BATCHES_MAX = 400 };
@@ -430,10 +431,12 @@ static void disturb(struct source_cluster *source, struct source_partition *part
     else if (what >= 55 && what < 70 && changes && source->trims)
         trim(source, partition);
     else if (what >= 70 && what < 78 && changes && source->truncates &&
-             (!gaps || source->release->tells_epoch_ends))
+             !excused(gaps && !source->release->tells_epoch_ends,
+                      "L1: no truncation of a topic with gaps without OffsetForLeaderEpoch"))
         elect_uncleanly(source, partition);
     else if (what >= 78 && what < 81 && changes && source->recreates && !topic->recreated &&
-             (!gaps || source->release->has_ids))
+             !excused(gaps && !source->release->has_ids,
+                      "L1: no recreation of a topic with gaps without topic ids"))
         recreate(source, topic);
     else if (what >= 81 && what < 84 && changes && source->jumps && gaps)
         jump(source, partition);
@@ -528,4 +531,23 @@ void source_end(struct world *world)
     timer_cancel(&world->events, &world->source->step);
     mem_free(world->source);
     world->source = NULL;
+}
+
+bool source_is_part_of(const struct record_batch *batch, const struct source_batch *of)
+{
+    struct record_iter iter;
+    struct record record;
+    struct record_batch first;
+    verify(batch_view(of->versions.items[0].data, of->versions.items[0].size, &first) == OK);
+    bool same = batch->producer_id == first.producer_id && batch->producer_epoch == first.producer_epoch &&
+                batch->base_sequence == first.base_sequence && batch->max_timestamp == first.max_timestamp;
+    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+    while (!err && same && !of->marker && record_next(&iter, &record)) {
+        int64_t index = record.offset - of->base;
+        same = record.key.size == 1 && record.key.data[0] == of->keys[index] &&
+               (of->tombstones >> index & 1 ? record.value.size < 0
+                                            : get_be32(record.value.data) == (uint32_t)of->serial);
+    }
+    record_iter_free(&iter);
+    return same && !err;
 }

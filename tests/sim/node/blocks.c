@@ -1,4 +1,9 @@
-/* blocks.c - see blocks.h. */
+/*
+ * blocks.c - see blocks.h.
+ *
+ *   E2  while a data loop is blocked the quorum keeps its leader, and the broker is not fenced within a
+ *       session timeout
+ */
 #include "tests/sim/node/blocks.h"
 
 #include "tests/sim/broker.h"

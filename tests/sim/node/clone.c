@@ -125,7 +125,7 @@ void clone_ending(struct world *world, get_well_function *get_well)
 
     /* A clone of the only voter is a quorum by itself, which no node of the cluster ever contacts. */
     if (world->machine_count == MACHINES_MAX || (world->plan.controllers == 1 && original->number == 1)) {
-        excuses_note(EXCUSE_ONLY_VOTER);
+        excuses_note("X1: no clone, as it would be of the only voter, or no machine is free");
         return;
     }
 

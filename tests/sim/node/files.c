@@ -4,6 +4,8 @@
  * All nodes have an authorizer, and the usual clients are super users. A user without rights keeps trying
  * every broker on a listener of its own (X2). What a line about retention would delete is checked by D1 and
  * O4.
+ *
+ *   X2  a line that is missing from one file, or differs in it, lets no client in
  */
 #include "broker/metadata/rules.h"
 #include "broker/net/login.h"

@@ -7,6 +7,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 
 enum { STEP_US = 100000, TIMEOUT_US = 120000000, SETTLED_US = 1000000 };
@@ -28,7 +29,7 @@ static void on_wrong_clock(struct timer *timer)
 {
     struct world *world = container_of(timer, struct truth, wrong_clock)->world;
     if (!knows_several_nodes(world)) {
-        excuses_note(EXCUSE_ONLY_CLOCK);
+        excuses_note("D1: no wrong clock while the cluster has one node");
         if (world->plan.nodes > 1)
             timer_set(&world->events, timer, world->now_us + SETTLED_US);
         return;
@@ -111,7 +112,7 @@ void mistakes_settings(const struct machine *machine, struct buf *out)
 
     /* A later timestamp would roll the internal topics' segments, and the cleaner would run in any plan. */
     if (plan_has(&machine->world->plan, WITH_WRONG_CLOCK) && !machine->world->plan.compact) {
-        excuses_note(EXCUSE_TIMED_ROLL);
+        excuses_note("I5: a wrong clock rolls no segment in a plan without compaction");
         buf_printf(out, "log.roll.ms=%lld\n", (long long)(2 * MONTH_MS));
     }
     if (machine->world->truth->files)
@@ -209,7 +210,8 @@ void mistakes_watch(const struct machine *machine, const struct partition *parti
                     const struct history *history)
 {
     const struct world *world = machine->world;
-    if (!volumes_are_wrong(world) || partition->role != PARTITION_LEADER || history->mirrored)
+    if (!volumes_are_wrong(world) || partition->role != PARTITION_LEADER ||
+        excused(history->mirrored, "X1: the partition is mirrored"))
         return;
 
     bool is_latest = (size_t)partition->state.leader_epoch + 1 >= history->leaders.count;

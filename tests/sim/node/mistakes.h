@@ -11,6 +11,14 @@
  *   X1  after one mistake and any crashes, every acknowledged record is readable,
  *       or is on a disk while `cairn doctor` fails
  *   X2  a line that is missing from one file lets nobody in
+ *
+ * Each mistake is made among the other faults and again on the calm cluster; the clone runs only at the end.
+ * With wrong-volumes the metadata has a volume of its own. A wrong clock lasts from a boot or a jump until
+ * the faults end, and D1, D3 and O4 go by the other clocks.
+ *
+ * X1 means that no replica leads without such a record, an offline partition's missing directory is named, a
+ * replica that truncates below its high watermark has set those records aside, and a clone is never
+ * registered. P15 shows that the records are back once the mistake is undone.
  */
 #ifndef TESTS_SIM_MISTAKES_H
 #define TESTS_SIM_MISTAKES_H

@@ -325,7 +325,7 @@ static bool has_all_topics(const struct world *world)
 static void await_topics(struct world *world, get_well_function *get_well)
 {
     for (int64_t until_us = world->now_us + PAUSE_US; !has_all_topics(world) && world->now_us < until_us;) {
-        excuses_note(EXCUSE_PENDING_TOPIC);
+        excuses_note("P15: the last wrong volume waited until a deleted topic was created again");
         world_run(world, world->now_us + STEP_US);
         get_well(world);
     }

@@ -1,5 +1,12 @@
-/* quorum.c - see quorum.h. */
+/*
+ * quorum.c - see quorum.h.
+ *
+ *   R11 one voter is added or removed at a time; a leader that was removed stays only until that is
+ *       committed
+ */
 #include "tests/sim/quorum/quorum.h"
+
+#include "tests/sim/excuses.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -153,7 +160,8 @@ static void watch_sets(const struct sight *sight)
     /* Voters come and go one at a time, so all sets but the last one are committed, or that of the file. */
     size_t sets = quorum->voter_sets.count;
     int64_t before = sets > 1 ? quorum->voter_sets.items[sets - 2].offset : 0;
-    if (before > 0 && before >= history->end && !history->unseen)
+    if (before > 0 && before >= history->end &&
+        !excused(history->unseen, "R11: a leader may have committed unseen voter sets"))
         world_fail(sight->world, "R11", "%s has two sets of voters that are not committed", host);
     /* ...and of those that it knows to be committed only the last one still counts. */
     if (sets > 1 && quorum->view->image->next_offset >= raft->high_watermark &&

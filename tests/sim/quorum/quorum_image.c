@@ -2,6 +2,10 @@
  * quorum_image.c - snapshots, and what nodes keep in memory (R9, R10); see quorum.h.
  *
  * Both are held against an image that has seen every committed record, and never a snapshot or a controller.
+ *
+ *   R9  a snapshot is the image of the committed records up to the offset in its name, and is durable before
+ *       the log is deleted
+ *   R10 a former leader keeps no uncommitted state, and no controller starts with any
  */
 #include "broker/cluster/replay.h"
 #include "broker/controller/controller.h"
@@ -9,6 +13,7 @@
 
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
+#include "tests/sim/excuses.h"
 
 struct summing {
     struct buf bytes;
@@ -123,7 +128,9 @@ static void check_snapshot(const struct sight *sight)
     if (!file || file->platter.size != file->cache.size)
         world_fail(sight->world, "R9", "%s counts on %s, which is not on its platter", host, path);
     bool whole = sum_file(&file->platter, &sum);
-    if (whole ? sum != wanted->records : sight->world->truth->rot.machine != sight->machine->number)
+    if (whole ? sum != wanted->records
+              : !excused(sight->world->truth->rot.machine == sight->machine->number,
+                         "R9: the node has bit rot"))
         world_fail(sight->world, "R9", "%s has not in %s what the committed records add up to", host, path);
 }
 

@@ -1,5 +1,12 @@
-/* quorum_log.c - what stands in the metadata logs, and when it is committed (R3, R4, R7); see quorum.h. */
+/*
+ * quorum_log.c - what stands in the metadata logs, and when it is committed (R3, R4, R7); see quorum.h.
+ *
+ *   R7  a leader commits by a record of its own epoch that is durable on a majority; no high watermark
+ *       decreases
+ */
 #include "tests/sim/quorum/quorum.h"
+
+#include "tests/sim/excuses.h"
 
 #include <stdlib.h>
 
@@ -122,7 +129,8 @@ static bool holds(const struct sight *sight, struct seat voter, const struct rec
     const struct world *world = sight->world;
     bool was_damaged =
         rot_was_in(world, (struct place){METADATA_TOPIC_ID, 0}) || world->machines[voter.id].flaw.struck;
-    return was_damaged && quorum_platter_says(dir, "lostRecords") == 1;
+    return excused(was_damaged && quorum_platter_says(dir, "lostRecords") == 1,
+                   "R7: a voter's log was damaged");
 }
 
 static bool majority_holds(const struct sight *sight, const struct seats *seats,

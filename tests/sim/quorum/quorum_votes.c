@@ -1,5 +1,16 @@
-/* quorum_votes.c - epochs, votes and elections (R1, R2, R8, R13); see quorum.h. */
+/*
+ * quorum_votes.c - epochs, votes and elections (R1, R2, R8, R13); see quorum.h.
+ *
+ *   R2  a directory's epoch and vote are durable before they take effect, and are never taken back
+ *   R8  no node starts an epoch while a majority is in contact with a leader; a leader without a majority
+ *       steps down; observers do not vote
+ *   R13 a replacement disk does not vote until a voter set names it; a node of another cluster is rejected
+ *       with that reason and leaves no trace, also on an empty disk with a cluster.id; one without that id
+ *       cannot detect it, but ignores requests for another directory
+ */
 #include "tests/sim/quorum/quorum.h"
+
+#include "tests/sim/excuses.h"
 
 struct oath *quorum_votes_oath(struct quorum_truth *truth, int machine, struct uuid directory)
 {
@@ -75,7 +86,7 @@ static void check_election(const struct sight *sight)
     int32_t epoch = sight->raft->durable.epoch;
     vote_calls_check_majority(sight, epoch, false);
     quorum_seats(sight->raft, &seats);
-    if (seats.count == 1)
+    if (excused(seats.count == 1, "R2: the only voter may lead before its vote is durable"))
         return; /* It needs nobody, and may not have written its own vote yet. */
     for (size_t i = 0; i < seats.count; i++) {
         const struct inode *dir = quorum_platter(sight, seats.list[i]);
@@ -147,7 +158,8 @@ static void check_following(const struct sight *sight)
     int64_t now_ms = process_now_ms(sight->machine->process),
             most_ms = 2 * (int64_t)sight->world->plan.leader_ms;
     size_t present = 0;
-    if (last->role != RAFT_LEADER || now_ms - last->deadline_ms > sight->world->plan.leader_ms / 8)
+    if (last->role != RAFT_LEADER ||
+        excused(now_ms - last->deadline_ms > sight->world->plan.leader_ms / 8, "R8: a leader was paused"))
         last->awake_ms = now_ms;
     if (now_ms - last->awake_ms <= most_ms)
         return;

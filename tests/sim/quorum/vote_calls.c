@@ -1,5 +1,11 @@
-/* vote_calls.c - elections as the Vote requests and responses show them (R2, R15); see quorum.h. */
+/*
+ * vote_calls.c - elections as the Vote requests and responses show them (R2, R15); see quorum.h.
+ *
+ *   R15 a node starts an epoch only after it has received a majority of pre-votes, and leads only after a
+ *       majority of votes
+ */
 #include "tests/sim/calls.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/quorum/quorum.h"
 
 struct ballot {
@@ -18,7 +24,8 @@ static void check_durable(struct world *world, int32_t voter, const struct vote_
     const struct sight sight = {.world = world, .quorum = &broker_node(candidate)->quorum};
 
     /* Without a directory id it is not known which of two disks has voted. */
-    if (uuid_is_zero(asked->voter_directory_id) && world->machines[voter].other_disk.root)
+    if (excused(uuid_is_zero(asked->voter_directory_id) && world->machines[voter].other_disk.root,
+                "R2: either of two disks may have voted"))
         return;
 
     const struct inode *dir = quorum_platter(&sight, (struct seat){voter, asked->voter_directory_id});

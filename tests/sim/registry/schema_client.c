@@ -9,6 +9,7 @@
 #include "broker/registry/registry.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum { CALL_MS = REGISTRY_TIMEOUT_MS + 3000, RETRY_MS = 200, CALLS_PER_RUN = 100 };
 enum { SUSPECT_US = 10000000, PATIENCE_US = 60000000, POLL_US = 1000000 };
@@ -267,7 +268,8 @@ static void check_patience(struct schema_client *self)
     bool is_suspect =
         world->now_us - self->round_us > SUSPECT_US && world->now_us - self->polled_us <= POLL_US;
 
-    if (!is_suspect || !truth_is_well(world, &why))
+    if (!is_suspect ||
+        excused(!truth_is_well(world, &why), "Y4: the registry got more time while the cluster recovered"))
         self->well_since_us = world->now_us;
     self->polled_us = world->now_us;
     buf_free(&why);

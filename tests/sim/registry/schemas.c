@@ -1,4 +1,11 @@
-/* schemas.c - what clients of the schema registry were told, and whether it holds; see schemas.h. */
+/*
+ * schemas.c - what clients of the schema registry were told, and whether it holds; see schemas.h.
+ *
+ *   Y1  an acknowledged id resolves on every broker at once, or the call gets a 5xx
+ *   Y2  no id is given to two schemas, also after a permanent delete; a schema has one id
+ *   Y3  the latest version of a subject never falls, and a version keeps its id
+ *   Y4  a correct call is not refused; when the cluster has recovered, every broker serves the registry
+ */
 #include "tests/sim/registry/schemas.h"
 
 #include "broker/registry/registry.h"

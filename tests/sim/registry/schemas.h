@@ -6,6 +6,9 @@
  *
  * All clients register in the shared subjects, from which nothing is deleted. Each also has a subject of its
  * own that it deletes permanently, so that compaction removes records with the highest id.
+ *
+ * A third of the calls have a short timeout, and every other broker has no listener. _schemas takes part in
+ * compaction, reassignment and bit rot.
  */
 #ifndef TESTS_SIM_SCHEMAS_H
 #define TESTS_SIM_SCHEMAS_H

@@ -1,5 +1,13 @@
-/* acks1.c - see acks1.h. */
+/*
+ * acks1.c - see acks1.h.
+ *
+ *   U6  with acks=1 an acknowledged batch is at that offset in that leader's file, and is appended at most
+ *       once for each request
+ *   U7  such a batch is lost only if the leader changes or restarts before it is committed
+ */
 #include "tests/sim/replica/acks1.h"
+
+#include "tests/sim/excuses.h"
 
 struct batch_key {
     struct place place;
@@ -80,7 +88,7 @@ void acks1_appended(const struct machine *machine, const struct partition *parti
 
     for (log_walk_init(&walk, machine, partition->log, from); log_walk_next(&walk);) {
         struct sent_batch *sent = find_sent(world, place, walk.batch.crc);
-        if (!sent || !batch_crc_ok(&walk.batch))
+        if (!sent || excused(!batch_crc_ok(&walk.batch), "U6: an appended batch is corrupt"))
             continue;
 
         if (sent->appends.count == sent->tries)

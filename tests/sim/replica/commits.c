@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 /* The epoch of the batch with this offset in the log's files; -1: there is none. */
 static int32_t epoch_on_disk(const struct machine *machine, const struct plog *log, int64_t offset)
@@ -30,7 +31,8 @@ void commits_check(const struct machine *leader, const struct partition *partiti
     const struct meta_partition *state =
         topic_partition(image_topic_by_id(brokers_image(world), partition->topic_id), partition->index);
     int64_t last = partition->isr.high_watermark - 1;
-    if (!state || world->truth->metadata.unseen || last < partition->log->start_offset)
+    if (!state || last < partition->log->start_offset ||
+        excused(world->truth->metadata.unseen, "P2: a leader may have committed unseen metadata"))
         return;
 
     /* An earlier leader may have committed an older batch, and a later one may have deposed this one. */

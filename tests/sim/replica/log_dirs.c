@@ -4,6 +4,7 @@
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 
 enum { FULL_US = 8000000, MOVE_US = 1500000, CALL_MS = 8000 };
 
@@ -92,7 +93,8 @@ static void on_move_response(void *context, enum err err, void *body, struct are
     int16_t error = response->results.items[0].partitions.items[0].error_code;
     bool is_cordoned =
         error == KE_INVALID_REPLICA_ASSIGNMENT && balancer_truth_may_remove(machine->world, machine->number);
-    if (error && !is_cordoned && error != KE_REPLICA_NOT_AVAILABLE && !client_error_passes(error))
+    if (error && !excused(is_cordoned, "A1: a broker that may be being removed rejected a move") &&
+        error != KE_REPLICA_NOT_AVAILABLE && !client_error_passes(error))
         world_fail(machine->world, "A1", "AlterReplicaLogDirs fails with %s", kafka_error_name(error));
 }
 

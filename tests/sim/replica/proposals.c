@@ -2,6 +2,7 @@
 #include "tests/sim/replica/proposals.h"
 
 #include "tests/sim/controller/decisions.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/replica/fetch_offsets.h"
 
 struct proposal_key {
@@ -26,7 +27,7 @@ static void check_joiner(const struct machine *leader, struct place place,
 
     /* A mirror's cut can raise the high watermark above all followers: see mirror.h. */
     int64_t fetched = fetch_offsets_highest(world, place, sent->leader_epoch, id);
-    if (fetched < history->end && !history->mirrored)
+    if (fetched < history->end && !excused(history->mirrored, "P6: the partition is mirrored"))
         world_fail(world, "P6", "%s: %s proposes n%d, which has fetched %lld of %lld committed records",
                    history->name, leader->host, id, (long long)fetched, (long long)history->end);
 }

@@ -1,8 +1,20 @@
-/* replication.c - see replication.h. */
+/*
+ * replication.c - see replication.h.
+ *
+ *   P4  the high watermark waits for all replicas that are in the ISR, eligible or proposed, and does not
+ *       advance while the ISR is too small
+ *   P5  a leader's high watermark does not decrease; no client is told of more than is committed, or of less
+ *       than before
+ *   P6  a replica that joins the ISR is unfenced, and has shown this leader in this incarnation that it has
+ *       all committed records
+ *   P9  a follower truncates no committed record, except compacted ones at the log's start while it cannot
+ *       be elected; its list of epochs matches its records, also after a crash
+ */
 #include "tests/sim/replica/replication.h"
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/decisions.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/replica/fetch_offsets.h"
@@ -57,7 +69,8 @@ static bool is_candidate(const struct world *world, const struct node *node,
         if (other && other->view.image->next_offset > image->next_offset)
             image = other->view.image;
     }
-    if (image->next_offset < world->truth->metadata.end)
+    if (excused(image->next_offset < world->truth->metadata.end,
+                "P2: no running node has all committed metadata"))
         return false; /* Who knows more is down, and there is no controller without him. */
     const struct topic *topic = image_topic_by_id(image, partition->topic_id);
     const struct meta_broker *broker = image_broker(image, node->runtime.id);
@@ -105,7 +118,8 @@ static void check_joiner(const struct look *look, const struct follower *followe
     const struct partition *leader = look->partition, *replica = replica_of(look, follower);
     int64_t needed = leader->isr.high_watermark > leader->isr.epoch_start ? leader->isr.high_watermark
                                                                           : leader->isr.epoch_start;
-    if (mirror_cut_is_pending(look->world, look->history) && needed > look->history->end)
+    if (excused(mirror_cut_is_pending(look->world, look->history) && needed > look->history->end,
+                "P6: a mirror's truncation is pending"))
         needed = look->history->end;
     if (follower->broker_epoch < 0)
         world_fail(look->world, "P6", "%s: %s proposes n%d, which has not fetched in this epoch",
@@ -179,7 +193,7 @@ static void check_maximal_isr(const struct look *look)
 static void check_refusal(const struct look *look, int64_t from)
 {
     struct log_walk walk;
-    if (topic_is_internal(str_of(look->history->topic)))
+    if (excused(topic_is_internal(str_of(look->history->topic)), "P13: the topic is internal"))
         return;
     log_walk_init(&walk, look->machine, look->partition->log, from);
     while (log_walk_next(&walk))
@@ -195,7 +209,9 @@ static void check_leader(const struct look *look, const struct sighting *was, co
 {
     const char *name = look->history->name, *host = look->machine->host;
     /* Between the two he may have known a third state. */
-    bool too_few = !was->enough && !is->enough && is->partition_epoch - was->partition_epoch <= 1;
+    bool too_few = !was->enough && !is->enough &&
+                   !excused(is->partition_epoch - was->partition_epoch > 1,
+                            "P4: a leader may have had a larger ISR unseen (also P13)");
     if (is->watermark < was->watermark)
         world_fail(look->world, "P5", "%s: the watermark of %s fell from %lld to %lld", name, host,
                    (long long)was->watermark, (long long)is->watermark);
@@ -205,13 +221,15 @@ static void check_leader(const struct look *look, const struct sighting *was, co
     /* A log that restarts at the start of a mirror's source commits no record by that. L1 checks the start.
      */
     bool skips = look->history->mirrored && is->start > was->end && is->watermark == is->start;
-    bool commits = is->watermark > was->watermark && !skips;
+    bool commits =
+        is->watermark > was->watermark && !excused(skips, "P4: a mirror skipped to its source's start");
     if (commits && too_few)
         world_fail(look->world, "P4", "%s: %s commits up to %lld, and only %d replicas are in sync", name,
                    host, (long long)is->watermark, look->partition->state.isr.count);
     if (commits)
         check_maximal_isr(look);
-    if (mirror_copies_in(look->world, look->history->topic, is->leader_epoch))
+    if (excused(mirror_copies_in(look->world, look->history->topic, is->leader_epoch),
+                "P8: the leader copies from a mirror's source (also P13)"))
         return; /* What it appends is the source's: see mirror.h. */
     if (is->end > was->end && is->epoch_count && is->epochs[0].epoch != is->leader_epoch)
         world_fail(look->world, "P8", "%s: %s leads in epoch %d, and writes in epoch %d", name, host,
@@ -233,7 +251,7 @@ static void check_cut(const struct look *look, const struct sighting *was, const
     int64_t start = truth_start(look->world, place), first = is->end > was->start ? is->end : was->start;
     /* The leader that has deleted them may have died since. */
     if (deletions_start(look->world, place) > start) {
-        excuses_note(EXCUSE_DELETED_START);
+        excuses_note("P9: the log start offset was that of a leader that had died");
         start = deletions_start(look->world, place);
     }
     first = first > start ? first : start;
@@ -243,12 +261,13 @@ static void check_cut(const struct look *look, const struct sighting *was, const
     bool may_drop_gap = look->history->compacted && first == start && decided &&
                         !meta_counts_on(decided, look->partition->replicas->node_id);
     while (may_drop_gap && first < was->end && truth_batch(look->world, place, first) &&
-           keys_may_miss(look->history, first))
+           excused(keys_may_miss(look->history, first),
+                   "P9: a replica that cannot be elected dropped compacted records"))
         first++;
 
     const struct committed *known = truth_batch(look->world, place, first);
-    if (!decided || decided->leader_epoch != is->leader_epoch || first >= was->end || !known ||
-        known->base > first)
+    if (!decided || first >= was->end || !known || known->base > first ||
+        excused(decided->leader_epoch != is->leader_epoch, "P9: a replica followed a deposed leader"))
         return;
     size_t i = 0;
     while (i < was->epoch_count && was->epochs[i].offset > first)
@@ -274,7 +293,8 @@ void replication_check_batch(const struct world *world, const struct machine *ma
         !history->compacted && ((batch->base_offset > from && batch->base_offset > walk->log->start_offset) ||
                                 batch->count != batch->last_offset_delta + 1);
     /* A power failure can bring back any part of a deleted topic. */
-    if ((listed == batch->leader_epoch && !falls && !gap) || truth_is_deleted(world, history->place))
+    if ((listed == batch->leader_epoch && !falls && !gap) ||
+        excused(truth_is_deleted(world, history->place), "P10: the topic may be deleted (also P9)"))
         return;
     if (falls)
         world_fail(world, "P10", "%s: %s commits records of epoch %d behind those of epoch %d", history->name,
@@ -332,7 +352,8 @@ void replication_watch(const struct world *world, const struct machine *machine,
     bool anew = !is_as_it_was(partition, &look.watched->last) && check_change(&look);
     if (partition->role == PARTITION_LEADER)
         watch_followers(&look, anew);
-    if (partition->log->end_offset < history->end && !tier_stands_in(world, history) &&
+    if (partition->log->end_offset < history->end &&
+        !excused(tier_stands_in(world, history), "P2: only the store has the committed records") &&
         is_candidate(world, broker_node(machine), partition))
         world_fail(world, "P2", "%s: %s may lead any time, and has %lld of %lld committed records",
                    history->name, machine->host, (long long)partition->log->end_offset,
@@ -367,7 +388,9 @@ bool replication_has_lost(const struct world *world, struct place place, int32_t
     missed_cut |=
         !has_later_epoch && mirror_own_epoch(world, history->topic) == INT32_MAX &&
         mirror_extent(world, &source_topic(world, str_of(history->topic))->partitions[place.index]).was_cut;
-    return (own->end < history->end || history->unseen || missed_cut) &&
+    return (own->end < history->end ||
+            excused(history->unseen, "P12: a leader may have committed unseen records") ||
+            excused(missed_cut, "P12: a replica may have missed a mirror's truncation")) &&
            (own->end < others->end || !others->number);
 }
 

@@ -8,6 +8,10 @@
  *
  * The topic has the seed's configs and faults, a client of its own (unclean_client.h), and no struct history.
  * For truth_end() and truth_batch() its history is the branch of its latest leader.
+ *
+ * The topic is u0, and needs three brokers. Its followers are isolated while records are committed, and then
+ * its ISR is. The election is allowed from the start, by a config change, or by ElectLeaders. It has no
+ * transactions or groups.
  */
 #ifndef TESTS_SIM_UNCLEAN_H
 #define TESTS_SIM_UNCLEAN_H

@@ -1,5 +1,11 @@
-/* unclean_client.c - the process of unclean_client.h, and its producer (U5). */
+/*
+ * unclean_client.c - the process of unclean_client.h, and its producer (U5).
+ *
+ *   U5  a producer goes on, at worst in its next epoch, and what is acknowledged is in that leader's history
+ */
 #include "tests/sim/replica/unclean_client.h"
+
+#include "tests/sim/excuses.h"
 
 #include <stdio.h>
 
@@ -55,13 +61,15 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
 
         const struct branch *branch = branch_at(epoch->tip, base);
         bool is_deleted = !branch && base < epoch->begin && truth->world->plan.trim;
-        if (is_deleted && producer->is_idempotent && producer->tries > 1)
+        if (excused(is_deleted && producer->is_idempotent && producer->tries > 1,
+                    "U5: a retried batch may be deleted"))
             return;
         if (!branch || branch->batch.base != base || branch->batch.crc != crc)
             continue;
 
         bool is_doubled = branch->parent && branch->parent->batch.crc == crc;
-        if (is_doubled && producer->is_idempotent && !truth->world->plan.trim)
+        if (is_doubled && producer->is_idempotent &&
+            !excused(truth->world->plan.trim, "U5: a duplicate in a plan that deletes records"))
             world_fail(truth->world, "U5", "an idempotent batch is in one history twice, at %lld",
                        (long long)base);
 
@@ -79,10 +87,13 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
 static bool may_find_gap(const struct unclean_client *self)
 {
     for (size_t i = 0; i < self->truth->epochs.count; i++)
-        if (self->truth->epochs.items[i]->is_unclean)
+        if (excused(self->truth->epochs.items[i]->is_unclean,
+                    "U5: a sequence gap after some unclean election"))
             return true;
 
-    return self->truth->world->plan.trim || unclean_state(self->truth)->leader != self->producer.node;
+    return excused(self->truth->world->plan.trim, "U5: a sequence gap in a plan that deletes records") ||
+           excused(unclean_state(self->truth)->leader != self->producer.node,
+                   "U5: a sequence gap at a deposed leader");
 }
 
 static void on_produced(void *context, enum err err, void *body, struct arena *arena)

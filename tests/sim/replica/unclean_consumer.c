@@ -3,8 +3,13 @@
  * unclean_client.h.
  *
  * It remembers what it has read, and goes back only as far as a leader says that their histories differ.
+ *
+ *   U4  by leader epochs a consumer learns exactly which of its records are lost, from the leader's first
+ *       batch on
  */
 #include "tests/sim/replica/unclean_client.h"
+
+#include "tests/sim/excuses.h"
 
 /* The leader has said where this epoch ends. false: that confirms the consumer's position. */
 static bool go_back(struct unclean_client *self, int32_t epoch, int64_t end)
@@ -44,9 +49,10 @@ static void take_batch(struct unclean_client *self, const struct record_batch *b
 
     /* As in Kafka, a leader knows no epochs before its log start offset, or before its first batch. */
     bool may_be_first = world->plan.compact && unclean_may_skip(self->truth, branch, start);
-    bool is_comparable = !may_be_first && consumer->last && consumer->last->batch.next > start &&
+    bool is_comparable = consumer->last && consumer->last->batch.next > start &&
                          branch_at(branch, consumer->last->batch.next - 1);
-    if (is_comparable && !branch_has(branch, consumer->last))
+    if (is_comparable && !branch_has(branch, consumer->last) &&
+        !excused(may_be_first, "U4: compaction may have removed the leader's earlier epochs"))
         world_fail(world, "U4",
                    "a consumer reads on at %lld in another history, and is told of no truncation",
                    (long long)consumer->position);
@@ -69,7 +75,8 @@ static void take_records(struct unclean_client *self, const struct fetch_respons
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size) {
-        if (!batch_crc_ok(&batch) && rot_was_in(self->truth->world, self->truth->place))
+        if (!batch_crc_ok(&batch) &&
+            excused(rot_was_in(self->truth->world, self->truth->place), "U4: the partition has had bit rot"))
             return;
         if (!batch_crc_ok(&batch))
             world_fail(self->truth->world, "U4", "a consumer gets a corrupt batch");
@@ -90,7 +97,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
 
     const struct fetch_response_partition *result = &response->topics.items[0].partitions.items[0];
     self->consumer.needs_reset = result->error_code == KE_OFFSET_OUT_OF_RANGE;
-    if (self->consumer.needs_reset && self->consumer.last && !self->truth->world->plan.trim)
+    if (self->consumer.needs_reset && self->consumer.last &&
+        !excused(self->truth->world->plan.trim, "U4: out of range in a plan that deletes records"))
         world_fail(self->truth->world, "U4",
                    "a consumer that follows the leader epochs is out of range at %lld",
                    (long long)self->consumer.position);

@@ -1,4 +1,12 @@
-/* unclean_truth.c - the tree of batches, the elections and the replicas' logs; see unclean.h. */
+/*
+ * unclean_truth.c - the tree of batches, the elections and the replicas' logs; see unclean.h.
+ *
+ *   U1  an election is unclean only if no ISR member or eligible replica is available, and a client has
+ *       allowed it or all of those have crashed
+ *   U2  only an unclean election loses committed records, and none that the new leader or the store has
+ *   U3  a log has records of one history, and in the end of the leader's; a record that compaction has
+ *       removed may stay removed when its successor is lost
+ */
 #include "broker/metadata/tiers.h"
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
@@ -6,6 +14,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/decisions.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/commits.h"
 #include "tests/sim/replica/unclean.h"
@@ -123,8 +132,11 @@ bool unclean_may_skip(const struct unclean *unclean, const struct branch *branch
 {
     for (; branch->batch.base > from; branch = branch->parent) {
         if (!branch->parent)
-            return unclean->world->plan.compact && unclean->world->plan.trim;
-        if (!is_replaced(unclean, branch->parent))
+            return excused(unclean->world->plan.compact && unclean->world->plan.trim,
+                           "U3: a gap before a history's first batch, with compaction and deletions");
+        /* A record that compaction has removed may stay removed when its successor is lost. */
+        if (!excused(is_replaced(unclean, branch->parent),
+                     "U3: a missing record has a successor in some history"))
             return false;
     }
     return true;
@@ -215,8 +227,9 @@ static bool continues(const struct unclean *unclean, const struct unclean_epoch 
 {
     if (branch_has(epoch->tip, part))
         return true;
-    return unclean->world->plan.trim && part->batch.next <= epoch->begin &&
-           !branch_at(epoch->tip, part->batch.base);
+    return excused(unclean->world->plan.trim && part->batch.next <= epoch->begin &&
+                       !branch_at(epoch->tip, part->batch.base),
+                   "U2: all of a leader's records may have been deleted");
 }
 
 /* What was committed in epoch `from` stays until the next unclean election. */
@@ -396,7 +409,9 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     unclean_note_leader(machine, partition);
     if (partition->role == PARTITION_LEADER)
         watch_leader(machine, partition);
-    if (log->start_offset > 0 && !world->plan.trim && !world->plan.tier.is_tiered)
+    if (log->start_offset > 0 &&
+        !excused(world->plan.trim || world->plan.tier.is_tiered,
+                 "U3: any log start offset passes in a plan with deletions or tiers"))
         world_fail(world, "U3", "the log of %s starts at %lld, and no record may be deleted", machine->host,
                    (long long)log->start_offset);
 

@@ -1,9 +1,21 @@
-/* takings.c - see takings.h. */
+/*
+ * takings.c - see takings.h.
+ *
+ *   Q1  a record of a share group that was accepted is not delivered again, except by a leader that has not
+ *       heard that it was replaced, and a correct member may join
+ *   Q2  a share group's start offset passes only records that were accepted or rejected, may have reached
+ *       the delivery limit, are aborted under read_committed, or may be deleted (storage/deletions.h)
+ *   Q3  with a dead-letter topic, a record whose delivery failed is committed there before the start offset
+ *       passes it; each dead letter copies such a record, and is empty only if that may be deleted
+ *   Q5  with share.isolation.level=read_committed, which two thirds of the a seeds with a share group draw,
+ *       no record of an open or aborted transaction is delivered
+ */
 #include "tests/sim/share/takings.h"
 
 #include "broker/coordinator/coordinator.h"
 #include "common/config.h"
 #include "common/crc32c.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 
 #define STATE_TOPIC "__share_group_state"
@@ -98,7 +110,10 @@ static bool is_owed(const struct world *world, const struct history *history, in
 /* Each request without a response may have been one more delivery. */
 static bool may_be_at_limit(const struct world *world, struct place place, const struct taking *record)
 {
-    return record->received + takings_of(world, place)->unanswered >= world->plan.deliveries;
+    bool may_be = record->received + takings_of(world, place)->unanswered >= world->plan.deliveries;
+    if (may_be && record->received < world->plan.deliveries)
+        excuses_note("Q2: requests without a response may have been deliveries (also Q3)");
+    return may_be;
 }
 
 /* ---- what members send and receive ---- */
@@ -113,7 +128,8 @@ void takings_fetch(struct world *world, struct place place, enum taking_fetch ev
 static void check_record(const struct world *world, const char *who, const struct history *history,
                          const struct record *record)
 {
-    if (record->offset >= history->end && truth_may_go_on(world, history->place))
+    if (record->offset >= history->end &&
+        excused(truth_may_go_on(world, history->place), "Q4: a leader may have committed unseen records"))
         return;
 
     const struct taking *known = record_at(world, history->place, record->offset);
@@ -123,6 +139,8 @@ static void check_record(const struct world *world, const char *who, const struc
 
     enum fate fate = truth_batch(world, history->place, record->offset)->fate;
     bool is_open = fate == FATE_OPEN && !truth_may_go_on(world, history->place);
+    if (world->plan.takes_committed && fate == FATE_OPEN && !is_open)
+        excuses_note("Q5: a leader may have committed unseen markers");
     if (world->plan.takes_committed && (is_open || fate == FATE_ABORTED))
         world_fail(world, "Q5", "%s gets %lld of %s, whose transaction is %s", who, (long long)record->offset,
                    history->name, is_open ? "open" : "aborted");
@@ -132,16 +150,18 @@ static void check_record(const struct world *world, const char *who, const struc
 static void check_gap(const struct world *world, const struct history *history, int64_t from, int64_t to)
 {
     for (int64_t offset = from; offset < to; offset++)
-        if (is_owed(world, history, offset) && !truth_may_go_on(world, history->place))
+        if (is_owed(world, history, offset) && !excused(truth_may_go_on(world, history->place),
+                                                        "Q4: a gap where a leader may have committed unseen"))
             world_fail(world, "Q4", "a response acquires %lld of %s and lacks its record", (long long)offset,
                        history->name);
 }
 
 static void check_corrupt(const struct world *world, const struct history *history, const struct taken *taken)
 {
-    if (!rot_was_in(world, history->place))
+    if (!excused(rot_was_in(world, history->place), "Q4: the partition has had bit rot"))
         world_fail(world, "Q4", "n%d has sent a corrupt batch of %s", taken->node, history->name);
-    if (world->plan.proves_all && taken->asked_us > world->truth->rot.at_us)
+    if (world->plan.proves_all &&
+        !excused(taken->asked_us <= world->truth->rot.at_us, "S8: a bit flipped during a share fetch"))
         world_fail(world, "S8", "n%d has sent a batch of %s that was corrupt before the request", taken->node,
                    history->name);
 }
@@ -226,7 +246,8 @@ bool takings_given(struct world *world, const char *who, struct place place, con
     for (int64_t offset = taken->first; offset <= taken->last; offset++) {
         struct taking *record = record_at(world, place, offset);
         if (record->accepted_us && record->accepted_us < taken->asked_us &&
-            !may_be_from_replaced_leader(world, history, taken, record))
+            !excused(may_be_from_replaced_leader(world, history, taken, record),
+                     "Q1: a replaced leader delivered a record again"))
             world_fail(world, "Q1", "%s gets %lld of %s, which was accepted before he asked", who,
                        (long long)offset, truth_name(world, place));
         if (taken->deliveries > record->deliveries)
@@ -268,7 +289,8 @@ static bool is_dead_letter_of(const struct world *world, const struct record *le
     if (!record->reject_sent && !may_be_at_limit(world, source->place, record))
         return false;
     if (offset >= source->end)
-        return truth_may_go_on(world, source->place);
+        return excused(truth_may_go_on(world, source->place),
+                       "Q3: a leader may have committed unseen records");
     if (world->plan.takes_committed && truth_batch(world, source->place, offset)->fate == FATE_ABORTED)
         return false;
 
@@ -321,7 +343,7 @@ static void check_start(const struct world *world, struct place place, int64_t s
     struct takings *takings = takings_of(world, place);
 
     takings->stored = start > 0 ? start : 0;
-    if (!history || truth_may_go_on(world, place))
+    if (!history || excused(truth_may_go_on(world, place), "Q2: a leader may have committed unseen records"))
         return;
     if (start > history->end)
         world_fail(world, "Q2", "the share group starts at %lld of %s, and %lld are committed",
@@ -335,7 +357,8 @@ static void check_start(const struct world *world, struct place place, int64_t s
         if (!record->reject_sent && !may_be_at_limit(world, place, record))
             world_fail(world, "Q2", "the share group skips %lld of %s after %d deliveries",
                        (long long)takings->checked, history->name, record->received);
-        if (world->plan.dlq && !may_have_unseen_dead_letters(world))
+        if (world->plan.dlq && !excused(may_have_unseen_dead_letters(world),
+                                        "Q3: a leader may have committed unseen dead letters"))
             world_fail(world, "Q3", "the share group archives %lld of %s without a dead letter",
                        (long long)takings->checked, history->name);
     }
@@ -419,7 +442,9 @@ void takings_watch(const struct world *world, const struct partition *partition,
 
     for (size_t at = 0; map_next(&world->truth->takings, &at, &takings);)
         if (takings->state == history && takings->snapshot < partition->log->start_offset &&
-            !truth_may_go_on(world, history->place) && !truth_is_deleted(world, takings->place))
+            !excused(truth_may_go_on(world, history->place),
+                     "Q6: a leader may have committed unseen snapshots") &&
+            !truth_is_deleted(world, takings->place))
             world_fail(world, "Q6", "%s starts at %lld, after the last snapshot of %s at %lld", history->name,
                        (long long)partition->log->start_offset, truth_name(world, takings->place),
                        (long long)takings->snapshot);
@@ -459,8 +484,11 @@ bool takings_are_all(const struct world *world, struct buf *why)
         int64_t offset = 0;
         while (offset < history->end && is_finished(world, history, offset))
             offset++;
-        if (offset < history->end && !rot_is_final(world, history->place, offset) &&
-            !rot_is_final(world, history->place, takings_of(world, history->place)->stored)) {
+        if (offset < history->end &&
+            !excused(rot_is_final(world, history->place, offset),
+                     "P15: a share group's next record cannot be repaired") &&
+            !excused(rot_is_final(world, history->place, takings_of(world, history->place)->stored),
+                     "P15: a share group's first record cannot be repaired")) {
             buf_printf(why, "nobody has accepted %lld of %s", (long long)offset, history->name);
             return false;
         }

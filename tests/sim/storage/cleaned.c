@@ -2,6 +2,7 @@
 #include "tests/sim/storage/cleaned.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/keys.h"
 
 struct commit_time {
@@ -42,6 +43,9 @@ void cleaned_note_clock(const struct machine *machine, struct history *history)
     if (machine->skew_ms > cleaned->skew_max_ms)
         cleaned->skew_max_ms = machine->skew_ms;
 
+    /* Any replica's clock may set the horizon, so D3 allows for the difference between them. */
+    if (world->plan.delete_retention_ms && cleaned->skew_max_ms > cleaned->skew_min_ms)
+        excuses_note("D3: the replicas' clocks differ");
     int64_t expired_ms =
         world->now_us / 1000 - world->plan.delete_retention_ms + cleaned->skew_max_ms - cleaned->skew_min_ms;
     while (cleaned->expired_count < cleaned->commits.count &&
@@ -120,7 +124,8 @@ static void check_log(const struct machine *machine, const struct plog *log, con
 
     log_walk_init(&walk, machine, log, log->start_offset);
     while (log_walk_next(&walk) && batch_next_offset(&walk.batch) <= end) {
-        if (may_be_corrupt && !batch_crc_ok(&walk.batch))
+        if (excused(may_be_corrupt && !batch_crc_ok(&walk.batch),
+                    "D4: a log is not checked after bit rot (also C1, C2)"))
             break;
         int64_t from = check.next;
         check_records(&check, &walk.batch);

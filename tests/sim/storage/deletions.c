@@ -1,9 +1,18 @@
-/* deletions.c - D1 and D2; see deletions.h. */
+/*
+ * deletions.c - D1 and D2; see deletions.h.
+ *
+ *   D1  a log start offset advances only over batches that exceed the retention limits, by a replica's files
+ *       and its machine's clock, to an offset that a client sent in DeleteRecords, or to the start of a
+ *       mirror's source; O4 and O5 check tiered topics instead, and Q6 __share_group_state
+ *   D2  a topic or a replica is removed only at a client's request, or by a move of the balancer that has
+ *       passed B5; no broker deletes its only directory of a replica in the ISR
+ */
 #include "tests/sim/storage/deletions.h"
 
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/source.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/unclean.h"
@@ -216,6 +225,7 @@ void deletions_watch(const struct machine *machine, const struct partition *part
         return;
 
     const struct source_topic *source = source_topic(world, str_of(history->topic));
+    /* O4 and O5 check tiered topics instead, and Q6 checks __share_group_state. */
     if (source ? source->tiered : world->plan.tier.is_tiered && plan_has_topic(history->topic))
         return;
 
@@ -290,7 +300,8 @@ static bool is_moved_away(const struct machine *machine, struct place place)
 
     const struct meta_partition *state =
         topic_partition(image_topic_by_id(node->view.image, place.topic_id), place.index);
-    return state && !ids_has(&state->replicas, machine->number);
+    return excused(state && !ids_has(&state->replicas, machine->number),
+                   "D2: the balancer may have moved a replica unseen");
 }
 
 static void check_removal(const struct machine *machine, const char *path)
@@ -301,7 +312,9 @@ static void check_removal(const struct machine *machine, const char *path)
     if (!history || truth_is_deleted(world, history->place) || count_copies(machine, history) > 1)
         return;
     if (!is_left_out(world, history->topic, history->place.index, machine->number) &&
-        !is_copied_again(machine, history) && !is_moved_away(machine, history->place))
+        !excused(is_copied_again(machine, history),
+                 "D2: an adding replica of a compacted topic began again") &&
+        !is_moved_away(machine, history->place))
         world_fail(world, "D2", "%s deletes its replica of %s, and no client has asked for that",
                    machine->host, history->name);
 
@@ -310,8 +323,9 @@ static void check_removal(const struct machine *machine, const char *path)
     const struct image *image = brokers_image(world);
     const struct meta_partition *state =
         topic_partition(image_topic_by_id(image, history->place.topic_id), history->place.index);
-    if (node && node->quorum.raft.high_watermark <= image->next_offset && state &&
-        ids_has(&state->isr, machine->number))
+    if (node && state && ids_has(&state->isr, machine->number) &&
+        !excused(node->quorum.raft.high_watermark > image->next_offset,
+                 "D2: a reassignment may have ended unseen"))
         world_fail(world, "D2", "%s deletes its replica of %s, which is in the ISR", machine->host,
                    history->name);
 }

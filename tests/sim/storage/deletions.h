@@ -4,6 +4,9 @@
  * The reasons are the plan's configs, the requests that clients have sent, the bytes on a disk and the clock
  * of its machine. A log start offset counts as an excuse for other checkers only after it has passed D1.
  * tier.h checks the start of a tiered topic, and mirror.h that of a mirrored one.
+ *
+ * DeleteRecords may name any committed offset, also inside a batch or an open transaction. Reassignments may
+ * overlap. Topics whose offsets a transaction commits are not deleted.
  */
 #ifndef TESTS_SIM_DELETIONS_H
 #define TESTS_SIM_DELETIONS_H

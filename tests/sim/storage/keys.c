@@ -1,8 +1,14 @@
-/* keys.c - see keys.h. */
+/*
+ * keys.c - see keys.h.
+ *
+ *   D3  the last tombstone of a key and each transaction marker stay for delete.retention.ms, less the
+ *       difference between the replicas' clocks
+ */
 #include "tests/sim/storage/keys.h"
 
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/cleaned.h"
 
 void keys_free(struct history *history)
@@ -118,7 +124,8 @@ void keys_check(const struct world *world, const struct history *history, int64_
     struct record record;
     enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && record_next(&iter, &record)) {
-        if (record.offset >= (int64_t)history->records.count)
+        if (excused(record.offset >= (int64_t)history->records.count,
+                    "C2: a leader may have committed unseen records"))
             break; /* Its leader died before it was seen. */
         const struct keyed *known = &history->records.items[record.offset];
         if (known->crc != crc_of(&record))

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/replica/unclean.h"
 
@@ -91,8 +92,11 @@ static void check_claim(const struct world *world, const struct machine *machine
         const char *path = log->segments.items[walk.segment]->path;
         if (!file || &file->cache != walk.bytes) {
             file = find_on_platter(&machine->disk, path);
-            if (claim.gaps && (file || is_swapped_in(&machine->disk, path)))
+            if (claim.gaps && (file || is_swapped_in(&machine->disk, path))) {
+                if (!file || &file->cache != walk.bytes)
+                    excuses_note("S1: the name of a compacted segment is not durable yet");
                 file = sim_disk_find(&machine->disk, path);
+            }
         }
         if (!file || &file->cache != walk.bytes)
             world_fail(world, "S1", "%s: %lld counts as %s, and the name of %s is not on the platter",
@@ -126,7 +130,7 @@ static void check_committed(const struct world *world, const struct partition *l
         if (!node || machine->process->dead ||
             node->replicas.broker_epoch != image_broker(image, node->runtime.id)->epoch)
             continue; /* Another process, which the controller has not heard of. */
-        if (!ids_has(&leader->state.isr, node->runtime.id))
+        if (excused(!ids_has(&leader->state.isr, node->runtime.id), "S1: the leader knows another ISR"))
             continue; /* It has just come, or it has gone by a decision that was not seen yet. */
         const struct partition *own = replicas_find(&node->replicas, leader->topic_id, leader->index);
         if (own && own->log)
@@ -148,10 +152,11 @@ static void check_batches(const struct world *world, const struct machine *machi
     log_walk_init(&walk, machine, log, next);
     for (bool first = true; log_walk_next(&walk); first = false) {
         const struct record_batch *batch = &walk.batch;
-        if (batch->base_offset > next ? !watched->gaps : batch->base_offset < next && !first)
+        if (batch->base_offset > next ? !excused(watched->gaps, "S2: a gap in a log that may be compacted")
+                                      : batch->base_offset < next && !first)
             world_fail(world, "S2", "%s has opened %s, where %lld follows on %lld", machine->host, log->dir,
                        (long long)batch->base_offset, (long long)next - 1);
-        if (!rotted && !batch_crc_ok(batch))
+        if (!batch_crc_ok(batch) && !excused(rotted, "S2: the partition has had bit rot"))
             world_fail(world, "S2", "%s has opened %s with a damaged batch at %lld", machine->host, log->dir,
                        (long long)batch->base_offset);
         next = batch_next_offset(batch);
@@ -191,13 +196,13 @@ static void check_kept(const struct world *world, const struct machine *machine,
     snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->topic, partition->index);
     if (sim_disk_find(&machine->disk, path) != former->dir)
         return; /* Another disk, or it had moved or begun anew. */
-    if (partition->damaged && !rotted)
+    if (partition->damaged && !excused(rotted, "S4: a log is damaged, and the partition has had bit rot"))
         world_fail(world, "S4", "%s takes %s for damaged, and nothing that was flushed is", machine->host,
                    path);
     /* Such rot may be where no checkpoint says yet that it was flushed: then it looks like a torn end. */
-    if (rotted && world->plan.faults[FAULT_ROT])
-        return;
-    if (partition->log && partition->log->end_offset < former->kept)
+    if (partition->log && partition->log->end_offset < former->kept &&
+        !excused(rotted && world->plan.faults[FAULT_ROT],
+                 "S4: a log is shorter, and the partition has had bit rot"))
         world_fail(world, "S4", "%s has cut %s at %lld, and %lld were flushed and committed", machine->host,
                    path, (long long)partition->log->end_offset, (long long)former->kept);
 }
@@ -206,7 +211,9 @@ static void note_opened(const struct world *world, const struct machine *machine
 {
     watched->dir = sim_disk_find(&machine->disk, watched->log->dir);
     /* What was mended may not be flushed again yet. */
-    watched->flushed = rot_was_in(world, watched->place) ? watched->log->recovery_point : 0;
+    watched->flushed = excused(rot_was_in(world, watched->place), "S1: the partition has had bit rot")
+                           ? watched->log->recovery_point
+                           : 0;
     check_owner(world, machine, watched);
     check_batches(world, machine, watched);
 }
@@ -215,18 +222,20 @@ static void check_replay(const struct world *world, const struct machine *machin
                          const struct watched *watched, int64_t watermark)
 {
     int64_t committed = truth_end(world, watched->place);
-    bool complete = !world->plan.compact && !rot_was_in(world, watched->place);
     const struct topic *topic = image_topic_by_id(brokers_image(world), watched->place.topic_id);
     int32_t own_epoch = topic ? mirror_own_epoch(world, topic->name) : 0;
     /*
      * A log forgets the source's producers once its node has the promotion in its metadata. The source may
      * delete the beginning of a transaction.
      */
-    if (own_epoch != INT32_MAX && own_epoch != watched->log->config.promoted_epoch)
+    if (excused(own_epoch != INT32_MAX && own_epoch != watched->log->config.promoted_epoch,
+                "I2: a log has not learned of its promotion (also I5)"))
         return;
     replay_check(world, machine, watched->log,
                  watched->gaps || (own_epoch && watched->log->start_offset > 0));
-    if (world->plan.copiers && complete)
+    /* A replay needs every batch and marker, which compaction or corruption may have taken. */
+    if (world->plan.copiers && !excused(world->plan.compact, "I5: the plan has compaction") &&
+        !excused(rot_was_in(world, watched->place), "I5: the partition has had bit rot"))
         replay_check_txns(machine, watched->log, committed > watermark ? committed : watermark);
 }
 
@@ -254,7 +263,8 @@ static void watch_partition(const struct world *world, const struct machine *mac
     /* A mirror that skips to its source's start offset commits no record by that. */
     bool skips = watermark == log->start_offset &&
                  mirror_copies_in(world, partition->topic, partition->state.leader_epoch);
-    if (world->plan.flush && leads && watermark > watched->watermark && !skips)
+    if (world->plan.flush && leads && watermark > watched->watermark &&
+        !excused(skips, "S1: a mirror skipped to its source's start"))
         check_committed(world, partition, watched->gaps);
     watched->changes = log->cuts + log->swaps;
     watched->leads = leads;

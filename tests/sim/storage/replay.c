@@ -3,8 +3,13 @@
  *
  * It is asked whenever that knowledge was made anew or begins to count: after a start, a cut, compaction, and
  * of a new leader. A log may know more than is left in it, by a snapshot; never less, and nothing else.
+ *
+ *   I2  after a restart, a truncation, compaction or an election, a log's producer state matches its
+ *       batches, also those in the store, unless it waits for their snapshot
  */
 #include "tests/sim/storage/platter.h"
+
+#include "tests/sim/excuses.h"
 
 enum { REPEATABLE = 5 }; /* So many batches a client may send again. */
 
@@ -57,7 +62,8 @@ static bool remembers(const struct producer *producer, const struct producer_bat
             return producer->batches[i].first_sequence == batch->first_sequence;
         later += producer->batches[i].last_offset > batch->last_offset;
     }
-    return gaps && later >= REPEATABLE;
+    return excused(gaps && later >= REPEATABLE,
+                   "I2: removed batches may have displaced a producer's last ones");
 }
 
 /* One that was compacted is open again when the power takes its end marker, and its first batches are gone.
@@ -66,8 +72,9 @@ static bool knows_transaction(const struct producer *producer, const struct writ
                               int64_t start)
 {
     int64_t first = producer->txn_first_offset;
-    return first == written->open_from || ((gaps || first < start) && first > written->ended_at &&
-                                           (written->open_from < 0 || first < written->open_from));
+    return first == written->open_from || excused((gaps || first < start) && first > written->ended_at &&
+                                                      (written->open_from < 0 || first < written->open_from),
+                                                  "I2: a transaction's first batches may be removed");
 }
 
 /* NULL: nothing. */
@@ -79,7 +86,10 @@ static const char *find_lacking(const struct producer *producer, const struct wr
     if (!knows_transaction(producer, written, gaps, start))
         return "where his open transaction begins, or that there is none";
     if (producer->epoch != written->epoch)
-        return gaps && producer->epoch > written->epoch ? NULL : "his epoch";
+        return excused(gaps && producer->epoch > written->epoch,
+                       "I2: a later epoch in a log that may have gaps")
+                   ? NULL
+                   : "his epoch";
     for (int64_t i = 0; i < written->count && i < REPEATABLE; i++)
         if (!remembers(producer, &written->last[i], gaps))
             return "one of his last batches";
@@ -97,7 +107,7 @@ void replay_check(const struct world *world, const struct machine *machine, cons
         if (walk.batch.producer_id >= 0 && walk.batch.leader_epoch >= log->config.promoted_epoch &&
             !(world->source && batch_is_empty_marker(&walk.batch)))
             note_batch(&all, &walk.batch);
-    if (log->config.promoted_epoch && !all.count)
+    if (excused(log->config.promoted_epoch && !all.count, "I2: a promoted log has no producer of its own"))
         return; /* It forgets the source's producers with its first batch after the promotion, at the latest.
                  */
     for (size_t i = 0; i < all.count; i++) {
@@ -112,7 +122,9 @@ void replay_check(const struct world *world, const struct machine *machine, cons
         int64_t known = producer->batch_count ? producer->batches[producer->batch_count - 1].last_offset : -1;
         int64_t last =
             written && written->count ? written->last[(written->count - 1) % REPEATABLE].last_offset : -1;
-        if (known >= log->end_offset || (!gaps && known >= log->start_offset && known != last))
+        if (known >= log->end_offset ||
+            (known >= log->start_offset && known != last &&
+             !excused(gaps, "I2: another last batch in a log that may have gaps")))
             world_fail(world, "I2", "%s: %s remembers a batch of the producer %lld at %lld, and has none",
                        machine->host, log->dir, (long long)producer->id, (long long)known);
     }

@@ -1,4 +1,10 @@
-/* spoil.c - see spoil.h. */
+/*
+ * spoil.c - see spoil.h.
+ *
+ *   S3  indexes, lists of epochs and of aborted transactions, producer snapshots and high watermarks may be
+ *       missing or corrupt: every record is still found by its offset and its time, and aborted records stay
+ *       hidden
+ */
 #include "tests/sim/storage/spoil.h"
 
 #include "tests/sim/broker.h"

@@ -9,6 +9,10 @@
  *
  * All of this does nothing in a seed without a store. With a store for the backup alone, only what is about
  * the store itself applies.
+ *
+ * The clients' topics are tiered, so the usual clients read from the store. P15 includes that uploads catch
+ * up, that local logs shrink, that new leaders delete orphans and the objects of deleted topics, and that
+ * producers and consumers of the local log go on while the store is down.
  */
 #ifndef TESTS_SIM_TIER_H
 #define TESTS_SIM_TIER_H

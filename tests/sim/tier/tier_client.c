@@ -4,6 +4,7 @@
  */
 #include "tests/sim/api/feed.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 20000, PAUSE_MS = 600, SWITCH_MS = 5000 };
@@ -63,9 +64,12 @@ static void on_offset(void *context, enum err err, void *body, struct arena *are
     const struct list_offsets_response_partition *answer = &response->topics.items[0].partitions.items[0];
     const char *topic = truth_topic(world, question.place);
     /* It asks by name, and a former leader lacks what later ones have committed. */
-    if (answer->error_code || !topic || truth_has_changed(world, topic, 0) ||
-        image_topic(brokers_image(world), str_of(topic))->partitions[question.place.index].leader_epoch !=
-            question.leader_epoch)
+    if (answer->error_code || !topic ||
+        excused(truth_has_changed(world, topic, 0), "O3: a topic of that name was once deleted") ||
+        excused(
+            image_topic(brokers_image(world), str_of(topic))->partitions[question.place.index].leader_epoch !=
+                question.leader_epoch,
+            "O3: the leader changed during ListOffsets"))
         return;
     if (!is_right(&question, answer))
         world_fail(world, "O3", "ListOffsets for %lld finds %lld of %s, which starts at %lld",
@@ -115,7 +119,8 @@ bool tier_awaits_nodes(const struct world *world, struct str error_message)
 {
     struct str begin = STR("This needs cairn.version");
     return world->store && error_message.size > begin.size &&
-           str_eq((struct str){error_message.data, begin.size}, begin);
+           excused(str_eq((struct str){error_message.data, begin.size}, begin),
+                   "A1: a config needs all nodes to have registered");
 }
 
 static void on_changed(void *context, enum err err, void *body, struct arena *arena)

@@ -2,6 +2,7 @@
 #include "tests/sim/api/feed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/log_dirs.h"
 #include "tests/sim/tier/store.h"
@@ -44,7 +45,7 @@ static void lose_store(struct world *world)
     struct buf why = {0};
     store_set_dead(world, true);
     write_for(world, WRITING_US);
-    int64_t until_us = world->now_us + PATIENCE_US, most_read = 0;
+    int64_t until_us = world->now_us + PATIENCE_US, most_read = 0, first_until_us = until_us;
     for (; !writers_are_done(world, &why) || !tail_readers_are_done(world, &why); why.size = 0) {
         if (readers_offset_sum(world) > most_read) { /* Some plans fetch one batch at a time. */
             most_read = readers_offset_sum(world);
@@ -52,6 +53,8 @@ static void lose_store(struct world *world)
         }
         if (world->now_us > until_us)
             world_fail(world, "P15", "the store is down, and %.*s", (int)why.size, (char *)why.data);
+        if (world->now_us > first_until_us)
+            excuses_note("P15: clients got more time without the store while readers made progress");
         world_run(world, world->now_us + STEP_US);
     }
     buf_free(&why);

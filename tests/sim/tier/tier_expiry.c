@@ -1,8 +1,16 @@
-/* tier_expiry.c - see tier_expiry.h. */
+/*
+ * tier_expiry.c - see tier_expiry.h.
+ *
+ *   O4  a partition's start passes only batches that retention.ms or retention.bytes has expired, or that a
+ *       client has asked to delete; with O1 and O2, no other segment leaves the store
+ *   O5  a replica's local start passes only those of O4, and batches that local.retention.* has expired; not
+ *       checked in a partition with bit rot, or on a mirror's followers
+ */
 #include "tests/sim/tier/tier_expiry.h"
 
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/node/mistakes.h"
 
 #include <stdlib.h>
@@ -276,7 +284,8 @@ void tier_expiry_check_start(const struct tier_expiry *expiry, int64_t start)
 void tier_expiry_check_local(const struct tier_expiry *expiry, const struct machine *machine)
 {
     int64_t start = expiry->replicas[machine->number].start;
-    if (start > expiry->local_start_max && !rot_was_in(expiry->world, expiry->place))
+    if (start > expiry->local_start_max &&
+        !excused(rot_was_in(expiry->world, expiry->place), "O5: the partition has had bit rot"))
         world_fail(expiry->world, "O5", "%s: the log of %s starts at %lld; local retention allows %lld",
                    truth_name(expiry->world, expiry->place), machine->host, (long long)start,
                    (long long)expiry->local_start_max);

@@ -1,7 +1,12 @@
-/* tier_pruning.c - O6: checkpoints and claims leave the store only for newer ones, and in time; see tier.h.
+/*
+ * tier_pruning.c - O6: checkpoints and claims leave the store only for newer ones, and in time; see tier.h.
+ *
+ *   O6  a checkpoint is deleted only remote.backup.delete.delay.ms after it was replaced and if the store
+ *       has as many newer ones as docs/reference/formats.md says, and a claim only if it has a newer one
  */
 #include "broker/metadata/backups.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/tier/tier.h"
 
@@ -70,7 +75,8 @@ void tier_check_delayed(const struct world *world, const char *key, const struct
 
     int64_t delay_ms = backup_delete_delay_ms(&node->view.settings);
     int64_t interval_ms = broker_setting_int(&node->view.settings, "remote.log.upload.interval.ms");
-    if (delay_ms > INTERVALS_UNTHINNED * interval_ms)
+    if (excused(delay_ms > INTERVALS_UNTHINNED * interval_ms,
+                "O6: a long delay lets checkpoints be thinned out"))
         return;
 
     /* A node's clock counts whole milliseconds. */

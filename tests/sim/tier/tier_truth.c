@@ -1,10 +1,22 @@
-/* tier_truth.c - the remote segments as the metadata commits them; see tier.h. */
+/*
+ * tier_truth.c - the remote segments as the metadata commits them; see tier.h.
+ *
+ *   O1  every committed offset from the partition's start on is readable from one history: a remote segment
+ *       has the committed batches, all of decided transactions, follows the last one, and is committed in
+ *       the leader epoch of its upload; no local log starts after the remote end; a leader that serves
+ *       continues the remote segments
+ *   O2  every object that the committed metadata refers to is in the store; none is overwritten; no fault
+ *       costs the cluster its claim on the store
+ *   O3  consumers get the uploaded batches, their aborted transactions and the right offset for a time; from
+ *       the start on they get no error but a retriable one
+ */
 #include "broker/metadata/tiers.h"
 #include "broker/replica/tiered.h"
 #include "storage/tier.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/tier/store.h"
@@ -228,7 +240,7 @@ static void add_segment(const struct world *world, struct remote_log *remote,
                    (long long)last->end);
     set_referenced(world, remote, segment, true);
     vec_push(&remote->segments, *segment);
-    if (!truth_is_deleted(world, remote->place))
+    if (!excused(truth_is_deleted(world, remote->place), "O1: the topic may be deleted"))
         check_contents(world, remote->place, next);
 }
 
@@ -353,7 +365,9 @@ static void watch_mirrored(const struct machine *machine, struct remote_log *rem
     int64_t start = partition->log->start_offset;
 
     tier_expiry_permit(remote->expiry, source->partitions[partition->index].highest_start);
-    if (source->tiered && watch_latest_leader(machine, remote, partition))
+    /* O5 is not checked on a mirror's followers, whose batches may be of another history. */
+    if (source->tiered && !excused(!watch_latest_leader(machine, remote, partition),
+                                   "O5: a mirror's replica is not its latest leader"))
         tier_expiry_check_local(remote->expiry, machine);
 
     if (start > greater(remote->state.head.end, remote->given_up)) {
@@ -383,7 +397,7 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
     if (serves && !continues_remote(&remote->state.head, partition))
         world_fail(world, "O1", "%s: %s leads with a log that does not continue the remote segments at %lld",
                    history->name, machine->host, (long long)remote->state.head.end);
-    if (!serves && !remote->lost_end)
+    if (!serves && !excused(remote->lost_end, "O1: a leader does not serve after replicas lost their logs"))
         world_fail(world, "O1", "%s: the leader %s waits for the store, though no committed record was lost",
                    history->name, machine->host);
     return serves;

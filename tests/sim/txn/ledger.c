@@ -4,6 +4,7 @@
 #include "broker/metadata/settings.h"
 #include "protocol/record_iter.h"
 #include "storage/producers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/keys.h"
 
 struct copy { /* As it stands in the log. */
@@ -33,7 +34,7 @@ static void settle(struct world *world, struct history *history, const struct co
     /* The end of a topic may take copies with it. */
     bool lost = copy->first > progress->next && world->truth->deleted.count > 0 &&
                 !uuid_eq(progress->topic_id, history->place.topic_id);
-    if (copy->first != progress->next && !lost)
+    if (copy->first != progress->next && !excused(lost, "T1: copies may have gone with a deleted topic"))
         world_fail(world, "T1", "%s: the copy at %lld begins at %lld of %s, and the last one ended at %lld",
                    history->name, (long long)history->batches.items[copy->batch].base, (long long)copy->first,
                    truth_name(world, copy->from), (long long)progress->next);
@@ -110,9 +111,12 @@ void ledger_read(struct world *world, struct place place, const struct record_ba
 {
     static const char *const names[] = {"committed", "open", "aborted"};
     const struct committed *known = truth_batch(world, place, batch->base_offset);
-    if (!known || (batch->attributes & BATCH_CONTROL)) /* Not seen yet: its leader died in that moment. */
+    if (excused(!known, "T2: a leader may have committed unseen records") ||
+        (batch->attributes & BATCH_CONTROL)) /* Not seen yet: its leader died in that moment. */
         return;
-    if (known->fate == FATE_OPEN ? !truth_may_go_on(world, place) : hidden != (known->fate == FATE_ABORTED))
+    if (known->fate == FATE_OPEN
+            ? !excused(truth_may_go_on(world, place), "T2: a leader may have committed unseen markers")
+            : hidden != (known->fate == FATE_ABORTED))
         world_fail(world, "T2", "%s %s records at %lld of %s, and their transaction is %s", who,
                    hidden ? "is to pass over" : "gets", (long long)batch->base_offset,
                    truth_name(world, place), names[known->fate]);
@@ -126,7 +130,8 @@ static bool is_copied(const struct world *world, const struct history *history, 
     int64_t next = progress ? progress->next : 0;
     bool is_input = world->plan.copiers && plan_has_topic(history->topic) &&
                     !plan_is_for_copies(&world->plan, history->topic);
-    if (!is_input || next == history->end || world->truth->deleted.count > 0)
+    if (!is_input || next == history->end ||
+        excused(world->truth->deleted.count > 0, "P15: copies are incomplete after some topic was deleted"))
         return true;
 
     buf_printf(why, "the committed copies of %s end at %lld of %lld", history->name, (long long)next,

@@ -3,6 +3,7 @@
 
 #include "broker/txn/txn.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
 
 static const char state_topic[] = "__transaction_state";
@@ -183,7 +184,8 @@ void markers_watch(const struct world *world, const struct machine *machine)
         size_t index = markers->decisions.count;
         const struct decision *decision = previous_decision(markers, sent->outcome, &index);
         /* A deposed coordinator does not know that its successor has completed the transaction. */
-        if ((decision && decision->completed_in > sent->coordinator_epoch) || may_lack_decisions(world))
+        if ((decision && decision->completed_in > sent->coordinator_epoch) ||
+            excused(may_lack_decisions(world), "T5: a coordinator may have committed unseen decisions"))
             continue;
         world_fail(world, "T5", "%s sends a marker for producer %lld, epoch %d, before its %s is committed",
                    machine->host, (long long)sent->outcome.producer_id, sent->outcome.epoch,
@@ -224,13 +226,18 @@ static const char *find_fault(const struct world *world, const struct logged_pro
 {
     struct outcome outcome = {batch->producer_id, batch->producer_epoch, marker.commit};
     bool expire = world->plan.delete_retention_ms > 0;
-    if (batch->producer_epoch < producer->epoch && (producer->open || !expire) &&
-        producer->epoch_offset >= start)
+    if (batch->producer_epoch < producer->epoch &&
+        !excused(producer->epoch_offset < start,
+                 "T6: the batch with the later producer epoch may be deleted") &&
+        !excused(!producer->open && expire, "T6: a stale producer epoch in a plan whose markers expire"))
         return "has a stale producer epoch";
-    if (marker.coordinator_epoch < producer->coordinator_epoch && !expire && producer->marker_offset >= start)
+    if (marker.coordinator_epoch < producer->coordinator_epoch &&
+        !excused(producer->marker_offset < start,
+                 "T6: the marker with the later coordinator epoch may be deleted") &&
+        !excused(expire, "T6: a stale coordinator epoch in a plan whose markers expire"))
         return "has a stale coordinator epoch";
     if (producer->open && !is_decided(world->truth->markers, outcome, producer->epoch) &&
-        !may_lack_decisions(world))
+        !excused(may_lack_decisions(world), "T6: a coordinator may have committed unseen decisions"))
         return "ends a transaction for which no such decision is committed";
     return NULL;
 }

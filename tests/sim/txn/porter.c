@@ -20,6 +20,7 @@
  * id that is free.
  */
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/group/member.h"
 #include "tests/sim/txn/ledger.h"
 #include "tests/sim/txn/reign.h"
@@ -177,8 +178,8 @@ static void check_refusal(struct porter *porter, int16_t error)
     if (porter->outdated && is_fenced(error))
         return;
     if ((porter->step != STEP_INIT || porter->goes_on) &&
-        (since_ms >= world->plan.txn_ms || is_out(error) || has_lost_output(porter) ||
-         (is_fenced(error) && reign_may_be_over(world, &porter->claim))))
+        (since_ms >= world->plan.txn_ms || excused(has_lost_output(porter), "T4: its topic may be deleted") ||
+         is_out(error) || (is_fenced(error) && reign_may_be_over(world, &porter->claim))))
         return;
     world_fail(world, "T4", "%s (%s, producer %lld, epoch %d) is told %s to %s, %lld ms after it began",
                porter->id, porter->member->client.process.machine->host, (long long)porter->producer_id,
