@@ -79,6 +79,15 @@ void sim_block_loop(struct process *process, int number, int64_t us)
     loop->held_until_us = loop->blocked_until_us = loop->blocked_us + us;
 }
 
+int64_t sim_blocked_until_us(const struct process *process)
+{
+    int64_t until_us = 0;
+    for (int i = 1; process->loops && i <= process->loops->count; i++)
+        if (process->loops->at[i].blocked_until_us > until_us)
+            until_us = process->loops->at[i].blocked_until_us;
+    return until_us;
+}
+
 int64_t sim_busy_since_ms(struct env *env)
 {
     return is_blocked(env) ? (loop_of(env)->blocked_us - process_of(env)->machine->born_us) / US_PER_MS : -1;

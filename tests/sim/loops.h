@@ -25,6 +25,7 @@ struct process *process_of(struct env *env); /* Of any of its loops. */
 int loop_number_of(struct env *env);
 
 void sim_block_loop(struct process *process, int number, int64_t us); /* It runs nothing for so long. */
+int64_t sim_blocked_until_us(const struct process *process);          /* The latest of its loops; 0: never. */
 
 /* Runs some of the data loops. */
 void sim_loops_run(struct process *process);

@@ -13,6 +13,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/loops.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
@@ -232,6 +233,15 @@ static bool is_blocked(const struct node *node)
            (node->quorum.raft.role == RAFT_LEADER && loops_most_stalled(&node->loops));
 }
 
+/* A node learns that its loop runs again from a message, and only while it runs itself. */
+static bool was_just_blocked(const struct machine *machine)
+{
+    enum { NOTICE_US = 200000 };
+    int64_t since_us = machine->world->now_us - NOTICE_US, until_us = sim_blocked_until_us(machine->process);
+
+    return until_us && (until_us > since_us || machine->paused_until_us > since_us);
+}
+
 /*
  * Clients look for a new topic at once, and wherever they are: the controller waits for all living brokers.
  * One with slow links may have been out of service for that moment, and hears of it later.
@@ -247,10 +257,11 @@ static void check_spread(const struct admin *admin)
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && !excused(is_slow(world, i), "A1: a broker had slow links") &&
-            !excused(world->plan.blocks && is_blocked(node), "A1: a broker had a blocked loop") &&
-            image_broker_alive(latest, node->runtime.id) && node->runtime.state == NODE_RUNNING &&
-            !image_topic(node->view.image, str_of(admin->subject->name)))
+        if (node && image_broker_alive(latest, node->runtime.id) && node->runtime.state == NODE_RUNNING &&
+            !image_topic(node->view.image, str_of(admin->subject->name)) &&
+            !excused(is_slow(world, i), "A1: a broker had slow links") &&
+            !excused(was_just_blocked(&world->machines[i]) && is_blocked(node),
+                     "A1: a broker had a blocked loop"))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",
                        world->machines[i].host, admin->subject->name);
     }

@@ -7,13 +7,29 @@
 
 struct proposal_key {
     struct place place;
-    int32_t partition_epoch;
+    int32_t partition_epoch, replica;
 };
 
-/* Returns a bit for each replica of the open proposals. */
-static uint64_t members_of(const struct world *world, struct proposal_key key)
+static intptr_t open_proposals(const struct world *world, struct proposal_key key)
 {
-    return (uintptr_t)map_get(&world->truth->proposals, &key, sizeof key);
+    return (intptr_t)map_get(&world->truth->proposals, &key, sizeof key);
+}
+
+static void count_proposal(const struct world *world, struct uuid topic_id,
+                           const struct alter_partition_request_partition *sent, int change)
+{
+    for (int32_t i = 0; i < sent->new_isr_with_epochs.count; i++) {
+        struct proposal_key key = {{topic_id, sent->partition_index},
+                                   sent->partition_epoch,
+                                   sent->new_isr_with_epochs.items[i].broker_id};
+        intptr_t count = open_proposals(world, key) + change;
+
+        verify(count >= 0);
+        if (count)
+            map_put(&world->truth->proposals, &key, sizeof key, (void *)count);
+        else
+            map_remove(&world->truth->proposals, &key, sizeof key);
+    }
 }
 
 static void check_joiner(const struct machine *leader, struct place place,
@@ -35,16 +51,10 @@ static void check_joiner(const struct machine *leader, struct place place,
 static void note_proposal(const struct machine *leader, struct uuid topic_id,
                           const struct alter_partition_request_partition *sent)
 {
-    struct proposal_key key = {{topic_id, sent->partition_index}, sent->partition_epoch};
-    uint64_t members = members_of(leader->world, key);
-
-    for (int32_t i = 0; i < sent->new_isr_with_epochs.count; i++) {
-        int32_t id = sent->new_isr_with_epochs.items[i].broker_id;
-        check_joiner(leader, key.place, sent, id);
-        members |= (uint64_t)1 << id;
-    }
-
-    map_put(&leader->world->truth->proposals, &key, sizeof key, (void *)(uintptr_t)members);
+    for (int32_t i = 0; i < sent->new_isr_with_epochs.count; i++)
+        check_joiner(leader, (struct place){topic_id, sent->partition_index}, sent,
+                     sent->new_isr_with_epochs.items[i].broker_id);
+    count_proposal(leader->world, topic_id, sent, 1);
 }
 
 void proposals_on_request(const struct machine *leader, const struct alter_partition_request *request)
@@ -62,17 +72,14 @@ void proposals_on_response(const struct world *world, const struct alter_partiti
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct alter_partition_request_partition *sent =
                 &request->topics.items[t].partitions.items[p];
-            struct proposal_key key = {{request->topics.items[t].topic_id, sent->partition_index},
-                                       sent->partition_epoch};
-
             int16_t error = response->topics.items[t].partitions.items[p].error_code;
             if (error == KE_INELIGIBLE_REPLICA || error == KE_INVALID_REQUEST)
-                map_remove(&world->truth->proposals, &key, sizeof key);
+                count_proposal(world, request->topics.items[t].topic_id, sent, -1);
         }
 }
 
 bool proposals_include(const struct world *world, const struct meta_partition *state, int32_t id)
 {
-    struct proposal_key key = {{state->topic_id, state->index}, state->partition_epoch};
-    return members_of(world, key) >> id & 1;
+    struct proposal_key key = {{state->topic_id, state->index}, state->partition_epoch, id};
+    return open_proposals(world, key) > 0;
 }

@@ -1,8 +1,8 @@
 /*
  * proposals.h - which replicas a leader has proposed for the ISR, as its AlterPartition requests show.
  *
- * A proposal is open from its request until the controller rejects one, or the partition epoch changes. A
- * response that does not arrive decides nothing.
+ * A proposal is open from its request until the controller rejects that request, or the partition epoch
+ * changes. A response that does not arrive decides nothing.
  */
 #ifndef TESTS_SIM_PROPOSALS_H
 #define TESTS_SIM_PROPOSALS_H

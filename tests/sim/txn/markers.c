@@ -222,19 +222,23 @@ static bool is_decided(const struct markers *markers, struct outcome outcome, in
  * of batches below `start`.
  */
 static const char *find_fault(const struct world *world, const struct logged_producer *producer,
-                              const struct record_batch *batch, struct txn_marker marker, int64_t start)
+                              const struct record_batch *batch, struct txn_marker marker,
+                              const struct history *history)
 {
     struct outcome outcome = {batch->producer_id, batch->producer_epoch, marker.commit};
-    bool expire = world->plan.delete_retention_ms > 0;
+    int64_t start = deletions_start(world, history->place);
+    int64_t expired_end = world->plan.delete_retention_ms > 0 ? history->horizon_end : 0;
     if (batch->producer_epoch < producer->epoch &&
         !excused(producer->epoch_offset < start,
                  "T6: the batch with the later producer epoch may be deleted") &&
-        !excused(!producer->open && expire, "T6: a stale producer epoch in a plan whose markers expire"))
+        !excused(!producer->open && producer->epoch_offset < expired_end,
+                 "T6: the marker with the later producer epoch may have expired"))
         return "has a stale producer epoch";
     if (marker.coordinator_epoch < producer->coordinator_epoch &&
         !excused(producer->marker_offset < start,
                  "T6: the marker with the later coordinator epoch may be deleted") &&
-        !excused(expire, "T6: a stale coordinator epoch in a plan whose markers expire"))
+        !excused(producer->marker_offset < expired_end,
+                 "T6: the marker with the later coordinator epoch may have expired"))
         return "has a stale coordinator epoch";
     if (producer->open && !is_decided(world->truth->markers, outcome, producer->epoch) &&
         !excused(may_lack_decisions(world), "T6: a coordinator may have committed unseen decisions"))
@@ -259,8 +263,7 @@ void markers_note(const struct world *world, const struct history *history, cons
     }
     producer->open |= !(batch->attributes & BATCH_CONTROL);
     if ((batch->attributes & BATCH_CONTROL) && txn_marker_read(batch, &marker)) {
-        const char *fault =
-            find_fault(world, producer, batch, marker, deletions_start(world, history->place));
+        const char *fault = find_fault(world, producer, batch, marker, history);
         if (fault)
             world_fail(world, "T6",
                        "%s: the marker at %lld for producer %lld %s: producer epoch %d after %d, coordinator "
