@@ -159,7 +159,7 @@ def test_a_jump_of_all_clocks_waits_for_a_confirmation(clusters):
 
     cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
     wait_for(lambda: not any(stored(node, "kept") for node in cluster.nodes.values()), "retention by the confirmed time")
-    assert "jumped" not in cluster.run("doctor").stdout
+    wait_for(lambda: "jumped" not in cluster.run("doctor").stdout, "each node to learn of it")
 
 
 def test_the_only_node_never_believes_a_jump_by_itself(clusters):
