@@ -45,6 +45,7 @@ struct unclean_replica { /* As of its node's last iteration. */
     int64_t end;
     const struct branch *tip;
     int64_t watermark;
+    int64_t committed_end; /* Of its last batch below that. Compaction can leave a gap in between. */
 };
 
 struct unclean {

@@ -398,6 +398,32 @@ static void watch_leader(const struct machine *machine, const struct partition *
         check_survival(unclean, i);
 }
 
+static int64_t last_end_below(const struct machine *machine, const struct plog *log, int64_t offset)
+{
+    struct log_walk walk;
+    if (offset <= log->start_offset || !machine->world->plan.compact)
+        return offset;
+
+    log_walk_init(&walk, machine, log, offset - 1);
+    if (log_walk_next(&walk) && walk.batch.base_offset < offset)
+        return offset;
+
+    int64_t end = log->start_offset;
+    for (log_walk_init(&walk, machine, log, end); log_walk_next(&walk) && walk.batch.base_offset < offset;)
+        end = batch_next_offset(&walk.batch);
+    return end;
+}
+
+/* A truncation in a gap ends the log at the batch before it, and erases nothing by that. */
+static void check_erasure(const struct machine *machine, const struct partition *partition,
+                          const struct unclean_replica *was)
+{
+    int64_t end = partition->log->end_offset;
+    if (end < was->watermark &&
+        !excused(end >= was->committed_end, "X1: the log had no batch in the truncated committed range"))
+        mistakes_check_set_aside(machine, partition, was->watermark);
+}
+
 void unclean_watch(const struct machine *machine, const struct partition *partition)
 {
     const struct world *world = machine->world;
@@ -420,7 +446,9 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     if (log->start_offset > unclean->highest_start)
         unclean->highest_start = log->start_offset;
     if (was->log == log && was->number == partition->number && was->watermark > unclean->highest_start)
-        mistakes_check_set_aside(machine, partition, was->watermark);
+        check_erasure(machine, partition, was);
+    if (!has_only_grown || was->watermark != partition->isr.high_watermark)
+        was->committed_end = last_end_below(machine, log, partition->isr.high_watermark);
     was->epoch = partition->state.leader_epoch;
     was->watermark = partition->isr.high_watermark;
     if (has_only_grown && was->end == log->end_offset)
@@ -430,8 +458,14 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
         check_log(machine, log, was->end, was->tip);
     else
         check_log(machine, log, log->start_offset, NULL);
-    *was = (struct unclean_replica){
-        log, partition->number, changes, was->epoch, log->end_offset, tip_of(machine, log), was->watermark};
+    *was = (struct unclean_replica){log,
+                                    partition->number,
+                                    changes,
+                                    was->epoch,
+                                    log->end_offset,
+                                    tip_of(machine, log),
+                                    was->watermark,
+                                    was->committed_end};
     world_say(world, "%s has u0-0 from %lld to %lld of epoch %d", machine->host, (long long)log->start_offset,
               (long long)was->end, was->tip ? was->tip->batch.epoch : -1);
 }
