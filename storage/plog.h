@@ -204,9 +204,6 @@ NODISCARD enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t l
  * offset count as long as their segment exists. */
 NODISCARD enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *found);
 
-/* Nothing was ever taken from the start of this log, and its first record is younger than that. */
-bool plog_began_after(struct plog *log, int64_t timestamp);
-
 /* Aborted transactions with records in [from, to), as they ended. */
 NODISCARD enum err plog_aborted(struct plog *log, int64_t from, int64_t to, aborted_list *found);
 

@@ -333,24 +333,6 @@ enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *fou
     return plog_find_time(log, latest->max_timestamp, limit, found);
 }
 
-bool plog_began_after(struct plog *log, int64_t timestamp)
-{
-    struct segment *first = log->segments.items[0];
-    if (log->start_offset > 0 || first->base > 0)
-        return false;
-    if (log->end_offset == 0)
-        return true;
-    struct file *file;
-    struct batch_scan scan;
-    struct record_batch batch;
-    if (segment_file(first, false, &file))
-        return false;
-    scan_init(&scan, file, 0, first->size, false);
-    bool after = !scan_next(&scan, &batch) && batch.base_offset == 0 && batch.max_timestamp > timestamp;
-    scan_free(&scan);
-    return after;
-}
-
 int64_t plog_slice_end(const struct plog *log, int64_t offset, const struct plog_slice *slice, int64_t limit)
 {
     size_t number = plog_segment_at(log, offset), low = 0;

@@ -2,6 +2,8 @@
 #ifndef BROKER_METADATA_CLOCK_RECORD_H
 #define BROKER_METADATA_CLOCK_RECORD_H
 
+#include "broker/metadata/image.h"
+
 #define CLOCKS_KEY_RECORDED "agreed.ms" /* The time from which an only voter goes on after a restart. */
 
 #endif

@@ -110,20 +110,15 @@ static int64_t expired_ms(const struct partition *partition, int64_t wall_ms)
 }
 
 /*
- * An unknown producer may begin with any sequence, since what it wrote can have expired here. Where nothing
- * can have expired, a batch with a later sequence has overtaken the first one, which a leader that is gone
- * has taken or which was refused a moment ago. It has to wait for it, or the two would change places.
+ * An unknown producer may begin with any sequence, since what it wrote can have expired here. But its batch
+ * may also have overtaken the first one, which another leader has taken or which was refused a moment ago. So
+ * it is sent back once (api/data/refusals.c), or the two would change places.
  */
-static bool overtakes(struct partition *partition, const struct record_batch *batch, int64_t wall_ms)
+static bool overtakes(const struct partition *partition, const struct record_batch *batch)
 {
-    const struct replicas *replicas = partition->replicas;
     const struct producers *producers = &partition->log->producers;
-    if (batch->base_sequence == 0 || batch->producer_id < producers->forgotten_end ||
-        producers_find(producers, batch->producer_id))
-        return false;
-    return (batch->producer_id >= replicas->young_producer_id &&
-            batch->producer_id >= partition->young_producer_id) ||
-           plog_began_after(partition->log, expired_ms(partition, wall_ms));
+    return batch->base_sequence != 0 && batch->producer_id >= producers->forgotten_end &&
+           !producers_find(producers, batch->producer_id);
 }
 
 int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
@@ -169,7 +164,7 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
         return error;
     if (batch.producer_id >= 0) {
         const struct producer_batch *duplicate = NULL;
-        error = overtakes(partition, &batch, how->wall_ms)
+        error = overtakes(partition, &batch)
                     ? KE_OUT_OF_ORDER_SEQUENCE_NUMBER
                     : producers_check(&partition->log->producers, &batch, &duplicate);
         if (tiered_lacks_producers(partition) &&

@@ -22,21 +22,6 @@ enum {
     ROUND_MS = 64 * 1000, /* All partitions had their turn. */
 };
 
-/* Ids ascend, so the largest one of a moment tells which are younger. Two notes cover one time of expiration.
- */
-void expiry_note_ids(struct replicas *replicas, int64_t now)
-{
-    int64_t next = replicas->settings->image->next_producer_id;
-    if (!replicas->settled) /* Without the metadata all of them would seem to be young. */
-        return;
-    if (replicas->noted_ms &&
-        now - replicas->noted_ms < broker_setting_int(replicas->settings, "producer.id.expiration.ms") / 2)
-        return;
-    replicas->young_producer_id = replicas->noted_ms ? replicas->noted_producer_id : next;
-    replicas->noted_producer_id = next;
-    replicas->noted_ms = now;
-}
-
 void expiry_measure(struct replicas *replicas, size_t producers, int64_t now)
 {
     __atomic_store_n(&replicas->producers, producers, __ATOMIC_RELAXED);

@@ -68,7 +68,6 @@ enum err partition_begin_at(struct partition *partition, int64_t offset)
     enum err err = plog_restart(partition->log, offset);
     partition->isr.high_watermark = offset;
     partition->flushed_end = partition->log->recovery_point;
-    partition->young_producer_id = partition->replicas->settings->image->next_producer_id;
     partition_touch(partition);
     return err;
 }

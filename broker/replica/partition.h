@@ -194,11 +194,9 @@ struct partition {
     int64_t noted_watermark; /* As of the last look by the clock. */
     int64_t old_watermark; /* By the checkpoint, when the log was opened: so much is committed, though perhaps
                               not these records. 0: the log has gone on since. */
-    int64_t young_producer_id; /* Who has an earlier one may have written what was deleted before this log
-                                  began. */
-    bool stuck;                /* Nothing is committed any more, and no controller answers this broker. */
-    int64_t retry_ms;          /* Not before: the controller refused a change of the ISR. */
-    struct list pending_isr;   /* In the queue for the controller. */
+    bool stuck;            /* Nothing is committed any more, and no controller answers this broker. */
+    int64_t retry_ms;      /* Not before: the controller refused a change of the ISR. */
+    struct list pending_isr; /* In the queue for the controller. */
     bool isr_queued;
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_assignment assignment;

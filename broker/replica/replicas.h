@@ -113,9 +113,6 @@ struct replicas {
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
     _Atomic int64_t
-        young_producer_id; /* From this one on all are too young to have been forgotten anywhere. */
-    int64_t noted_producer_id, noted_ms; /* The next value of it. */
-    _Atomic int64_t
         silence_ms; /* After which producers are forgotten, as there are too many; 0: there are not. */
     int64_t silence_since_ms;
     size_t producers;              /* That partitions know, about. */
@@ -244,7 +241,6 @@ void lookout_log(struct partition *partition); /* Are the files there that were 
 void lookout_if_written(struct partition *partition, int64_t second); /* The same, when it is its turn. */
 void lookout_oldest(struct partition *partition); /* Has retention stopped at a file that is gone? */
 /* expiry.c */
-void expiry_note_ids(struct replicas *replicas, int64_t now);
 void expiry_measure(struct replicas *replicas, size_t producers, int64_t now); /* So many are known. */
 /* A client has come with a new producer id: for so long he has to be silent, if there are too many. */
 int64_t expiry_pause_ms(struct replicas *replicas, int64_t now);

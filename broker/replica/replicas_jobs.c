@@ -415,9 +415,7 @@ void partition_retain(struct partition *partition)
 static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
-    int64_t now = env_now(replicas->env);
     replicas_review_wall(replicas);
-    expiry_note_ids(replicas, now);
     int64_t forget = cluster_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
@@ -429,7 +427,6 @@ static void apply_retention(struct timer *timer)
 void replicas_start_jobs(struct replicas *replicas)
 {
     int64_t now = env_now(replicas->env);
-    replicas->young_producer_id = INT64_MAX;
     compaction_start(replicas);
     scrubbing_start(replicas);
     replicas->regular.fire = each_second;
