@@ -89,6 +89,10 @@ struct noted_log {
     int64_t first_record_ms; /* Without a history: when a replica first had a committed record, or 0. */
 };
 
+struct late_time { /* The cluster dated something as `cut_ms` at the true time `at_ms`. */
+    int64_t cut_ms, at_ms;
+};
+
 struct backup_truth {
     struct world *world;
     struct prng prng;
@@ -98,8 +102,11 @@ struct backup_truth {
     int64_t switched_ms;  /* When the metadata last changed which topics are uploaded. */
     int64_t changed_end;  /* The metadata has only restore points from this offset on. */
     struct timer restore, change;
+    VEC(struct late_time) late_times;
 };
 
+/* Nothing from after this true time may take effect in a restore with that cut. */
+int64_t backup_latest_time_of(const struct world *world, int64_t cut_ms);
 struct noted_log *backup_log_of(const struct world *world, struct place place);
 void backup_note_heads(const struct world *world, struct place place, const struct backup_state *state);
 bool backup_has_deleted_replaced(const struct world *world, struct buf *why);

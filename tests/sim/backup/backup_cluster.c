@@ -45,7 +45,8 @@ static void check_share_start(void *context, const struct record *record)
 
     /* A checkpoint is from before the cut by its broker's clock, which may be behind. */
     struct place place = {key->topic_id, key->partition};
-    int64_t owed = takings_first_owed_at(world, place, self->cut->cut_ms + world->plan.skew_ms);
+    int64_t owed = takings_first_owed_at(
+        world, place, backup_latest_time_of(world, self->cut->cut_ms) + world->plan.skew_ms);
     if (value->start_offset > owed)
         world_fail(world, "V12",
                    "the share group is restored at %lld of %s, and had not accepted %lld at the cut",

@@ -27,7 +27,7 @@ struct comparing {
     struct restored_log *log;
     const struct world *world;
     const struct history *history;
-    int64_t cut_ms, due_ms;
+    int64_t cut_ms, due_ms, latest_ms;
     size_t index;     /* Of the committed batch that was found last. */
     VEC(size_t) open; /* Restored batches with records, and no marker after them yet. */
     bool *has_record; /* By offset. */
@@ -257,7 +257,7 @@ static void check_start(const struct comparing *self)
     const struct restored_log *log = self->log;
     int64_t deleted = log->known->is_backup ? 0 : deletions_start(self->world, log->place);
     for (size_t i = 0; log->known->is_backup && i < log->noted->starts.count; i++)
-        if (log->noted->starts.items[i].at_ms < self->cut_ms)
+        if (log->noted->starts.items[i].at_ms < self->latest_ms)
             deleted = log->noted->starts.items[i].offset;
 
     /* While it was tiered, its start could be beyond that of any replica's log. */
@@ -313,7 +313,7 @@ static void check_record(const struct comparing *self, struct key_notes *keys, s
 {
     struct keyed record = keys_at(self->history, offset);
     struct key_notes *key = &keys[record.key];
-    bool is_early = self->log->noted->batches.items[index].at_ms < self->cut_ms;
+    bool is_early = self->log->noted->batches.items[index].at_ms < self->latest_ms;
     bool is_restored = self->has_record[offset];
 
     if (!is_restored && !key->is_superseded && !(record.is_tombstone && is_early))
@@ -375,6 +375,8 @@ void backup_check_records(struct restored_log *log)
                              .world = world,
                              .history = log->history,
                              .cut_ms = log->restoring->cut->cut_ms,
+                             .latest_ms =
+                                 backup_latest_time_of(log->restoring->world, log->restoring->cut->cut_ms),
                              .due_ms = log->restoring->due_ms,
                              .has_record = mem_zalloc((size_t)log->history->end + 1)};
     check_batches(&self);

@@ -71,6 +71,7 @@ void backup_truth_end(struct world *world)
         noted_log_free(noted);
     map_free(&self->logs);
     map_free(&self->heads);
+    vec_free(&self->late_times);
     config_free(&self->config);
     mem_free(self);
 }
@@ -158,11 +159,39 @@ static void check_purge(const struct machine *machine, const struct partition *p
                    history->name, machine->host, (long long)start);
 }
 
+/* An only voter that restarts alone, with a wrong clock, can only go on from a recorded time, which is late.
+ */
+static void note_late_time(const struct machine *machine, const struct replicas *replicas)
+{
+    const struct world *world = machine->world;
+    if (!world->truth->backup || world->plan.controllers > 1 || machine->number != 1 ||
+        !machine->wrong_clock_ms || replicas->time.latest_ms != LATEST_UNKNOWN)
+        return;
+
+    struct backup_truth *truth = world->truth->backup;
+    struct late_time late = {replicas_cut_time(replicas), world_wall_ms(world)};
+    if (!truth->late_times.count || vec_last(&truth->late_times).at_ms != late.at_ms)
+        vec_push(&truth->late_times, late);
+}
+
+int64_t backup_latest_time_of(const struct world *world, int64_t cut_ms)
+{
+    const struct backup_truth *truth = world->truth->backup;
+    for (size_t i = truth->late_times.count; i-- > 0;) {
+        struct late_time late = truth->late_times.items[i];
+        if (excused(late.cut_ms < cut_ms && late.at_ms >= cut_ms,
+                    "V3: the only voter dated the cut by a recorded time (also V6, V12)"))
+            return late.at_ms + 1;
+    }
+    return cut_ms;
+}
+
 void backup_watch(const struct machine *machine, const struct partition *partition,
                   const struct history *history)
 {
     const struct world *world = machine->world;
     int64_t start = partition->log->start_offset;
+    note_late_time(machine, partition->replicas);
     if (!world->truth->backup || (start == 0 && history))
         return;
 
