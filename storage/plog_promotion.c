@@ -28,7 +28,6 @@ void plog_cross_promotion(const struct plog *log, struct producers *producers, i
             mem_free(map_remove_int(&producers->by_id, producer->id));
     if (is_certain)
         producers->open.count = 0;
-    producers->forgotten_end = 0;
 
     /* Then these may have been this cluster's producers, which a tiered log gets back from the store. */
     if (producers->by_id.count < count && !is_certain)

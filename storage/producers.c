@@ -211,19 +211,15 @@ int64_t producers_first_unstable(const struct producers *producers)
     return first;
 }
 
-int64_t producers_expire(struct producers *producers, int64_t last_ms, int64_t heard_ms)
+void producers_expire(struct producers *producers, int64_t last_ms, int64_t heard_ms)
 {
     struct producer *producer;
-    int64_t end = 0;
     for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
         if (producer->txn_first_offset < 0 && producer->last_ms < last_ms &&
             (producer->heard_ms == 0 || producer->heard_ms < heard_ms)) {
             map_remove_int(&producers->by_id, producer->id);
-            if (producer->id >= end)
-                end = producer->id < INT64_MAX ? producer->id + 1 : INT64_MAX;
             mem_free(producer);
         }
-    return end;
 }
 
 void producers_clear(struct producers *producers)
@@ -234,7 +230,7 @@ void producers_clear(struct producers *producers)
     map_free(&producers->by_id);
     vec_free(&producers->open);
     vec_free(&producers->unreplicated);
-    producers->forgotten_end = producers->gap_end = producers->unknown_before = 0;
+    producers->gap_end = producers->unknown_before = 0;
 }
 
 /* ---- end markers: key {int16 0, int16 type}, value {int16 0, int32 coordinator epoch} ---- */

@@ -57,7 +57,6 @@ struct producers {
     struct map by_id;
     int64_t from;              /* Made from a snapshot of this offset: what ended before is not listed. */
     int64_t unknown_before;    /* No snapshot told of the batches below it; 0: none are left out. */
-    int64_t forgotten_end;     /* Below it are ids that were forgotten before their time; 0: none was. */
     int64_t gap_end;           /* Of the last gap in what this process has copied from a compacted log. */
     VEC(struct open_txn) open; /* By first_offset. */
     VEC(struct ended_txn) unreplicated; /* Ended above the high watermark, by last_offset. */
@@ -108,11 +107,8 @@ void txn_marker_write(int64_t producer_id, int16_t epoch, struct txn_marker mark
 void producers_replicated(struct producers *producers, int64_t high_watermark);
 /* First offset that a transaction keeps from readers of committed data; INT64_MAX: none does. */
 int64_t producers_first_unstable(const struct producers *producers);
-/*
- * Timestamps are the client's, and can be old when it copies old records: so both times must have passed.
- * Yields one past the largest id that it forgot; 0: none.
- */
-int64_t producers_expire(struct producers *producers, int64_t last_ms, int64_t heard_ms);
+/* Timestamps are the client's, and can be old when it copies old records: so both times must have passed. */
+void producers_expire(struct producers *producers, int64_t last_ms, int64_t heard_ms);
 void producers_clear(struct producers *producers);
 
 /* NNN.snapshot, in Kafka's format. */

@@ -7,7 +7,7 @@
  * Kafka keeps one line for a producer. We write one for each of its last batches, oldest first: a leader
  * that was started again must know all that a producer may send twice. Kafka takes the last line.
  *
- * A line without any epoch in front of all others tells the largest id that was forgotten before its time.
+ * A line without any epoch, which files of 1.1.0 and earlier can have, describes no producer and is skipped.
  */
 #include "storage/producers.h"
 
@@ -36,12 +36,6 @@ void producers_save(const struct producers *producers, struct buf *out)
     size_t start = out->size;
     uint32_t lines = 0;
     buf_put_zero(out, SNAPSHOT_BODY + 4);
-    if (producers->forgotten_end) {
-        const struct producer last = {
-            .id = producers->forgotten_end - 1, .epoch = -1, .coordinator_epoch = -1, .txn_first_offset = -1};
-        put_line(&last, &none, -1, out);
-        lines++;
-    }
     const struct producer *producer;
     for (size_t at = 0; map_next(&producers->by_id, &at, &producer); lines++) {
         for (int32_t i = 0; i + 1 < producer->batch_count; i++, lines++)
@@ -96,9 +90,7 @@ enum err producers_load(struct producers *producers, const void *data, size_t si
         }
         bool forgotten = read.epoch == -1 && read.coordinator_epoch == -1 && last.last_sequence < 0 &&
                          txn_first_offset < 0 && read.id >= 0 && read.id < INT64_MAX;
-        if (!in.bad && forgotten && read.id >= producers->forgotten_end)
-            producers->forgotten_end = read.id + 1;
-        else if (!in.bad && !forgotten)
+        if (!in.bad && !forgotten)
             take_line(producers, &read, txn_first_offset);
     }
     return in.bad || in.at != in.end ? ERR_CORRUPT : OK;

@@ -116,9 +116,7 @@ static int64_t expired_ms(const struct partition *partition, int64_t wall_ms)
  */
 static bool overtakes(const struct partition *partition, const struct record_batch *batch)
 {
-    const struct producers *producers = &partition->log->producers;
-    return batch->base_sequence != 0 && batch->producer_id >= producers->forgotten_end &&
-           !producers_find(producers, batch->producer_id);
+    return batch->base_sequence != 0 && !producers_find(&partition->log->producers, batch->producer_id);
 }
 
 int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,

@@ -59,10 +59,5 @@ void expiry_hurry(struct partition *partition, int64_t now)
     int64_t silence_ms = replicas->silence_ms;
     if (!silence_ms || !replicas->wall_known)
         return;
-    int64_t end = producers_expire(producers, now + replicas->wall_ahead_ms - silence_ms, now - silence_ms);
-    int64_t next = replicas->settings->image->next_producer_id;
-    if (end > next) /* An id that nobody was given says nothing of those that are still to come. */
-        end = next;
-    if (end > producers->forgotten_end)
-        producers->forgotten_end = end;
+    producers_expire(producers, now + replicas->wall_ahead_ms - silence_ms, now - silence_ms);
 }

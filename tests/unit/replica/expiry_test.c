@@ -50,13 +50,11 @@ Test(expiry, takes_the_longest_silent_when_there_are_too_many, .init = begin, .f
         write_one(id, now);
     pass(&now, 10 * 60 * MINUTE_MS);
     cr_assert_eq(producers->by_id.count, MANY, "as many as there may be");
-    cr_assert_eq(producers->forgotten_end, 0);
 
     write_one(MANY, now);
     pass(&now, 14 * MINUTE_MS);
     cr_assert_eq(producers->by_id.count, 1, "the others have been silent for hours");
     cr_assert_not_null(producers_find(producers, MANY));
-    cr_assert_eq(producers->forgotten_end, MANY, "nobody knows any more what they wrote");
 }
 
 Test(expiry, takes_nobody_who_may_still_repeat_a_batch, .init = begin, .fini = end)
@@ -69,7 +67,6 @@ Test(expiry, takes_nobody_who_may_still_repeat_a_batch, .init = begin, .fini = e
         write_one(id, now);
     pass(&now, 14 * MINUTE_MS);
     cr_assert_eq(producers->by_id.count, 2 * MANY);
-    cr_assert_eq(producers->forgotten_end, 1000000, "later ids are none the wiser");
     pass(&now, 3 * MINUTE_MS);
     cr_assert_eq(producers->by_id.count, 0);
 }

@@ -225,14 +225,16 @@ Test(producers, the_snapshot_is_kafkas)
     producers_clear(&producers);
 }
 
-Test(producers, the_snapshot_tells_who_may_have_been_forgotten)
+Test(producers, a_snapshot_line_without_an_epoch_is_skipped)
 {
-    struct producers producers = {.forgotten_end = 8};
+    struct producers producers = {0};
+    struct producer line = {.id = 5, .epoch = -1, .coordinator_epoch = -1, .txn_first_offset = -1};
     struct ended_txn ended;
-    struct record_batch batch = make_batch(0, 0, 1, 0); /* Of producer 7, who has come back. */
+    struct record_batch batch = make_batch(0, 0, 1, 0); /* Of producer 7. */
+    map_put_int(&producers.by_id, line.id, mem_copy(&line, sizeof line));
     producers_note(&producers, &batch, 1, &ended);
+
     reload(&producers);
-    cr_assert_eq(producers.forgotten_end, 8);
     cr_assert_eq(producers.by_id.count, 1);
     cr_assert_eq(producers_find(&producers, 7)->batch_count, 1);
     producers_clear(&producers);
