@@ -7,6 +7,9 @@
 
 #include <stdlib.h>
 
+#define JUMP_MEANING                                                                                 \
+    "A long downtime looks like a clock that is ahead. Retention and the backup's times ignore the " \
+    "difference until clock.confirmed.ms is within a day of the clock. Then retention deletes by it."
 #define JUMP_CURE                                                                                         \
     "correct the clock. If it is right, run this on a machine whose date you have checked: cairn config " \
     "set clock.confirmed.ms=$(date +%s000) --all-brokers"
@@ -48,14 +51,10 @@ static void describe_jump(const struct admin *admin, struct arena *arena,
 
     struct str difference =
         describe_difference(arena, env_wall(replicas->env) - wall_clock_believed(replicas));
-    node_health_add_finding(
-        arena, response,
-        arena_printf(arena, "the clock of node %d is %.*s the time that it last knew", admin->runtime->id,
-                     STR_ARG(difference)),
-        STR("A long downtime looks like a clock that is ahead. Retention and the backup's times ignore the "
-            "difference until clock.confirmed.ms is within a day of the node's clock. Then retention deletes "
-            "by it."),
-        STR(JUMP_CURE));
+    node_health_add_finding(arena, response,
+                            arena_printf(arena, "the clock of node %d is %.*s the time that it last knew",
+                                         admin->runtime->id, STR_ARG(difference)),
+                            STR(JUMP_MEANING), STR(JUMP_CURE));
 }
 
 void clock_health_describe(const struct admin *admin, struct arena *arena,
@@ -75,12 +74,10 @@ void clock_health_describe(const struct admin *admin, struct arena *arena,
         node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
     }
 
-    if (clocks->ignores_jump)
-        node_health_add_finding(arena, response,
-                                STR("most clocks of the cluster have jumped ahead by more than a day"),
-                                STR("Retention and the backup's times ignore the jump until you confirm it. "
-                                    "Restart no controller before, as it may believe the clocks. A machine "
-                                    "that was suspended looks the same."),
-                                STR(JUMP_CURE));
+    if (admin->replicas->time.ignores_jump)
+        node_health_add_finding(
+            arena, response,
+            STR("most clocks of the cluster are more than a day ahead of the time that it last knew"),
+            STR(JUMP_MEANING), STR(JUMP_CURE));
     describe_jump(admin, arena, response);
 }

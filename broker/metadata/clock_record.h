@@ -4,6 +4,6 @@
 
 #include "broker/metadata/image.h"
 
-#define CLOCKS_KEY_RECORDED "agreed.ms" /* The time from which an only voter goes on after a restart. */
+#define CLOCKS_KEY_RECORDED "agreed.ms" /* The time with which clocks are compared after a restart. */
 
 #endif

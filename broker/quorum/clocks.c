@@ -109,32 +109,50 @@ static struct time_range compare_samples(struct quorum *quorum)
     return range;
 }
 
+/* 0: there is none. */
+static int64_t recorded_ms(const struct image *image)
+{
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
+    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
+    return is_time(wall_ms) ? wall_ms : 0;
+}
+
+/* The offset against which a jump ahead is measured. LATEST_UNKNOWN: the cluster has had no time yet. */
+static int64_t last_known_ms(const struct quorum *quorum, int64_t now)
+{
+    const struct cluster_time *time = time_of(quorum);
+    int64_t last_ms = recorded_ms(quorum->view->image);
+
+    if (!last_ms)
+        return time->ignores_jump ? time->earliest_ms : time->latest_ms;
+    return last_ms - now > time->earliest_ms ? last_ms - now : time->earliest_ms;
+}
+
 static void notice_jump(struct quorum *quorum, struct time_range range, int64_t now)
 {
-    struct clocks *clocks = &quorum->clocks;
-    const struct cluster_time *time = time_of(quorum);
+    struct cluster_time *time = time_of(quorum);
     if (range.earliest_ms == EARLIEST_UNKNOWN)
         return;
 
-    /* While one of the clocks is still ahead, it can be part of a majority again. */
-    bool has_jumped = clocks->ignores_jump ? range.latest_ms - CLOCK_IGNORED_MS > time->earliest_ms
-                                           : range.earliest_ms - CLOCK_IGNORED_MS > time->latest_ms;
-    bool ignores = has_jumped && !wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms);
-    if (ignores && !clocks->ignores_jump)
-        log_event(
-            &quorum->runtime->logger, LOG_ERROR, "raft",
-            "most system clocks jumped ahead by more than a day; retention ignores the jump. Correct the "
-            "clocks, or if they are right, set clock.confirmed.ms",
-            "seconds=%lld", (long long)(range.earliest_ms - time->earliest_ms) / 1000);
+    int64_t known_ms = last_known_ms(quorum, now);
+    bool ignores = range.earliest_ms - CLOCK_IGNORED_MS > known_ms &&
+                   !wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms);
+    if (ignores && !time->ignores_jump)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "most system clocks are more than a day ahead of the cluster's last known time; retention "
+                  "ignores the difference. Correct the clocks, or if they are right, set clock.confirmed.ms",
+                  "seconds=%lld", (long long)(range.earliest_ms - known_ms) / 1000);
 
-    clocks->ignores_jump = ignores;
+    if (ignores)
+        time->earliest_ms = known_ms;
+    time->ignores_jump = ignores;
 }
 
 /* The latest time follows a jump, so that producers with the same clock are served. */
 static void take_range(struct quorum *quorum, struct time_range range)
 {
     struct cluster_time *time = time_of(quorum);
-    if (quorum->clocks.ignores_jump && range.earliest_ms > time->earliest_ms) {
+    if (time->ignores_jump && range.earliest_ms > time->earliest_ms) {
         time->latest_ms = range.latest_ms;
         range.earliest_ms = time->earliest_ms;
     }
@@ -148,7 +166,7 @@ static void list_clocks_off(struct quorum *quorum)
     const struct sample *sample;
 
     clocks->off_count = 0;
-    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || clocks->ignores_jump)
+    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || time_of(quorum)->ignores_jump)
         return;
 
     for (size_t at = 0; clocks->off_count < CLOCKS_OFF_MAX && map_next(&clocks->samples, &at, &sample);) {
@@ -157,14 +175,6 @@ static void list_clocks_off(struct quorum *quorum)
         if (llabs(ahead_ms) > CLOCK_TOLERANCE_MS)
             clocks->off[clocks->off_count++] = (struct clock_off){sample->node_id, ahead_ms, is_disputed};
     }
-}
-
-/* 0: there is none. */
-static int64_t recorded_ms(const struct image *image)
-{
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
-    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
-    return is_time(wall_ms) ? wall_ms : 0;
 }
 
 static void record_time(struct quorum *quorum, int64_t wall_ms)
@@ -182,22 +192,33 @@ static void record_time(struct quorum *quorum, int64_t wall_ms)
 static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t now)
 {
     struct cluster_time *time = time_of(quorum);
-    const struct image *image = quorum->controller->image;
-    int64_t last_ms = recorded_ms(image);
-    bool lost_others = quorum->clocks.had_others && !has_others;
+    int64_t last_ms = recorded_ms(quorum->controller->image);
 
     /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
     if (!has_others)
         time->latest_ms = LATEST_UNKNOWN;
     if (last_ms && !cluster_time_is_known(time))
         time->earliest_ms = last_ms - now;
+}
+
+static void review_record(struct quorum *quorum, bool has_others, int64_t now)
+{
+    const struct cluster_time *time = time_of(quorum);
+    const struct image *image = quorum->controller->image;
     if (!cluster_time_is_known(time) || time->source != TIME_AGREED || !image_checks_nodes(image))
         return;
 
-    int64_t agreed_ms = now + time->earliest_ms;
-    if (lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS)
-        record_time(quorum, agreed_ms);
+    int64_t last_ms = recorded_ms(image), agreed_ms = now + time->earliest_ms;
+    bool lost_others = quorum->clocks.had_others && !has_others && quorum->raft.voters.count == 1;
     quorum->clocks.had_others = has_others;
+
+    /* If the time of one clock that is far behind were recorded, its correction would look like a jump. */
+    bool is_disputed = time->latest_ms > time->earliest_ms + CLOCK_IGNORED_MS / 2;
+    if (is_disputed && !time->ignores_jump && (!last_ms || agreed_ms < last_ms))
+        return;
+
+    if ((lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS) && is_time(agreed_ms))
+        record_time(quorum, agreed_ms);
 }
 
 /* The only node can compare its clock only with its own last run. */
@@ -211,18 +232,39 @@ static void review_as_only_node(struct quorum *quorum)
         record_time(quorum, believed_ms);
 }
 
-static void review(struct quorum *quorum, struct clock_reading own)
+/* Returns whether there were enough clocks to agree on a time. */
+static bool agree(struct quorum *quorum, struct clock_reading own)
 {
     if (is_time(own.wall_ms))
         note_sample(quorum, quorum->runtime->id, own.wall_ms);
-    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
     drop_old_samples(&quorum->clocks, own.now_ms);
+
+    /* Before its controller starts, a leader may not have read the recorded time. */
+    if (!quorum->controller)
+        return false;
 
     struct time_range range = compare_samples(quorum);
     notice_jump(quorum, range, own.now_ms);
     take_range(quorum, range);
-    if (quorum->raft.voters.count == 1 && quorum->controller && quorum_still_leads(quorum))
-        review_as_only_voter(quorum, range.earliest_ms != EARLIEST_UNKNOWN, own.now_ms);
+    return range.earliest_ms != EARLIEST_UNKNOWN;
+}
+
+void clocks_on_controller_start(struct quorum *quorum)
+{
+    agree(quorum, read_clocks(quorum));
+    clocks_brief_controller(quorum);
+}
+
+static void review(struct quorum *quorum, struct clock_reading own)
+{
+    bool has_others = agree(quorum, own);
+    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
+
+    if (quorum->controller && quorum_still_leads(quorum)) {
+        if (quorum->raft.voters.count == 1)
+            review_as_only_voter(quorum, has_others, own.now_ms);
+        review_record(quorum, has_others, own.now_ms);
+    }
     if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
         image_checks_nodes(quorum->controller->image))
         review_as_only_node(quorum);
@@ -240,7 +282,7 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
     response->cut_bound_ms = cut_bound_to_send(quorum);
     wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
     struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
-    out->ignores_jump = clocks->ignores_jump;
+    out->ignores_jump = time->ignores_jump;
     out->earliest_ms = now + time->earliest_ms;
     out->latest_ms = time->latest_ms == LATEST_UNKNOWN ? 0 : now + time->latest_ms;
 
@@ -270,8 +312,8 @@ void clocks_on_response(struct quorum *quorum, const struct fetch_response *resp
     struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
-    clocks->ignores_jump = leader->ignores_jump;
-    if (clocks->ignores_jump)
+    time_of(quorum)->ignores_jump = leader->ignores_jump;
+    if (leader->ignores_jump)
         time_of(quorum)->latest_ms = range.latest_ms;
     cluster_time_take(time_of(quorum), range);
     wall_clock_note_reached(quorum->replicas, response->cut_bound_ms);
@@ -327,7 +369,8 @@ void clocks_settle(struct quorum *quorum)
     enum time_source source = find_source(quorum);
     bool has_changed = source != time_of(quorum)->source;
     time_of(quorum)->source = source;
-    quorum->clocks.ignores_jump &= source != TIME_OWN;
+    if (source == TIME_OWN)
+        time_of(quorum)->ignores_jump = false;
     if (!has_changed && !is_due)
         return;
 

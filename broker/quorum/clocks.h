@@ -8,13 +8,13 @@
  * WHOSE CLOCKS COUNT. Those of a majority of the voters. Fewer than three voters cannot outvote one of their
  * own, so there the registered brokers count too, and it takes a majority of the nodes that are fetching.
  *
- * A JUMP OF THE MAJORITY. Clocks that share a machine or a time server are wrong together. If they jump ahead
- * by over a day, the earliest time does not follow until the operator confirms it. Each running node
- * remembers that.
+ * THE RECORDED TIME. The controller writes the agreed time to the metadata (RESOURCE_CLOCKS) once an hour.
+ * Clocks that share a machine or a time server are wrong together. If they are over a day ahead of both the
+ * running and the recorded time, the earliest time does not follow until the operator confirms it.
  *
- * THE RECORDED TIME. An only voter can lead while all other nodes are down. After a restart it then goes on
- * from the last agreed time in the metadata (RESOURCE_CLOCKS), which it writes once an hour and when the last
- * other node stops fetching. Its retention is late by the time that it missed, until another node is back.
+ * AN ONLY VOTER can lead while all other nodes are down. After a restart it then goes on from the recorded
+ * time, which it also writes when the last other node stops fetching. Its retention is late by the time that
+ * it missed, until another node is back.
  *
  * LIMITS. One clock for each voter and registered broker. A response names CLOCKS_OFF_MAX at most.
  * OWNER: struct quorum, by value. THREAD: the control loop.
@@ -41,7 +41,6 @@ struct clocks {
     struct map samples; /* On the leader: node id -> the clock in its last fetch. */
     int64_t review_ms;  /* When the leader next compares them. */
     bool had_others;    /* Another node's clock has counted since the time was last recorded. */
-    bool ignores_jump;  /* Of the majority. */
     bool is_own_off;    /* It was logged that this node's clock is off. */
     struct clock_off off[CLOCKS_OFF_MAX];
     size_t off_count;
@@ -49,6 +48,7 @@ struct clocks {
 
 /* On the leader. */
 void clocks_on_fetch(struct quorum *quorum, int32_t node_id, const struct fetch_request *request);
+void clocks_on_controller_start(struct quorum *quorum); /* Before its first decision. */
 void clocks_brief_controller(const struct quorum *quorum);
 void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_response *response);
 

@@ -394,7 +394,7 @@ static void start_controller(struct quorum *quorum)
     quorum->controller = controller_new(quorum->view->image, quorum->runtime->config, quorum->runtime->id,
                                         &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
                                         env_now(quorum->runtime->env));
-    clocks_brief_controller(quorum);
+    clocks_on_controller_start(quorum);
     controller_expects(quorum->controller, quorum->raft.silent_id,
                        leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);

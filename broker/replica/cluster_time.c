@@ -79,10 +79,11 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
     bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
-    if (!is_disputed || (latest_ms != LATEST_UNKNOWN && agreed_ms + CLOCK_TOLERANCE_MS < reached_ms))
+    bool may_be_recorded = latest_ms == LATEST_UNKNOWN || time->ignores_jump;
+    if (!is_disputed || (!may_be_recorded && agreed_ms + CLOCK_TOLERANCE_MS < reached_ms))
         return stamp_ms;
 
-    /* An only voter that has restarted alone goes on from a recorded time, which is late. */
+    /* A time that goes on from the recorded one is late. */
     return agreed_ms > reached_ms ? agreed_ms : reached_ms;
 }
 

@@ -46,6 +46,7 @@ struct time_range {
 struct cluster_time {
     _Atomic enum time_source source;
     _Atomic int64_t earliest_ms, latest_ms; /* Offsets. */
+    _Atomic bool ignores_jump;              /* The earliest time has not followed a majority of the clocks. */
     int64_t start_ms;                       /* When the node started, by its monotonic clock. */
     struct cut_clock cut;
 };

@@ -273,8 +273,7 @@ static void set_generations(struct restore_draft *draft)
     suspend_listener_marks(draft);
 }
 
-/* A single node compares its clock with this time. The restore's clock or the source's may have been ahead.
- */
+/* The nodes compare their clocks with this time. The restore's clock or the source's may have been ahead. */
 static void record_time(const struct restore *restore, struct restore_draft *draft)
 {
     int64_t known_ms = draft->source->set.newest_ms;

@@ -59,6 +59,25 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     assert counter.check_restored() >= 9
 
 
+def test_clocks_that_are_ahead_from_the_start_do_not_date_the_backup(clusters, tmp_path):
+    cluster = clusters(**{**backup_settings(tmp_path, 400), **PATIENT})
+    cluster.create("t")
+    cluster.turn_all(600)  # The backup passes the recorded time.
+    wait_for_rounds(cluster, tmp_path)
+    for node in cluster.nodes.values():
+        node.kill()
+
+    cluster.turn_all(MONTH_S)
+    cluster.start()
+    write(cluster, "t", ["meanwhile"])
+    wait_for_rounds(cluster, tmp_path)
+    assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] < (time.time() + HOUR_S) * 1000
+
+    cluster.turn_all(0)
+    lose_and_restore(cluster)
+    assert values_of(cluster, "t") == ["meanwhile"]
+
+
 def test_a_restored_node_compares_its_clock_with_its_backup(clusters, tmp_path, monkeypatch):
     cluster = clusters(1, **backup_settings(tmp_path))
     cluster.create("kept")

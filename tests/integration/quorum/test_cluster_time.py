@@ -10,6 +10,7 @@ from support.mirror_tools import stored
 
 DAY_S = 86400
 MONTH_S = 30 * DAY_S
+MOST_AHEAD = "most clocks of the cluster are more than a day ahead"
 QUICK = {"log_retention_check_interval_ms": 50, "offsets_retention_check_interval_ms": 50, "num_io_threads": 3}
 
 
@@ -148,7 +149,7 @@ def test_a_jump_of_all_clocks_waits_for_a_confirmation(clusters):
     fill(cluster, "kept", "1:2:3")
     wait_for_retention(cluster, *cluster.nodes.values())
     cluster.turn_all(MONTH_S)
-    wait_for_finding(cluster, "most clocks of the cluster have jumped ahead")
+    wait_for_finding(cluster, MOST_AHEAD)
 
     for node in cluster.nodes.values():
         assert node.stop() == 0
@@ -159,7 +160,46 @@ def test_a_jump_of_all_clocks_waits_for_a_confirmation(clusters):
 
     cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
     wait_for(lambda: not any(stored(node, "kept") for node in cluster.nodes.values()), "retention by the confirmed time")
-    wait_for(lambda: "jumped" not in cluster.run("doctor").stdout, "each node to learn of it")
+    wait_for(lambda: MOST_AHEAD not in cluster.run("doctor").stdout, "each node to learn of it")
+
+
+def reboot_all(cluster, *days):
+    for node in cluster.nodes.values():
+        node.kill()
+    for node, ahead in zip(cluster.nodes.values(), days, strict=True):
+        cluster.boot(node, ahead * DAY_S)
+    cluster.wait_ready()
+
+
+@pytest.mark.parametrize("days", [(30, 30, 30), (0, 30, 400), (30, 30, 30)], ids=["all", "most", "only_voter"])
+def test_clocks_that_are_ahead_from_the_start_wait_for_a_confirmation(clusters, days):
+    cluster = clusters(**QUICK, **PATIENT)
+    nodes = cluster.nodes.values()
+    fill(cluster, "kept", "1:2:3")
+
+    for boot in days, (0, 0, 0), days, days:
+        reboot_all(cluster, *boot)
+        wait_for(lambda boot=boot: (MOST_AHEAD in cluster.run("doctor").stdout) == any(boot), "the doctor's verdict")
+        for node in nodes:
+            topic = "old-%d" % time.monotonic_ns()
+            cluster.place(topic, str(node.id), "retention.ms=1")
+            cluster.cairn("produce", topic, "--input", "json", text='{"value": "a", "timestamp": %d}\n' % in_days(-1))
+            wait_for(lambda node=node, topic=topic: not stored(node, topic), "retention on node %d" % node.id)
+        assert [len(stored(node, "kept")) for node in nodes] == [1, 1, 1]
+
+    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
+    wait_for(lambda: not any(stored(node, "kept") for node in nodes), "retention by the confirmed time")
+    wait_for(lambda: MOST_AHEAD not in cluster.run("doctor").stdout, "each node to learn of it")
+
+
+def test_a_clock_that_was_behind_needs_no_confirmation(clusters):
+    cluster = clusters(nodes=2, **QUICK, **PATIENT)
+    reboot_all(cluster, -30, 0)
+    wait_for_finding(cluster, "30 days ahead of another node's")
+
+    reboot_all(cluster, 0, 0)
+    wait_for_retention(cluster, *cluster.nodes.values())
+    assert "clock" not in cluster.run("doctor").stdout
 
 
 def test_the_only_node_never_believes_a_jump_by_itself(clusters):
