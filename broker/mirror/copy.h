@@ -59,6 +59,7 @@ struct copy_delay { /* How long the source has had to remove tombstones that thi
 struct compare_search { /* For the source's last batch before this log's end: see copy_compare.c. */
     int64_t low, high;  /* That batch was compared already, or is in this range. */
     int64_t step;       /* How far below `high` the next request may begin; 0: there is no search. */
+    bool asks_end;      /* The next request only tests whether this log's end is in the source's range. */
 };
 
 struct txn_search;

@@ -102,6 +102,8 @@ static bool agrees_on(struct mirror_copy *copy, const struct record_batch *their
 int64_t copy_compare_offset(const struct mirror_copy *copy)
 {
     const struct compare_search *search = &copy->earlier;
+    if (search->asks_end)
+        return copy->partition->log->end_offset;
     if (search->step == 0)
         return copy->partition->log->end_offset - 1;
 

@@ -140,6 +140,8 @@ static void take_partition(struct mirror_copy *copy, const struct fetch_response
         copy_retry(copy, "the source reports that its log differs from this one");
     else if (answer->high_watermark < 0 || answer->log_start_offset > answer->high_watermark)
         copy_retry(copy, "the source does not tell the offsets of the partition");
+    else if (copy->earlier.asks_end)
+        copy->earlier.asks_end = false;
     else if (!gap_probe_is_due(&copy->probe, copy_fetch_offset(copy)))
         take_records(copy, answer, is_first, withheld);
     else if (is_first || answer->records.size > 0)

@@ -246,6 +246,8 @@ void copy_take_nothing(struct mirror_copy *copy, const struct fetch_response_par
     bool ends_in_gap =
         copy->step == STEP_COMPARE ? source_end >= log->end_offset : source_end > log->end_offset;
     if (!ends_in_gap) {
+        /* A source whose log ends right at the compared offset looks like one whose high watermark lags. */
+        copy->earlier.asks_end = copy->step == STEP_COMPARE;
         copy->empty.count = 0;
         return;
     }

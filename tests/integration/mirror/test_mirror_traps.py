@@ -188,6 +188,17 @@ def test_source_truncated_without_epochs_is_found_by_the_crc(mock, target, topic
     wait_for_copy(target, topic, [first, second])
 
 
+def test_source_that_lost_only_its_last_record_is_noticed_without_epochs(mock, target, topic, mirror_of):  # noqa: F811
+    batches = [batch([b"a"], 0, 0), batch([b"b"], 1, 0)]
+    mock.logs[topic] = Log(batches, epoch=-1)
+    mirror = mirror_of(mock)
+    wait_for_copy(target, topic, batches)
+    mirror.pause(topic)
+    mock.logs[topic] = Log(batches[:1], epoch=-1)
+    mirror.run("resume")
+    assert "ends at 1, before this one (2)" in mirror.wait_for_state(topic, "FAILED")["problem"]
+
+
 # ---- producers and transactions ----
 
 def test_producer_ids_of_the_source_are_forgotten(source, target, topic, mirror_of):
