@@ -232,6 +232,17 @@ enum bug {
     BUG_SHARES_UNCUT,      /* V12 with only,backup,share-groups: the newest start offsets are restored. */
     BUG_OLD_SCHEMAS_KEPT,  /* V13 with only,backup,schemas: checkpoints renew schemas that have changed. */
     BUG_EPOCHS_REUSED,     /* V14 with only,backup: leader epochs go on from those of the records. */
+
+    BUG_MARKER_DECIDES,  /* G8 with only,mixed-commits: a transaction's offset replaces a later one. */
+    BUG_LOAD_REORDERS,   /* G8 with only,mixed-commits,aimed-faults: it does so only while loading. */
+    BUG_LEAVES_IN_EPOCH, /* P18 with only,reassignment: a replica is removed within a leader epoch. */
+    BUG_FETCH_SLEEPS,    /* P19 with only,aimed-faults: followers' fetches wait for their timeout. */
+    BUG_PAUSE_IGNORED,   /* B5 with only,balancer: a paused balancer goes on. */
+    BUG_ASSIGNMENT_CUT,  /* G4 with only,groups: an assignment loses its last bytes. */
+    BUG_SYNC_FATAL,      /* G7 with only,groups: a rebalance during SyncGroup is a fatal error. */
+    BUG_ABORT_COMMITS,   /* T1 with only,transactions: a transaction's records outlive its abort. */
+    BUG_EPOCHS_ENDLESS,  /* T9 with only,transactions: a producer never gets a new id. */
+    BUG_OUTSIDE_CHANCE,  /* A2: the schedule depends on the real process id. */
 };
 
 #ifndef BUG

@@ -165,7 +165,8 @@ static void review_broker(struct balancer *balancer, struct watched_broker *watc
 static struct balancer_settings settings_in_force(const struct balancer *balancer)
 {
     struct balancer_settings settings = balancer_settings_of(&balancer->controller->settings);
-    settings.is_enabled &= !image_has_balancer_flag(balancer->controller->image, BALANCER_PAUSED);
+    settings.is_enabled &=
+        !image_has_balancer_flag(balancer->controller->image, BALANCER_PAUSED) || has_bug(BUG_PAUSE_IGNORED);
     return settings;
 }
 

@@ -247,7 +247,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     if (!asked && next->partition_epoch == old.partition_epoch && same(&old, next))
         return false;
     bool replaced = next->leader != old.leader && !(old.leader < 0 && has_bug(BUG_EPOCH_INHERITED));
-    next->leader_epoch = old.leader_epoch + (replaced || has_left(&old.replicas, &next->replicas) || asked);
+    bool shrinks = has_left(&old.replicas, &next->replicas) && !has_bug(BUG_LEAVES_IN_EPOCH);
+    next->leader_epoch = old.leader_epoch + (replaced || shrinks || asked);
     next->partition_epoch = old.partition_epoch + 1;
     /* The last leader may never have left the recovering state, and this election is unclean as well. */
     bool is_outsider =

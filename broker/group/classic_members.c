@@ -2,6 +2,7 @@
 #include "broker/group/classic_parts.h"
 
 #include "broker/group/consumer_protocol.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 
 #include <stdio.h>
@@ -410,6 +411,8 @@ void classic_reply_sync(struct request *request, const struct classic_member *me
 {
     struct sync_group_response *response = wire_new(&request->arena, sync_group_response);
     response->error_code = in_words_of_members(error);
+    if (has_bug(BUG_SYNC_FATAL) && error == KE_REBALANCE_IN_PROGRESS)
+        response->error_code = KE_INVALID_REQUEST;
     if (error) {
         request_reply(request, response);
         return;
@@ -417,6 +420,8 @@ void classic_reply_sync(struct request *request, const struct classic_member *me
     response->protocol_type = str_of(member->group->classic.protocol_type);
     response->protocol_name = str_of(member->group->classic.protocol);
     response->assignment = (struct bytes){member->assignment.data, (int32_t)member->assignment.size};
+    if (has_bug(BUG_ASSIGNMENT_CUT))
+        response->assignment.size /= 2;
     coordinator_reply(member->group->groups->shard, request, response);
 }
 

@@ -110,6 +110,10 @@ void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
             if (commit) {
                 count(groups, offset, -1);
                 offset->pending = false;
+                if (has_bug(BUG_MARKER_DECIDES) && !groups->shard->loading)
+                    offset->record = groups->shard->last_offset - 1;
+                if (has_bug(BUG_LOAD_REORDERS) && groups->shard->loading)
+                    offset->record = groups->shard->next_offset;
                 keep(groups, &group->offsets, offset);
                 mem_free(offset);
             } else {

@@ -18,6 +18,7 @@
 
 #include "broker/cluster/peers.h"
 #include "broker/replica/ownership.h"
+#include "common/bugs.h"
 
 enum { MISSED_MS = 250 }; /* So long the controller may take to say what became of a leader. */
 enum { FETCHERS_MAX = 64, ANY_LEADER = INT32_MIN };
@@ -503,6 +504,8 @@ static void fetch(struct fetcher *fetcher)
         request->replica_state.replica_id = replication->runtime->id;
         request->replica_state.replica_epoch = replication->replicas->broker_epoch;
         request->min_bytes = (int32_t)config_int(replication->runtime->config, "replica.fetch.min.bytes");
+        if (has_bug(BUG_FETCH_SLEEPS))
+            request->min_bytes = INT32_MAX;
         request->max_bytes =
             (int32_t)config_int(replication->runtime->config, "replica.fetch.response.max.bytes");
         request->session_id = fetcher->session_id;

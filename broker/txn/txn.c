@@ -74,7 +74,7 @@ void txn_add_partition(struct txn *txn, struct str topic, int32_t partition)
 /* No producer gets the epoch after the last one: it is there to fence him. */
 static bool is_used_up(const struct txns *txns, int16_t epoch)
 {
-    return epoch >= txns->shard->coordinators->last_epoch;
+    return epoch >= txns->shard->coordinators->last_epoch && !has_bug(BUG_EPOCHS_ENDLESS);
 }
 
 /* Will it be the producer once the transaction has ended? It was told so already, and may be quick. */
@@ -260,7 +260,7 @@ int16_t txn_end(struct txn *txn, const struct txn_end *end)
     }
     if (txn->start_ms < 0)
         txn->start_ms = wall_ms(txn);
-    txn_begin_end(txn, end->commit);
+    txn_begin_end(txn, end->commit || has_bug(BUG_ABORT_COMMITS));
     return KE_NONE;
 }
 

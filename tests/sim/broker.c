@@ -4,6 +4,7 @@
 
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/controller/brokers.h"
@@ -285,6 +286,7 @@ static void turn(struct process *process)
     schemas_watch(process->machine);
     for (int number = 1; number <= node->loops.started; number++)
         node->loops.at[number]->api->families.produce->review_most = node->apis->produce.review_most;
+    aimed_watch(process->machine);
     faults_watch(process->world, process->machine);
     if (node_serves_clients(node))
         open_doors(broker, false);
@@ -298,6 +300,7 @@ static void turn(struct process *process)
 static void loop_ran(struct process *process, int number, bool settled)
 {
     truth_watch(process->world, process->machine);
+    aimed_watch(process->machine);
     if (settled)
         data_loop_check(((struct broker *)(void *)process)->node->loops.at[number]);
 }

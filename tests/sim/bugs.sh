@@ -14,13 +14,14 @@ most=${SEEDS:-2000} starts=tests/sim/bug_seeds passed=0 failed=0
 
 # BUG DIRECTORY
 plant() {
-    local objects=() file
-    for file in $(grep -rl --include='*.c' "has_bug($1)" broker common protocol raft storage); do
+    local objects=() link=$LINK file
+    for file in $(grep -rl --include='*.c' "has_bug($1)" broker common protocol raft storage tests/sim); do
+        link=${link/ $build\/${file%.c}.o/}
         objects+=("$2/${file//\//_}.o")
         $CC -g0 -DBUG="$1" -c -o "${objects[-1]}" "$file" || return 1
     done
     # What is named here comes before what the library has of the same name.
-    $LINK -s -o "$2/sim" "${objects[@]}" "$build/libcairn.a" $LIBS
+    $link -s -o "$2/sim" "${objects[@]}" "$build/libcairn.a" $LIBS
 }
 
 # BUG SEED

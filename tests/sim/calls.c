@@ -3,6 +3,7 @@
 
 #include "broker/api/common/envelope.h"
 #include "broker/net/local_call.h"
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/api/node_acks.h"
 #include "tests/sim/api/throttles.h"
 #include "tests/sim/broker.h"
@@ -71,6 +72,11 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
     bool of_node = process->machine->number <= world->plan.nodes;
     if (process->dead)
         return *call;
+
+    if (world->aimed && peer->port && call->key != API_FETCH)
+        aimed_on_call(world, process->machine->number, find_node(world, peer->host), call->key);
+    if (!of_node)
+        aimed_moves_on_request(world, call->key);
 
     bool of_replica =
         call->key == API_FETCH && ((const struct fetch_request *)request)->replica_state.replica_id >= 0;

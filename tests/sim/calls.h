@@ -1,7 +1,7 @@
 /*
  * calls.h - shows the checkers each request of a node or a client together with its response.
  *
- * It draws no random number and sets no timer, so it does not change what a seed does.
+ * Apart from the faults of aimed.h, it does not change what a seed does.
  */
 #ifndef TESTS_SIM_CALLS_H
 #define TESTS_SIM_CALLS_H

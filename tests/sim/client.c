@@ -1,8 +1,10 @@
 /* client.c - see client.h. */
 #include "tests/sim/client.h"
 
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/group/mixed_commits.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/replica/unclean.h"
@@ -123,6 +125,12 @@ int client_last_member(const struct world *world)
     return plan->nodes + plan->producers + plan->readers + 1 + plan->members;
 }
 
+int client_prober_machine(const struct world *world)
+{
+    int schema_clients = plan_has(&world->plan, WITH_SCHEMAS) ? SCHEMA_CLIENTS : 0;
+    return client_last_member(world) + world->plan.takers + schema_clients + 1;
+}
+
 const struct role *client_role(const struct machine *machine)
 {
     const struct plan *plan = &machine->world->plan;
@@ -133,6 +141,10 @@ const struct role *client_role(const struct machine *machine)
         return &unclean_role;
     if (plan->tier.is_tiered && client == plan->producers + plan->readers)
         return &tier_client_role;
+    if (plan_has(plan, WITH_AIMED_FAULTS) && machine->number == client_prober_machine(machine->world))
+        return &prober_role;
+    if (plan_has(plan, WITH_MIXED_COMMITS) && machine->number >= client_prober_machine(machine->world))
+        return &committer_role;
     if (plan_has(plan, WITH_SCHEMAS) && machine->number > client_last_member(machine->world) + plan->takers)
         return &schema_client_role;
     if (machine->number > client_last_member(machine->world))
@@ -167,7 +179,8 @@ static void turn(struct process *process)
     for (size_t i = client->partitions.count; i > 0; i--)
         if (truth_is_deleted(process->world, client->partitions.items[i - 1]->place))
             forget(client, i - 1);
-    client->ops->turn(client);
+    if (client->ops->turn)
+        client->ops->turn(client);
 }
 
 static int64_t next_ms(const struct process *process)

@@ -58,6 +58,7 @@ extern const struct role writer_role, reader_role, admin_role, member_role, take
 const struct role *client_role(const struct machine *machine);
 struct client *client_admin(const struct world *world); /* NULL: it has not started yet. */
 int client_last_member(const struct world *world); /* The machine of the last member of a consumer group. */
+int client_prober_machine(const struct world *world); /* The committers follow it, or begin there. */
 /* The positions of all readers in all partitions, added up. */
 int64_t readers_offset_sum(const struct world *world);
 bool writers_are_done(const struct world *world, struct buf *why);

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/owners.h"
 #include "broker/txn/txn.h"
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
@@ -102,6 +103,11 @@ static void kill_one(struct world *world, struct machine *machine, bool power)
         process_kill(machine);
 }
 
+void faults_crash(struct machine *machine, bool power)
+{
+    kill_one(machine->world, machine, power);
+}
+
 static void kill_all(struct world *world, bool power)
 {
     if (!may_die(world, false) || (power && !world->plan.flush))
@@ -173,6 +179,20 @@ static void cut_between(struct world *world, uint64_t some, bool back)
                 world->links[b][a].cut |= back;
             }
     timer_set(&world->events, &world->heal, world->now_us + 100000 + (int64_t)world_draw(world, 15000000));
+}
+
+void faults_heal_in(struct world *world, int64_t us)
+{
+    timer_set(&world->events, &world->heal, world->now_us + us);
+}
+
+void faults_isolate_from_nodes(struct machine *machine, int64_t us)
+{
+    struct world *world = machine->world;
+    for (int i = 1; i <= world->plan.nodes; i++)
+        if (i != machine->number)
+            world->links[i][machine->number].cut = world->links[machine->number][i].cut = true;
+    faults_heal_in(world, us);
 }
 
 /* ---- one fault ---- */
@@ -330,6 +350,8 @@ void faults_begin(struct world *world)
     log_dirs_begin(world);
     balancer_faults_begin(world);
     mistakes_begin(world);
+    aimed_begin(world);
+    aimed_moves_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;

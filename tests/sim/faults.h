@@ -20,4 +20,8 @@ bool faults_may_lose_records(struct world *world);
 /* Its process dies, and the next one finds the disk that lay on the shelf, or an empty one. */
 void faults_swap_disk(struct world *world, struct machine *machine);
 
+void faults_crash(struct machine *machine, bool power);              /* If the promise above allows it. */
+void faults_isolate_from_nodes(struct machine *machine, int64_t us); /* Clients still reach it. */
+void faults_heal_in(struct world *world, int64_t us);                /* All links. */
+
 #endif

@@ -12,7 +12,7 @@
  */
 static const struct {
     const char *name;
-    uint32_t percent, part_of;
+    uint64_t percent, part_of;
 } features[SIM_FEATURES] = {
     [WITH_TRANSACTIONS] = {"transactions", 30, 0},
     [WITH_GROUPS] = {"groups", 30, 0},
@@ -45,11 +45,15 @@ static const struct {
     [WITH_CLONED_NODE] = {"cloned-node", 15, 0},
     [WITH_DIFFERING_FILE] = {"differing-file", 20, 0},
     [WITH_WRONG_CLOCK] = {"wrong-clock", 15, 0},
+    [WITH_AIMED_FAULTS] = {"aimed-faults", 40, 0},
+    [WITH_MIXED_COMMITS] = {"mixed-commits", 50, BIT(TRANSACTIONS)},
+    [WITH_DEGRADED_MOVES] = {"degraded-moves", 40, 0},
+    [WITH_UNDONE_CHANGES] = {"undone-changes", 30, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
 static const struct {
-    uint32_t one, others;
+    uint64_t one, others;
     bool is_refused; /* By the product. Otherwise the simulator's clients or checkers cannot run the pair. */
 } left_out[] = {
     {BIT(TIERS), BIT(COMPACTION), true},
@@ -57,7 +61,7 @@ static const struct {
 
 /* ---- drawing ---- */
 
-static uint32_t with_whole(int feature)
+static uint64_t with_whole(int feature)
 {
     return FEATURE_BIT(feature) | features[feature].part_of;
 }
@@ -72,20 +76,20 @@ static int find_feature(struct str name)
     exit(2);
 }
 
-uint32_t features_named(const char *list)
+uint64_t features_named(const char *list)
 {
-    uint32_t set = 0;
+    uint64_t set = 0;
     for (struct str item; list_next(&list, &item);)
         set |= with_whole(find_feature(item));
     return set;
 }
 
-static void read_variable(uint32_t *forced, uint32_t *banned)
+static void read_variable(uint64_t *forced, uint64_t *banned)
 {
     struct str item;
     for (const char *at = getenv("FEATURES"); at && list_next(&at, &item);) {
         if (str_is(item, "only"))
-            *banned = UINT32_MAX;
+            *banned = UINT64_MAX;
         else if (item.size > 0 && item.data[0] == '-')
             *banned |= FEATURE_BIT(find_feature((struct str){item.data + 1, item.size - 1}));
         else
@@ -93,9 +97,9 @@ static void read_variable(uint32_t *forced, uint32_t *banned)
     }
 }
 
-uint32_t features_draw(struct prng *prng)
+uint64_t features_draw(struct prng *prng)
 {
-    uint32_t drawn = 0, forced = 0, banned = 0;
+    uint64_t drawn = 0, forced = 0, banned = 0;
 
     /* A later feature has its own stream, whose number leaves the seeds of tests/sim/seeds without it. */
     if (prng_below(&(struct prng){prng->state ^ 0x1ee00}, 100) < features[WITH_SCHEMAS].percent)
@@ -104,7 +108,7 @@ uint32_t features_draw(struct prng *prng)
         drawn |= BIT(BALANCER);
     if (prng_below(&(struct prng){prng->state ^ 0xbc4df4}, 100) < features[WITH_BACKUP].percent)
         drawn |= BIT(BACKUP);
-    for (int i = WITH_WRONG_VOLUMES; i <= WITH_WRONG_CLOCK; i++)
+    for (int i = WITH_WRONG_VOLUMES; i < SIM_FEATURES; i++)
         if (prng_below(&(struct prng){prng->state ^ (0x3157a00 + (uint64_t)i)}, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);
     for (int i = 0; i < WITH_SCHEMAS; i++)
@@ -116,7 +120,7 @@ uint32_t features_draw(struct prng *prng)
 
     uint64_t coins = prng_next(prng);
     for (size_t i = 0; i < countof(left_out); i++) {
-        uint32_t one = drawn & left_out[i].one, others = drawn & left_out[i].others;
+        uint64_t one = drawn & left_out[i].one, others = drawn & left_out[i].others;
         bool keeps_one = (forced & one) || (!(forced & others) && (coins >> i & 1));
         if (one && others)
             drawn &= ~(keeps_one ? others : one) | forced;
@@ -128,7 +132,7 @@ uint32_t features_draw(struct prng *prng)
     return drawn;
 }
 
-void features_print(uint32_t set, struct buf *out)
+void features_print(uint64_t set, struct buf *out)
 {
     for (int i = 0; i < SIM_FEATURES; i++)
         if (set & FEATURE_BIT(i))
@@ -137,7 +141,7 @@ void features_print(uint32_t set, struct buf *out)
 
 /* ---- counting ---- */
 
-void feature_pairs_add(struct feature_pairs *pairs, uint32_t exercised)
+void feature_pairs_add(struct feature_pairs *pairs, uint64_t exercised)
 {
     for (int a = 0; a < SIM_FEATURES; a++)
         for (int b = 0; b <= a; b++)
@@ -147,7 +151,7 @@ void feature_pairs_add(struct feature_pairs *pairs, uint32_t exercised)
 static bool is_refused(int a, int b)
 {
     for (size_t i = 0; i < countof(left_out); i++) {
-        uint32_t both = with_whole(a) | with_whole(b);
+        uint64_t both = with_whole(a) | with_whole(b);
         if (left_out[i].is_refused && (both & left_out[i].one) && (both & left_out[i].others))
             return true;
     }

@@ -43,24 +43,28 @@ enum sim_feature {
     WITH_CLONED_NODE,
     WITH_DIFFERING_FILE,
     WITH_WRONG_CLOCK,
+    WITH_AIMED_FAULTS,
+    WITH_MIXED_COMMITS,
+    WITH_DEGRADED_MOVES,
+    WITH_UNDONE_CHANGES,
     SIM_FEATURES,
 };
 
-#define FEATURE_BIT(feature) ((uint32_t)1 << (feature))
+#define FEATURE_BIT(feature) ((uint64_t)1 << (feature))
 
 /*
  * Returns a set of FEATURE_BIT(). The variable FEATURES overrides the draw: "tiers,-mirror" gives every seed
  * the first and none the second, and "only,tiers" leaves out all that are not named.
  */
-uint32_t features_draw(struct prng *prng);
-uint32_t features_named(const char *list); /* An unknown name ends the process. */
-void features_print(uint32_t features, struct buf *out);
+uint64_t features_draw(struct prng *prng);
+uint64_t features_named(const char *list); /* An unknown name ends the process. */
+void features_print(uint64_t features, struct buf *out);
 
 struct feature_pairs {
     int seeds[SIM_FEATURES][SIM_FEATURES];
 };
 
-void feature_pairs_add(struct feature_pairs *pairs, uint32_t exercised);
+void feature_pairs_add(struct feature_pairs *pairs, uint64_t exercised);
 void feature_pairs_print(const struct feature_pairs *pairs);
 
 #endif

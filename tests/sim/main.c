@@ -273,10 +273,33 @@ static int hunt_untold(struct pool *pool)
     return 1;
 }
 
+static int hunt_difference(struct pool *pool, uint64_t count)
+{
+    for (uint64_t number = 1; number <= count; number++) {
+        struct trial trial = {.seed = number, .scenario = -1};
+        struct result results[2];
+        bool good = true;
+
+        for (size_t i = 0; i < countof(results); i++) {
+            pool_start(pool, &trial, false);
+            good &= pool_wait(pool, &trial, &results[i]);
+        }
+        if (good && results[0].hash != results[1].hash) {
+            printf("A2 found by seed %llu\n", (unsigned long long)number);
+            return 0;
+        }
+    }
+
+    printf("A2 not found by %llu seeds\n", (unsigned long long)count);
+    return 1;
+}
+
 static int run_hunt(struct pool *pool, uint64_t count, const char *invariant)
 {
     if (strcmp(invariant, "S5") == 0)
         return hunt_untold(pool);
+    if (strcmp(invariant, "A2") == 0)
+        return hunt_difference(pool, count);
     uint64_t seed = run_first(pool, count, invariant);
     if (seed)
         printf("%s found by seed %s%llu\n", invariant, plan_seed_letter(seed),

@@ -21,7 +21,7 @@ static size_t mark_count(void)
     return count;
 }
 
-void marks_take(struct seed_marks *out, uint32_t features)
+void marks_take(struct seed_marks *out, uint64_t features)
 {
     out->features = features;
     for (size_t i = 0; i < mark_count(); i++)

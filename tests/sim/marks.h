@@ -8,7 +8,7 @@
 enum { MARKS_MAX = 2048 };
 
 struct seed_marks {
-    uint32_t features; /* Of its plan. */
+    uint64_t features; /* Of its plan. */
     bool is_reached[MARKS_MAX];
 };
 
@@ -17,7 +17,7 @@ struct mark_counts {
     int reached[MARKS_MAX];  /* Of those. */
 };
 
-void marks_take(struct seed_marks *out, uint32_t features); /* In the process of one seed, at its end. */
+void marks_take(struct seed_marks *out, uint64_t features); /* In the process of one seed, at its end. */
 
 void mark_counts_add(struct mark_counts *counts, const struct seed_marks *seed);
 void mark_counts_print(const struct mark_counts *counts);

@@ -161,6 +161,7 @@ static void take(struct sim_socket *socket, struct packet *packet)
     struct world *world = world_of(socket);
     world->packets++;
     socket->process->turns_alone = 0;
+    socket->process->machine->heard_us[socket->far->number] = world->now_us;
     world_note(world, (uint64_t)packet->type << 56 | (uint64_t)socket->far->number << 48 |
                           (uint64_t)socket->process->machine->number << 40 | packet->size);
     switch (packet->type) {

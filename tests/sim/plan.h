@@ -17,7 +17,7 @@
 #include "tests/sim/features.h"
 #include "tests/sim/tier/tier_plan.h"
 
-enum { TOPICS_MAX = 4, GROUPS_MAX = 3, SCHEMA_CLIENTS = 3 };
+enum { TOPICS_MAX = 4, GROUPS_MAX = 3, SCHEMA_CLIENTS = 3, COMMITTERS = 3 };
 
 enum fault {
     FAULT_KILL,      /* kill -9 of a node. */
@@ -43,7 +43,7 @@ enum fault {
 
 struct plan {
     bool is_mixed;     /* Its seed has SEED_MIXED. */
-    uint32_t features; /* Those that such a seed has drawn. */
+    uint64_t features; /* Those that such a seed has drawn. */
 
     int controllers, brokers, nodes; /* nodes < controllers + brokers: some are both. */
     int producers, readers, clients; /* Clients in all: these, an administrator and members. */

@@ -98,12 +98,19 @@ static void add_schemas(struct plan *plan, struct prng *prng)
         plan->clients += SCHEMA_CLIENTS;
 }
 
+static void add_aimed(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    plan->clients += plan_has(plan, WITH_AIMED_FAULTS);
+    plan->clients += plan_has(plan, WITH_MIXED_COMMITS) ? COMMITTERS : 0;
+}
+
 /* Each step has its own random stream, so that a change of one leaves the others' draws as they are. */
 void plan_add_features(struct plan *plan, struct prng prng)
 {
     static void (*const steps[])(struct plan * plan, struct prng * prng) = {
-        add_admin, add_groups, add_share_groups, add_cleanup,
-        add_disks, add_loops,  add_schemas,      plan_add_balancer,
+        add_admin, add_groups,  add_share_groups,  add_cleanup, add_disks,
+        add_loops, add_schemas, plan_add_balancer, add_aimed,
     };
 
     plan->is_mixed = true;

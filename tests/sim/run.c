@@ -1,6 +1,7 @@
 /* run.c - see run.h. */
 #include "tests/sim/run.h"
 
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
@@ -14,6 +15,7 @@
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/share/takings.h"
+#include "tests/sim/slowness.h"
 #include "tests/sim/storage/spoil.h"
 #include "tests/sim/storage/truncation.h"
 #include "tests/sim/tier/tier.h"
@@ -280,6 +282,8 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
     world->quiet = true;
     balancer_ending(world, get_well);
     get_well(world);
+    if (slowness_measure(world))
+        get_well(world);
     backup_catch_up(world, get_well);
     if (unclean_ending(world))
         get_well(world);
@@ -310,6 +314,8 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
         do_mischief(world);
     check_told(world);
     late_end(world);
+    aimed_end(world);
+    aimed_moves_end(world);
     *result = (struct result){.hash = world->hash,
                               .simulated_us = world->now_us,
                               .operations = world->machines[1].flaw.seen,

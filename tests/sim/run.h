@@ -10,7 +10,7 @@ struct result {
     int64_t simulated_us;
     int64_t operations;          /* Of the disk in a scenario. */
     char broken[INVARIANT_TEXT]; /* Empty: none, though a signal may have ended it. */
-    uint32_t exercised;          /* See world_exercise(). */
+    uint64_t exercised;          /* See world_exercise(). */
     struct seed_marks marks;
 };
 

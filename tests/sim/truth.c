@@ -12,6 +12,7 @@
 #include "tests/sim/controller/decisions.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"
+#include "tests/sim/group/mixed_commits.h"
 #include "tests/sim/group/shares.h"
 #include "tests/sim/late.h"
 #include "tests/sim/mirror/mirror.h"
@@ -23,6 +24,7 @@
 #include "tests/sim/replica/replication.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/share/takings.h"
+#include "tests/sim/slowness.h"
 #include "tests/sim/storage/cleaned.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/keys.h"
@@ -83,6 +85,7 @@ static void free_history(struct history *history)
 void truth_free(struct world *world)
 {
     schemas_free(world);
+    mixed_commits_free(world);
     mistakes_free(world);
     struct history *history;
     facts_free(world);
@@ -382,6 +385,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         history->leads[machine->number] = -1;
     if (history->mirrored ? mirror_watch(world, machine, partition, history) : watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
+    if (leads)
+        slowness_watch(world, history, partition->log->end_offset);
     cleaned_watch(machine, partition, history);
     replication_watch(world, machine, partition, history);
     if (leads && watermark > seen && !excused(history->mirrored, "P2: the partition is mirrored"))
@@ -429,7 +434,7 @@ void truth_watch(struct world *world, struct machine *machine)
     size_t i = 0;
     platter_watch(world, machine); /* First: a log that was opened wrongly breaks much else. */
     watch_quorum(world, machine, &node->quorum);
-    if (node->replicas.rot_found && !excused(world->truth->rotted.count, "S6: some log has had bit rot"))
+    if (node->replicas.rot_found && !excused(machine->had_rot, "S6: the node has had bit rot"))
         world_fail(world, "S6", "%s takes good records for damaged", machine->host);
     throttles_watch(machine);
     rot_watch(world, machine);

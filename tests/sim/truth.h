@@ -119,18 +119,20 @@ struct truth {
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */
 
-    struct map progress;             /* How far each partition was copied; see ledger.h. */
-    struct brokers *brokers;         /* See brokers.h. */
-    struct platter *platters;        /* By machine; see platter.h. */
-    struct deletions *deletions;     /* See deletions.h. */
-    struct markers *markers;         /* See markers.h. */
-    struct mirror_truth *mirror;     /* See mirror.h. */
-    struct tier_truth *tier;         /* See tier.h. */
-    struct backup_truth *backup;     /* See backup.h; NULL: the seed lacks the feature. */
-    struct schemas *schemas;         /* See schemas.h. */
-    struct balancer_truth *balancer; /* See balancer.h; NULL: the seed lacks the feature. */
-    struct volumes *volumes;         /* See mistakes.h; NULL: the seed lacks the feature. */
-    struct files *files;             /* Likewise. */
+    struct map progress;                 /* How far each partition was copied; see ledger.h. */
+    struct brokers *brokers;             /* See brokers.h. */
+    struct platter *platters;            /* By machine; see platter.h. */
+    struct deletions *deletions;         /* See deletions.h. */
+    struct markers *markers;             /* See markers.h. */
+    struct mirror_truth *mirror;         /* See mirror.h. */
+    struct tier_truth *tier;             /* See tier.h. */
+    struct backup_truth *backup;         /* See backup.h; NULL: the seed lacks the feature. */
+    struct schemas *schemas;             /* See schemas.h. */
+    struct balancer_truth *balancer;     /* See balancer.h; NULL: the seed lacks the feature. */
+    struct volumes *volumes;             /* See mistakes.h; NULL: the seed lacks the feature. */
+    struct files *files;                 /* Likewise. */
+    struct mixed_commits *mixed_commits; /* See mixed_commits.h; NULL: there was none yet. */
+    struct slowness *slowness;           /* See slowness.h; NULL: nothing is being measured. */
     struct timer wrong_clock;
     struct world *world;
     struct spot rot;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/bugs.h"
 #include "tests/sim/mirror/mirror_groups.h"
 
 void world_init(struct world *world, const struct trial *trial, bool trace)
@@ -24,6 +25,8 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
     if (plan_has(&world->plan, WITH_BACKUP))
         plan_add_backup(&world->plan, &world->prng);
     plan_add_producers(&world->plan);
+    if (has_bug(BUG_OUTSIDE_CHANCE))
+        world->prng.state += (uint64_t)getpid();
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
     for (int i = 1; i <= world->machine_count; i++) {

@@ -38,7 +38,7 @@
 #include "tests/sim/plan.h"
 #include "tests/sim/scenario.h"
 
-enum { MACHINES_MAX = 40, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
+enum { MACHINES_MAX = 44, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
 
 enum { SIM_LOOPS_MAX = 4 };
 
@@ -108,12 +108,14 @@ struct machine {
     int64_t born_us;                         /* Its monotonic clock began then. */
     int64_t skew_ms;                         /* Of its wall clock. */
     int64_t wrong_clock_ms;                  /* Added to that by a mistake, which excuses no deletion. */
+    int64_t heard_us[MACHINES_MAX + 1];      /* When a packet of each machine last arrived. */
     int64_t paused_until_us;
     int64_t late_us; /* When somebody last read what it had sent on a connection that is gone. */
     int64_t slow_us; /* Added to each job: a busy disk. */
     int fuse;        /* Disk operations until it dies; 0: none is set. */
     bool power_fuse; /* The machine goes with it, not just the process. */
     enum bad_sync { SYNC_GOOD, SYNC_FAILS, SYNC_FAILS_UNHEARD } bad_sync; /* What becomes of the next one. */
+    bool had_rot;     /* A bit has flipped on one of its disks. */
     bool sync_failed; /* One did in the life of this process. */
     bool blown;       /* The last process died in the middle of a turn. */
 };
@@ -140,13 +142,15 @@ struct world {
     int machine_count;
     struct link links[MACHINES_MAX + 1][MACHINES_MAX + 1];
     struct truth *truth;
+    struct aimed *aimed; /* See aimed.h; NULL: the seed lacks the feature. */
+    struct aimed_moves *aimed_moves;
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
     struct sim_store *store;       /* See store.h; NULL: nothing is tiered or backed up. */
     char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;
-    uint32_t exercised; /* See world_exercise(). */
+    uint64_t exercised; /* See world_exercise(). */
     bool trace;
     struct timer fault, heal; /* In faults.c. */
     struct timer block;       /* In blocks.c. */

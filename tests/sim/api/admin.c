@@ -11,12 +11,14 @@
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
 
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
+enum { DEGRADED_PAUSE_MS = 200 };
 enum operation { OP_CREATE, OP_DELETE, OP_GROW, OP_CONFIGURE, OP_MOVE, OP_ELECT, OP_TRIM, OP_COUNT };
 
 struct subject { /* A topic by its name, as it should be. */
@@ -120,6 +122,12 @@ static void *move(struct admin *admin, struct arena *arena)
     partition->replicas.items = arena_alloc(arena, (size_t)world->plan.replicas * sizeof(int32_t));
     for (int32_t i = 0; i < world->plan.replicas; i++)
         partition->replicas.items[i] = world->plan.nodes - (first + i) % world->plan.brokers;
+
+    const struct meta_partition *degraded = aimed_degraded_move(world);
+    if (degraded)
+        partition->partition_index = degraded->index;
+    if (plan_has(&world->plan, WITH_DEGRADED_MOVES) && world_draw(world, degraded ? 2 : 5) == 0)
+        partition->replicas.count = -1; /* This cancels the move. */
     return request;
 }
 
@@ -324,6 +332,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     if (done)
         admin->subject = NULL;
     uint64_t pause_ms = world->plan.is_mixed && world->plan.chaos_ms <= 20000 ? 1000 : 3000;
+    if (aimed_degraded_move(world))
+        pause_ms = DEGRADED_PAUSE_MS;
     timer_set(&admin->client.timers, &admin->next,
               client_now(&admin->client) + (done ? 1 + (int64_t)world_draw(world, pause_ms) : RETRY_MS));
 }
@@ -356,6 +366,17 @@ static enum operation draw_operation(struct world *world)
     return drawn;
 }
 
+static struct subject *draw_subject(struct admin *admin)
+{
+    struct world *world = admin->client.process.world;
+    const struct meta_partition *degraded = aimed_degraded_move(world);
+
+    for (int i = 0; degraded && i < world->plan.topics; i++)
+        if (uuid_eq(world->truth->topics[i], degraded->topic_id))
+            return &admin->topics[i];
+    return &admin->topics[world_draw(world, (uint64_t)world->plan.topics)];
+}
+
 static void choose(struct admin *admin)
 {
     struct world *world = admin->client.process.world;
@@ -368,7 +389,7 @@ static void choose(struct admin *admin)
         }
     if ((!world->plan.admin && !world->plan.trim) || world->quiet)
         return;
-    admin->subject = &admin->topics[world_draw(world, (uint64_t)world->plan.topics)];
+    admin->subject = draw_subject(admin);
     admin->operation = draw_operation(world);
     if (admin->operation == OP_COUNT) {
         admin->subject = NULL;

@@ -110,6 +110,8 @@ int64_t backup_latest_time_of(const struct world *world, int64_t cut_ms);
 struct noted_log *backup_log_of(const struct world *world, struct place place);
 void backup_note_heads(const struct world *world, struct place place, const struct backup_state *state);
 bool backup_has_deleted_replaced(const struct world *world, struct buf *why);
+/* `topic` NULL: for all brokers. `value` NULL: the config is deleted. */
+void backup_admin_switch(struct world *world, const char *topic, const char *value);
 void backup_admin_begin(struct world *world);
 
 enum restore_demand {

@@ -19,8 +19,7 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
         world_fail(context, "A1", "the backup cannot be switched: %.*s", STR_ARG(message));
 }
 
-/* `topic` NULL: for all brokers. `value` NULL: the config is deleted. */
-static void send_change(struct world *world, const char *topic, const char *value)
+void backup_admin_switch(struct world *world, const char *topic, const char *value)
 {
     struct client *client = client_admin(world);
     struct incremental_alter_configs_request_config config = {
@@ -46,9 +45,9 @@ static void switch_any(struct backup_truth *self, bool is_enabled)
     const char *topic = plan_topic((int)prng_below(&self->prng, (uint64_t)world->plan.topics));
 
     if (prng_below(&self->prng, 2))
-        send_change(world, NULL, is_enabled ? "false" : "true");
+        backup_admin_switch(world, NULL, is_enabled ? "false" : "true");
     else
-        send_change(world, topic, values[prng_below(&self->prng, countof(values))]);
+        backup_admin_switch(world, topic, values[prng_below(&self->prng, countof(values))]);
 }
 
 /* After the faults the backup is on for the cluster, and topics keep their own configs. */
@@ -62,7 +61,7 @@ static void on_change(struct timer *timer)
     if (world->plan.backup.switches && !world->mended)
         switch_any(self, is_enabled);
     else if (!is_enabled)
-        send_change(world, NULL, "true");
+        backup_admin_switch(world, NULL, "true");
 
     int64_t pause_us = world->mended ? RETRY_US : 1 + (int64_t)prng_below(&self->prng, CHANGE_US);
     timer_set(&world->events, timer, world->now_us + pause_us);

@@ -5,6 +5,7 @@
  */
 #include "tests/sim/balancer/balancer.h"
 
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
 
@@ -158,6 +159,9 @@ static struct alter_balancer_request draw_request(struct world *world)
     const struct plan *plan = &world->plan;
     struct alter_balancer_request request = {.action = actions[world_draw(world, countof(actions))]};
 
+    if (aimed_degraded_move(world) && world_draw(world, 4) == 0)
+        request.action = BALANCER_CANCEL_ALL;
+
     request.broker_id = plan->nodes - (int32_t)world_draw(world, (uint64_t)plan->brokers);
     request.duration_ms = world_between(world, 1, HOLD_MS_MAX);
     request.force = world_draw(world, 2);
@@ -195,7 +199,8 @@ static void on_next(struct timer *timer)
     if (!admin->is_waiting && client_admin(world))
         send_next(truth);
 
-    int64_t pause_us = admin->repeats_left ? REPEAT_US : world_between(world, 1, PAUSE_US);
+    int64_t pause_us =
+        admin->repeats_left || aimed_degraded_move(world) ? REPEAT_US : world_between(world, 1, PAUSE_US);
     timer_set(&world->events, timer, world->now_us + pause_us);
 }
 

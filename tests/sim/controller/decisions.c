@@ -16,6 +16,7 @@
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/controller/new_epochs.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/replication.h"
 #include "tests/sim/replica/unclean.h"
@@ -300,10 +301,14 @@ static void on_record(void *context, const struct meta_record *record)
 void decisions_note(const struct world *world, const struct record_batch *batch)
 {
     struct decisions *decisions = world->truth->decisions;
-    if (batch->base_offset == decisions->image->next_offset &&
-        quorum_replay(decisions->image, batch, on_record, decisions))
+    if (batch->base_offset != decisions->image->next_offset)
+        return;
+
+    struct epochs_before before = new_epochs_note(decisions->image);
+    if (quorum_replay(decisions->image, batch, on_record, decisions))
         world_fail(world, "R6", "the committed metadata at %lld makes no sense",
                    (long long)batch->base_offset);
+    new_epochs_check(world, &before, decisions->image);
 }
 
 void decisions_watch(const struct world *world, const struct node *node)

@@ -109,7 +109,7 @@ static bool has_seat(const struct seats *seats, struct seat voter)
 }
 
 /* Majorities of two sets share a voter if only one has come or gone. Another disk is another voter. */
-static void check_step(const struct sight *sight, const struct seats *before, const struct seats *now)
+void quorum_check_step(const struct sight *sight, const struct seats *before, const struct seats *now)
 {
     size_t changes = 0;
     for (size_t i = 0; i < before->count; i++)
@@ -155,7 +155,7 @@ static void watch_sets(const struct sight *sight)
         struct seats before = last->seats;
         quorum_seats(raft, &last->seats);
         if (leads && last->role == RAFT_LEADER)
-            check_step(sight, &before, &last->seats);
+            quorum_check_step(sight, &before, &last->seats);
     }
     /* Voters come and go one at a time, so all sets but the last one are committed, or that of the file. */
     size_t sets = quorum->voter_sets.count;

@@ -119,6 +119,11 @@ const struct written *quorum_log_find(const struct quorum_truth *truth, int32_t 
 void quorum_image_watch(const struct sight *sight);
 bool quorum_voters_read(const struct written *written, struct seats *seats); /* false: it has no voter set. */
 void quorum_voters_check(const struct sight *sight);
+void quorum_voters_of(const struct sight *sight, struct seats *seats); /* By its log, if that names any. */
+/* R11 for two voter sets that follow each other in a log, and in a node's memory. */
+void quorum_voters_check_change(const struct sight *sight, const struct written *before,
+                                const struct written *next);
+void quorum_check_step(const struct sight *sight, const struct seats *before, const struct seats *now);
 void vote_calls_check_majority(const struct sight *sight, int32_t epoch, bool is_pre_vote);
 
 void quorum_seats(const struct raft *raft, struct seats *seats);

@@ -46,6 +46,8 @@ static const struct written *match(const struct sight *sight, const struct recor
     if (!is_same(known, batch))
         world_fail(sight->world, "R4", "%s has other records of epoch %d at %lld than another log had",
                    sight->machine->host, known->epoch, (long long)known->base);
+    if (before && before->voters && known->voters == known)
+        quorum_voters_check_change(sight, before->voters, known);
     if (before && !known->voters)
         known->voters = before->voters;
     if (before && known->epoch_before < 0)
@@ -158,7 +160,7 @@ static void check_commit(const struct sight *sight)
         !(sight->last->role == RAFT_LEADER && epoch == sight->last->durable.epoch))
         world_fail(sight->world, "R7", "%s commits up to %lld by a record of epoch %d, which is not its own",
                    host, (long long)raft->high_watermark, epoch);
-    quorum_seats(raft, &seats);
+    quorum_voters_of(sight, &seats);
     if (!majority_holds(sight, &seats, &walk.batch) &&
         !majority_holds(sight, &sight->last->seats, &walk.batch))
         world_fail(sight->world, "R7", "%s commits up to %lld, and no majority has that on its platters",

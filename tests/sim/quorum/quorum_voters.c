@@ -1,7 +1,7 @@
 /*
  * quorum_voters.c - a node's voters are those that its log names (R14); see quorum.h.
  *
- * The other checkers count majorities among the voters that a node has in memory, and rely on this one.
+ * The other checkers count majorities among those. Only where the log names none do they take the node's.
  */
 #include "protocol/record_iter.h"
 #include "tests/sim/quorum/quorum.h"
@@ -68,4 +68,19 @@ void quorum_voters_check(const struct sight *sight)
     if (same != logged.count || same != used.count)
         world_fail(sight->world, "R14", "%s has %zu voters, and %zu of them are among the %zu at offset %lld",
                    sight->machine->host, used.count, same, logged.count, (long long)newest->voters->base);
+}
+
+void quorum_voters_of(const struct sight *sight, struct seats *seats)
+{
+    const struct written *newest = sight->last->newest;
+    if (!newest || !newest->voters || !quorum_voters_read(newest->voters, seats))
+        quorum_seats(sight->raft, seats);
+}
+
+void quorum_voters_check_change(const struct sight *sight, const struct written *before,
+                                const struct written *next)
+{
+    struct seats old, new;
+    if (quorum_voters_read(before, &old) && quorum_voters_read(next, &new))
+        quorum_check_step(sight, &old, &new);
 }

@@ -12,6 +12,8 @@
 
 #include "tests/sim/excuses.h"
 
+enum { FETCH_WAIT_MS_MAX = 500 }; /* A fetch that waits counts again when it is answered. */
+
 struct oath *quorum_votes_oath(struct quorum_truth *truth, int machine, struct uuid directory)
 {
     struct oath *oath = map_get(&truth->oaths, &directory, sizeof directory);
@@ -85,16 +87,15 @@ static void check_election(const struct sight *sight)
     size_t votes = 0;
     int32_t epoch = sight->raft->durable.epoch;
     vote_calls_check_majority(sight, epoch, false);
-    quorum_seats(sight->raft, &seats);
-    if (excused(seats.count == 1, "R2: the only voter may lead before its vote is durable"))
-        return; /* It needs nobody, and may not have written its own vote yet. */
+    quorum_voters_of(sight, &seats);
     for (size_t i = 0; i < seats.count; i++) {
         const struct inode *dir = quorum_platter(sight, seats.list[i]);
         int64_t theirs = quorum_platter_says(dir, "leaderEpoch");
         votes += theirs > epoch ||
                  (theirs == epoch && quorum_platter_says(dir, "votedId") == sight->machine->number);
     }
-    if (votes <= seats.count / 2)
+    if (votes <= seats.count / 2 &&
+        !excused(seats.count == 1, "R2: the only voter may lead before its vote is durable"))
         world_fail(sight->world, "R2",
                    "%s leads in epoch %d, and %zu of %zu voters have a vote for it on disk",
                    sight->machine->host, epoch, votes, seats.count);
@@ -165,7 +166,9 @@ static void check_following(const struct sight *sight)
         return;
     for (size_t i = 0; i < raft->voters.count; i++)
         present += raft->voters.items[i].id == sight->machine->number ||
-                   now_ms - raft->voters.items[i].fetched_ms <= most_ms;
+                   (now_ms - raft->voters.items[i].fetched_ms <= most_ms &&
+                    sight->machine->heard_us[raft->voters.items[i].id] >=
+                        in_world_us(sight, now_ms - most_ms - FETCH_WAIT_MS_MAX));
     if (present <= raft->voters.count / 2)
         world_fail(sight->world, "R8", "%s goes on leading, and has heard %zu of %zu voters in %lld ms",
                    sight->machine->host, present, raft->voters.count, (long long)most_ms);

@@ -61,7 +61,7 @@ void vote_calls_check_majority(const struct sight *sight, int32_t epoch, bool is
     struct seats seats;
     size_t count = 0;
 
-    quorum_seats(sight->raft, &seats);
+    quorum_voters_of(sight, &seats);
     for (size_t i = 0; i < seats.count; i++)
         count += seats.list[i].id == self || (grants >> seats.list[i].id & 1);
 

@@ -82,11 +82,10 @@ static void on_response(void *context, enum err err, void *response, struct aren
     }
 }
 
-static void describe(const struct schema_client *self, struct arena *arena,
+static void describe(const struct client *client, const struct schema_ask *ask, struct arena *arena,
                      struct schema_registry_request *request)
 {
-    const struct schema_ask *ask = &self->ask;
-    const char *subject = ask->subject == OWN_SUBJECT ? self->client.process.machine->host
+    const char *subject = ask->subject == OWN_SUBJECT ? client->process.machine->host
                                                       : arena_printf(arena, "s%d", ask->subject).data;
     struct str body = arena_printf(arena,
                                    "{\"schema\":\"{\\\"type\\\":\\\"record\\\",\\\"name\\\":\\\"r\\\","
@@ -116,7 +115,7 @@ static void send(struct schema_client *self)
     struct arena arena = {0};
     struct schema_registry_request *request = wire_new(&arena, schema_registry_request);
 
-    describe(self, &arena, request);
+    describe(&self->client, &self->ask, &arena, request);
     if (!self->ask.is_final && world_draw(world, 3) == 0)
         request->timeout_ms = (int32_t)world_between(world, 1, world_draw(world, 2) ? 20 : 1000);
     world_say(world, "%s asks n%d: %.*s %.*s, schema %d", self->client.process.machine->host, self->ask.node,
@@ -159,6 +158,44 @@ static struct schema_ask final_ask(const struct schema_client *self)
         return (struct schema_ask){SCHEMA_REGISTER, plan->nodes, .is_new = true, .is_final = true};
     return (struct schema_ask){left % 2 ? SCHEMA_BY_ID : SCHEMA_LATEST, plan->nodes - left / 2,
                                .is_final = true};
+}
+
+/* ---- reads for another client ---- */
+
+struct reading {
+    struct world *world;
+    struct schema_ask ask;
+};
+
+static void on_read(void *context, enum err err, void *response, struct arena *arena)
+{
+    struct reading *reading = context;
+    (void)arena;
+
+    if (!err)
+        schemas_told(reading->world, &reading->ask, response);
+    mem_free(reading);
+}
+
+void schema_client_read(struct client *client, int32_t node)
+{
+    enum { TIMEOUT_MS = 500 };
+    struct world *world = client->process.world;
+    struct reading reading = {world,
+                              {.op = world_draw(world, 3) ? SCHEMA_LATEST : SCHEMA_BY_ID, .node = node}};
+
+    reading.ask.subject = (int)world_draw(world, SHARED_SUBJECTS);
+    if (!schemas_prepare(world, &reading.ask))
+        return;
+
+    struct arena arena = {0};
+    struct schema_registry_request *request = wire_new(&arena, schema_registry_request);
+    describe(client, &reading.ask, &arena, request);
+    request->timeout_ms = TIMEOUT_MS;
+    peer_call(client_peer(client, node),
+              &(struct call){on_read, mem_copy(&reading, sizeof reading), API_SCHEMA_REGISTRY, 0, CALL_MS},
+              request);
+    arena_free(&arena);
 }
 
 /* ---- the topic ---- */

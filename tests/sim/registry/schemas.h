@@ -32,6 +32,7 @@ struct schema_ask {
 
 extern const struct role schema_client_role;
 
+void schema_client_read(struct client *client, int32_t node); /* An id or a latest version. */
 void schemas_settings(const struct machine *machine, struct buf *out);
 void schemas_watch(const struct machine *machine); /* After each iteration of a node. */
 void schemas_free(struct world *world);

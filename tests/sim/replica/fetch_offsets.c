@@ -8,13 +8,30 @@
 struct offset_key {
     struct place place;
     int32_t leader_epoch, replica;
+    int32_t broker_epoch; /* 0: any. */
 };
+
+static int64_t highest(const struct world *world, struct offset_key key)
+{
+    return (intptr_t)map_get(&world->truth->fetch_offsets, &key, sizeof key);
+}
 
 int64_t fetch_offsets_highest(const struct world *world, struct place place, int32_t leader_epoch,
                               int32_t replica)
 {
-    struct offset_key key = {place, leader_epoch, replica};
-    return (intptr_t)map_get(&world->truth->fetch_offsets, &key, sizeof key);
+    return highest(world, (struct offset_key){place, leader_epoch, replica, 0});
+}
+
+int64_t fetch_offsets_highest_of(const struct world *world, struct place place, int32_t leader_epoch,
+                                 int32_t replica, int64_t broker_epoch)
+{
+    return highest(world, (struct offset_key){place, leader_epoch, replica, (int32_t)broker_epoch});
+}
+
+static void note_offset(const struct world *world, struct offset_key key, int64_t offset)
+{
+    if (offset > highest(world, key))
+        map_put(&world->truth->fetch_offsets, &key, sizeof key, (void *)(intptr_t)offset);
 }
 
 static bool is_durable(const struct log_walk *walk)
@@ -46,12 +63,12 @@ static const char *find_fault(const struct machine *machine, const struct plog *
                                                                             : NULL;
 }
 
-static void check_partition(const struct machine *machine, struct uuid topic_id,
+static void check_partition(const struct machine *machine, int64_t broker_epoch, struct uuid topic_id,
                             const struct fetch_request_partition *sent)
 {
     const struct world *world = machine->world;
     struct node *node = broker_node(machine);
-    struct offset_key key = {{topic_id, sent->partition}, sent->current_leader_epoch, machine->number};
+    struct offset_key key = {{topic_id, sent->partition}, sent->current_leader_epoch, machine->number, 0};
     if (!node || sent->fetch_offset <= 0 || sent->current_leader_epoch < 0)
         return;
 
@@ -63,14 +80,15 @@ static void check_partition(const struct machine *machine, struct uuid topic_id,
         world_fail(world, "K9", "%s fetches from %lld for %s, and the batch before that %s", machine->host,
                    (long long)sent->fetch_offset, log->dir, fault);
 
-    if (sent->fetch_offset > fetch_offsets_highest(world, key.place, key.leader_epoch, key.replica))
-        map_put(&world->truth->fetch_offsets, &key, sizeof key, (void *)(intptr_t)sent->fetch_offset);
+    note_offset(world, key, sent->fetch_offset);
+    key.broker_epoch = (int32_t)broker_epoch;
+    note_offset(world, key, sent->fetch_offset);
 }
 
 void fetch_offsets_check(const struct machine *machine, const struct fetch_request *request)
 {
     for (int32_t t = 0; t < request->topics.count; t++)
         for (int32_t p = 0; p < request->topics.items[t].partitions.count; p++)
-            check_partition(machine, request->topics.items[t].topic_id,
+            check_partition(machine, request->replica_state.replica_epoch, request->topics.items[t].topic_id,
                             &request->topics.items[t].partitions.items[p]);
 }

@@ -15,5 +15,8 @@ void fetch_offsets_check(const struct machine *machine,
 /* The highest offset that the replica has sent in this leader epoch; 0: none. */
 int64_t fetch_offsets_highest(const struct world *world, struct place place, int32_t leader_epoch,
                               int32_t replica);
+/* The same for one registration of the broker. */
+int64_t fetch_offsets_highest_of(const struct world *world, struct place place, int32_t leader_epoch,
+                                 int32_t replica, int64_t broker_epoch);
 
 #endif

@@ -37,9 +37,9 @@ static void on_space(struct timer *timer)
 
     for (int i = 1; i <= world->plan.nodes; i++) {
         struct flaw *flaw = &world->machines[i].flaw;
-        if (flaw->kind != FLAW_FULL)
+        if (flaw->kind != FLAW_FULL && flaw->kind != FLAW_SCARCE)
             continue;
-        if (flaw->struck && world->machines[i].told)
+        if (flaw->kind == FLAW_FULL && flaw->struck && world->machines[i].told)
             world_exercise(world, WITH_FULL_DISKS);
         flaw->mended = true;
         flaw->lasts = false;
@@ -78,6 +78,19 @@ static void on_fill(struct timer *timer)
 
     timer->fire = on_space;
     timer_set(&world->events, timer, world->now_us + (us < left_us ? us : left_us));
+}
+
+void log_dirs_fill(struct machine *machine)
+{
+    struct world *world = machine->world;
+    int64_t left_us = chaos_left_us(world), us = world_between(world, 1, FULL_US / 4);
+    if (left_us <= 0)
+        return;
+
+    fill(world, machine);
+    machine->flaw.at = machine->flaw.seen + 1;
+    world->fill.fire = on_space;
+    timer_set(&world->events, &world->fill, world->now_us + (us < left_us ? us : left_us));
 }
 
 /* ---- moves ---- */

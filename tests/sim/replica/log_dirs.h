@@ -15,5 +15,7 @@
 void log_dirs_begin(struct world *world); /* Before any node starts. */
 /* Removes the directory "TOPIC-N" from every log directory of a machine whose node is down. */
 void log_dirs_lose_replica(struct machine *machine, struct str name);
+/* For a while it has no space, or with FLAW_SCARCE no file descriptors. */
+void log_dirs_fill(struct machine *machine);
 
 #endif

@@ -33,8 +33,9 @@ static void count_proposal(const struct world *world, struct uuid topic_id,
 }
 
 static void check_joiner(const struct machine *leader, struct place place,
-                         const struct alter_partition_request_partition *sent, int32_t id)
+                         const struct alter_partition_request_partition *sent, int32_t member)
 {
+    int32_t id = sent->new_isr_with_epochs.items[member].broker_id;
     const struct world *world = leader->world;
     const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
     const struct meta_partition *state = decisions_partition(world, place);
@@ -42,7 +43,8 @@ static void check_joiner(const struct machine *leader, struct place place,
         return;
 
     /* A mirror's cut can raise the high watermark above all followers: see mirror.h. */
-    int64_t fetched = fetch_offsets_highest(world, place, sent->leader_epoch, id);
+    int64_t fetched = fetch_offsets_highest_of(world, place, sent->leader_epoch, id,
+                                               sent->new_isr_with_epochs.items[member].broker_epoch);
     if (fetched < history->end && !excused(history->mirrored, "P6: the partition is mirrored"))
         world_fail(world, "P6", "%s: %s proposes n%d, which has fetched %lld of %lld committed records",
                    history->name, leader->host, id, (long long)fetched, (long long)history->end);
@@ -52,8 +54,7 @@ static void note_proposal(const struct machine *leader, struct uuid topic_id,
                           const struct alter_partition_request_partition *sent)
 {
     for (int32_t i = 0; i < sent->new_isr_with_epochs.count; i++)
-        check_joiner(leader, (struct place){topic_id, sent->partition_index}, sent,
-                     sent->new_isr_with_epochs.items[i].broker_id);
+        check_joiner(leader, (struct place){topic_id, sent->partition_index}, sent, i);
     count_proposal(leader->world, topic_id, sent, 1);
 }
 

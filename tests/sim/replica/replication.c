@@ -13,6 +13,7 @@
 #include "tests/sim/replica/replication.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/decisions.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
@@ -59,24 +60,17 @@ struct look { /* At one replica. */
 
 /* ---- who must have what is committed ---- */
 
-/* Might the controller let this broker lead the partition, by the latest metadata that anybody has? */
+/* Might the controller let this broker lead the partition, by the committed metadata? */
 static bool is_candidate(const struct world *world, const struct node *node,
                          const struct partition *partition)
 {
-    const struct image *image = node->view.image;
-    for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct node *other = broker_node(&world->machines[i]);
-        if (other && other->view.image->next_offset > image->next_offset)
-            image = other->view.image;
-    }
-    if (excused(image->next_offset < world->truth->metadata.end,
-                "P2: no running node has all committed metadata"))
-        return false; /* Who knows more is down, and there is no controller without him. */
+    const struct image *image = brokers_image(world);
     const struct topic *topic = image_topic_by_id(image, partition->topic_id);
     const struct meta_broker *broker = image_broker(image, node->runtime.id);
     return topic && broker && !broker->fenced && broker->epoch == node->replicas.broker_epoch &&
            (ids_has(&topic->partitions[partition->index].isr, node->runtime.id) ||
-            ids_has(&topic->partitions[partition->index].eligible, node->runtime.id));
+            ids_has(&topic->partitions[partition->index].eligible, node->runtime.id)) &&
+           !excused(world->truth->metadata.unseen, "P2: a controller may have removed a replica unseen");
 }
 
 /* By the plan and the metadata, whatever the node has made of them. */
@@ -158,6 +152,21 @@ static void watch_followers(const struct look *look, bool anew)
     }
 }
 
+static bool is_awaited(const struct look *look, const struct meta_partition *decided, int32_t id)
+{
+    const struct meta_partition *known = &look->partition->state;
+    return ids_has(&known->isr, id) || ids_has(&decided->isr, id) || ids_has(&decided->eligible, id) ||
+           proposals_include(look->world, known, id);
+}
+
+static void check_reached(const struct look *look, int32_t id, int64_t end)
+{
+    int64_t watermark = look->partition->isr.high_watermark;
+    if (end < watermark)
+        world_fail(look->world, "P4", "%s: %s commits up to %lld without n%d, which has told of %lld",
+                   look->history->name, look->machine->host, (long long)watermark, id, (long long)end);
+}
+
 /*
  * P4: the watermark has moved. It waits for everybody whom the controller may let lead under this leader: by
  * what it has decided, though he may not have heard of that, and by what he has asked it for.
@@ -168,23 +177,23 @@ static void check_maximal_isr(const struct look *look)
     const struct meta_partition *decided = decisions_partition(look->world, look->history->place);
     if (!decided || decided->leader_epoch != partition->state.leader_epoch)
         decided = &partition->state;
+
+    for (int32_t id = 1; id <= look->world->plan.nodes; id++) {
+        if (is_awaited(look, decided, id) && id != look->machine->number)
+            check_reached(
+                look, id,
+                fetch_offsets_highest(look->world, look->history->place, decided->leader_epoch, id));
+    }
+
+    /* The leader's own record shows a request that was sent and has not arrived. */
     for (int32_t i = 0; i < partition->isr.count; i++) {
         const struct follower *follower = &partition->isr.followers[i];
         const struct hearing *heard = &look->watched->heard[i];
-        bool counts = follower->proposed || ids_has(&partition->state.isr, follower->id) ||
-                      ids_has(&decided->isr, follower->id) || ids_has(&decided->eligible, follower->id) ||
-                      proposals_include(look->world, &partition->state, follower->id);
         /* Its next life may have told of less since. */
-        int64_t end = follower->broker_epoch != heard->broker_epoch && heard->end > follower->end_offset
-                          ? heard->end
-                          : follower->end_offset;
-        int64_t sent = fetch_offsets_highest(look->world, look->history->place, partition->state.leader_epoch,
-                                             follower->id);
-        end = sent < end ? sent : end;
-        if (counts && end < partition->isr.high_watermark)
-            world_fail(look->world, "P4", "%s: %s commits up to %lld without n%d, which has told of %lld",
-                       look->history->name, look->machine->host, (long long)partition->isr.high_watermark,
-                       follower->id, (long long)end);
+        bool has_restarted =
+            follower->broker_epoch != heard->broker_epoch && heard->end > follower->end_offset;
+        if (follower->proposed || is_awaited(look, decided, follower->id))
+            check_reached(look, follower->id, has_restarted ? heard->end : follower->end_offset);
     }
 }
 

@@ -146,7 +146,7 @@ static void check_batches(const struct world *world, const struct machine *machi
                           const struct watched *watched)
 {
     const struct plog *log = watched->log;
-    bool rotted = rot_was_in(world, watched->place);
+    bool rotted = machine->had_rot && rot_was_in(world, watched->place);
     int64_t next = log->start_offset;
     struct log_walk walk;
     log_walk_init(&walk, machine, log, next);
@@ -156,7 +156,7 @@ static void check_batches(const struct world *world, const struct machine *machi
                                       : batch->base_offset < next && !first)
             world_fail(world, "S2", "%s has opened %s, where %lld follows on %lld", machine->host, log->dir,
                        (long long)batch->base_offset, (long long)next - 1);
-        if (!batch_crc_ok(batch) && !excused(rotted, "S2: the partition has had bit rot"))
+        if (!batch_crc_ok(batch) && !excused(rotted, "S2: the replica has had bit rot"))
             world_fail(world, "S2", "%s has opened %s with a damaged batch at %lld", machine->host, log->dir,
                        (long long)batch->base_offset);
         next = batch_next_offset(batch);
@@ -190,19 +190,19 @@ static void check_kept(const struct world *world, const struct machine *machine,
     const struct partition *partition =
         replicas_find(&broker_node(machine)->replicas, former->place.topic_id, former->place.index);
     char path[SEGMENT_PATH_MAX];
-    bool rotted = rot_was_in(world, former->place);
+    bool rotted = machine->had_rot && rot_was_in(world, former->place);
     if (!partition || !former->log)
         return;
     snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->topic, partition->index);
     if (sim_disk_find(&machine->disk, path) != former->dir)
         return; /* Another disk, or it had moved or begun anew. */
-    if (partition->damaged && !excused(rotted, "S4: a log is damaged, and the partition has had bit rot"))
+    if (partition->damaged && !excused(rotted, "S4: a log is damaged, and the replica has had bit rot"))
         world_fail(world, "S4", "%s takes %s for damaged, and nothing that was flushed is", machine->host,
                    path);
     /* Such rot may be where no checkpoint says yet that it was flushed: then it looks like a torn end. */
     if (partition->log && partition->log->end_offset < former->kept &&
         !excused(rotted && world->plan.faults[FAULT_ROT],
-                 "S4: a log is shorter, and the partition has had bit rot"))
+                 "S4: a log is shorter, and the replica has had bit rot"))
         world_fail(world, "S4", "%s has cut %s at %lld, and %lld were flushed and committed", machine->host,
                    path, (long long)partition->log->end_offset, (long long)former->kept);
 }
@@ -211,11 +211,24 @@ static void note_opened(const struct world *world, const struct machine *machine
 {
     watched->dir = sim_disk_find(&machine->disk, watched->log->dir);
     /* What was mended may not be flushed again yet. */
-    watched->flushed = excused(rot_was_in(world, watched->place), "S1: the partition has had bit rot")
-                           ? watched->log->recovery_point
-                           : 0;
+    watched->flushed =
+        excused(machine->had_rot && rot_was_in(world, watched->place), "S1: the replica has had bit rot")
+            ? watched->log->recovery_point
+            : 0;
     check_owner(world, machine, watched);
     check_batches(world, machine, watched);
+}
+
+static bool lacks_records(const struct machine *machine, const struct plog *log)
+{
+    int64_t next = log->start_offset;
+    struct log_walk walk;
+
+    for (log_walk_init(&walk, machine, log, next); log_walk_next(&walk);
+         next = batch_next_offset(&walk.batch))
+        if (walk.batch.base_offset > next || walk.batch.count != walk.batch.last_offset_delta + 1)
+            return true;
+    return next < log->end_offset;
 }
 
 static void check_replay(const struct world *world, const struct machine *machine,
@@ -231,11 +244,13 @@ static void check_replay(const struct world *world, const struct machine *machin
     if (excused(own_epoch != INT32_MAX && own_epoch != watched->log->config.promoted_epoch,
                 "I2: a log has not learned of its promotion (also I5)"))
         return;
-    replay_check(world, machine, watched->log,
-                 watched->gaps || (own_epoch && watched->log->start_offset > 0));
+
+    bool has_gaps = watched->gaps && lacks_records(machine, watched->log);
+    replay_check(world, machine, watched->log, has_gaps || (own_epoch && watched->log->start_offset > 0));
     /* A replay needs every batch and marker, which compaction or corruption may have taken. */
-    if (world->plan.copiers && !excused(world->plan.compact, "I5: the plan has compaction") &&
-        !excused(rot_was_in(world, watched->place), "I5: the partition has had bit rot"))
+    if (world->plan.copiers &&
+        !excused(has_gaps && world->plan.compact, "I5: compaction has removed records of the log") &&
+        !excused(machine->had_rot && rot_was_in(world, watched->place), "I5: the replica has had bit rot"))
         replay_check_txns(machine, watched->log, committed > watermark ? committed : watermark);
 }
 

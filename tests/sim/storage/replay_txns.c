@@ -5,8 +5,8 @@
  * of the log. Only the first transaction of each producer may have begun in deleted records.
  *
  *   I5  after a restart, a truncation or an election, a log's open and aborted transactions, last stable
- *       offset and coordinator epochs match a replay of its batches; not checked in seeds with compaction,
- *       or once records are corrupted
+ *       offset and coordinator epochs match a replay of its batches; not checked once records are compacted
+ *       or corrupted
  */
 #include "tests/sim/storage/platter.h"
 
@@ -124,9 +124,10 @@ static void check_producers(const struct replay *replay)
     const struct producer *producer;
     for (size_t at = 0; map_next(&replay->log->producers.by_id, &at, &producer);) {
         const struct replayed_producer *replayed = find_producer(replay, producer->id);
-        if (excused(replay->log->start_offset > 0 &&
-                        (!replayed || replayed->first.marker_offset == INT64_MAX),
-                    "I5: a producer's markers may be deleted"))
+        bool is_same = replayed && producer->coordinator_epoch == replayed->coordinator_epoch;
+        if (is_same || excused(replay->log->start_offset > 0 &&
+                                   (!replayed || replayed->first.marker_offset == INT64_MAX),
+                               "I5: a producer's markers may be deleted"))
             continue;
         if (!replayed)
             fail(replay, "remembers a producer of which it has no batch", producer->id, -1);
@@ -134,8 +135,7 @@ static void check_producers(const struct replay *replay)
         /* A log is opened before the metadata tells it of a promotion, which its snapshot may have passed. */
         bool is_new_producer =
             replay->world->source && replay->log->producers_provisional && producer->coordinator_epoch == -1;
-        if (producer->coordinator_epoch != replayed->coordinator_epoch &&
-            !excused(is_new_producer, "I5: a log was opened before it learned of a promotion"))
+        if (!excused(is_new_producer, "I5: a log was opened before it learned of a promotion"))
             fail(replay, "remembers another coordinator epoch than the last marker has", producer->id, -1);
     }
 }

@@ -139,14 +139,16 @@ static void flip(struct buf *bytes, int64_t pos, int bit)
         bytes->data[pos] ^= (uint8_t)(1 << bit);
 }
 
-/* A partition of the clients' topics; NULL: chance found another. */
+/* NULL: chance found none. Internal topics count only in seeds with aimed faults. */
 static struct partition *any_partition(struct world *world, const struct node *node)
 {
     struct partition *partition;
+    bool is_aimed = plan_has(&world->plan, WITH_AIMED_FAULTS);
     uint64_t left = world_draw(world, node->replicas.partitions.count + 1);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
         if (left-- == 0)
-            return partition->log && !topic_is_internal(str_of(partition->topic)) ? partition : NULL;
+            return partition->log && (is_aimed || !topic_is_internal(str_of(partition->topic))) ? partition
+                                                                                                : NULL;
     return NULL;
 }
 
@@ -175,6 +177,7 @@ static void strike(struct world *world, struct machine *machine, const struct pl
     if (!snapshot && log != broker_node(machine)->quorum.log)
         note_batch(&world->truth->rot, inode, (size_t)(walk.pos - walk.batch.size));
     vec_push(&world->truth->rotted, place);
+    machine->had_rot = true;
     world_say(world, "a bit has flipped on %s: %s, byte %lld", machine->host,
               snapshot ? "the snapshot of the metadata" : log->segments.items[walk.segment]->path,
               (long long)pos);

@@ -223,6 +223,7 @@ bool spoil_flushed(struct world *world, struct machine *machine)
         file->platter.data[walk.pos - 1] ^= 1;
         world->truth->rot = (struct spot){.machine = machine->number, .place = place};
         vec_push(&world->truth->rotted, place);
+        machine->had_rot = true;
         process_kill(machine);
         return true;
     }

@@ -66,4 +66,9 @@ void tier_ending(struct world *world, void (*get_well)(struct world *world));
 extern const struct role tier_client_role;
 bool tier_awaits_nodes(const struct world *world, struct str error_message); /* Is that why it was refused? */
 
+enum tiering { TIERING_ON, TIERING_PAUSED, TIERING_OFF };
+
+struct client;
+void tier_client_switch(struct client *client, const char *topic, enum tiering wanted);
+
 #endif

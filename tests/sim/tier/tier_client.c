@@ -133,26 +133,20 @@ static void on_changed(void *context, enum err err, void *body, struct arena *ar
                    STR_ARG(response->responses.items[0].error_message));
 }
 
-static void on_change(struct timer *timer)
+void tier_client_switch(struct client *client, const char *topic, enum tiering wanted)
 {
     enum { SET, DELETE };
-    struct client *client = &container_of(timer, struct tier_client, change)->client;
     struct world *world = client->process.world;
-    timer_set(&client->timers, timer, client_now(client) + 1 + (int64_t)world_draw(world, SWITCH_MS));
-    if (world->quiet || world->mended)
-        return;
-    uint64_t choice = world_draw(world, 6);
-    bool stops = choice == 0, disables = choice > 3 && world->plan.trim;
+    bool stops = wanted == TIERING_PAUSED, disables = wanted == TIERING_OFF;
     struct incremental_alter_configs_request_config configs[] = {
         {STR("remote.storage.enable"), SET, disables ? STR("false") : STR("true")},
         {STR("remote.log.delete.on.disable"), SET, STR("true")},
         {STR("remote.log.copy.disable"), SET, stops ? STR("true") : STR("false")},
         {STR("local.retention.bytes"), stops ? SET : DELETE, STR("-2")},
         {STR("local.retention.ms"), stops ? SET : DELETE, STR("-2")}};
-    struct incremental_alter_configs_request_resource resource = {
-        .resource_type = RESOURCE_TOPIC,
-        .resource_name = str_of(plan_topic((int)world_draw(world, (uint64_t)world->plan.topics))),
-        .configs = {configs, countof(configs)}};
+    struct incremental_alter_configs_request_resource resource = {.resource_type = RESOURCE_TOPIC,
+                                                                  .resource_name = str_of(topic),
+                                                                  .configs = {configs, countof(configs)}};
     world_say(world, "%s: %s tiered storage of %s", client->process.machine->host,
               disables ? "disable"
               : stops  ? "pause"
@@ -161,6 +155,20 @@ static void on_change(struct timer *timer)
     peer_call(client_peer(client, client_any_node(client)),
               &(struct call){on_changed, world, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS},
               &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+}
+
+static void on_change(struct timer *timer)
+{
+    struct client *client = &container_of(timer, struct tier_client, change)->client;
+    struct world *world = client->process.world;
+    timer_set(&client->timers, timer, client_now(client) + 1 + (int64_t)world_draw(world, SWITCH_MS));
+    if (world->quiet || world->mended)
+        return;
+
+    uint64_t choice = world_draw(world, 6);
+    enum tiering wanted = choice > 3 && world->plan.trim ? TIERING_OFF : TIERING_ON;
+    const char *topic = plan_topic((int)world_draw(world, (uint64_t)world->plan.topics));
+    tier_client_switch(client, topic, choice == 0 ? TIERING_PAUSED : wanted);
 }
 
 /* ---- life ---- */
