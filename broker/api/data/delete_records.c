@@ -16,21 +16,49 @@ struct deleted {            /* In one partition. */
     struct start_wait wait; /* First. */
     struct deleting *deleting;
     struct partition *partition;
+    const struct log_dir *delayed_dir; /* Where a start that waits for the backup has to be saved. */
     struct delete_records_response_partition *result;
 };
 
 struct deleting { /* In the request's arena. */
+    struct fetch_api *api;
     struct request *request;
     struct delete_records_response *response;
     int32_t waiting; /* And one more while partitions are still being added. */
     int32_t count;   /* Whoever may delete nothing shall not make us write to the disk. */
     struct deleted *list;
+    bool is_delayed; /* A start waits for the backup, and so moves after write_down(). */
 };
+
+static void on_delayed_starts(struct timer *timer)
+{
+    struct deleting *deleting = container_of(timer, struct request, timer)->context;
+    replicas_checkpoint(deleting->api->replicas, false);
+
+    for (int32_t i = 0; i < deleting->count; i++) {
+        const struct deleted *deleted = &deleting->list[i];
+        if (deleted->delayed_dir && deleted->delayed_dir->starts_unsaved && !deleted->result->error_code) {
+            deleted->result->error_code = KE_KAFKA_STORAGE_ERROR;
+            deleted->result->low_watermark = -1;
+        }
+    }
+    request_reply(deleting->request, deleting->response);
+}
 
 static void end_one(struct deleting *deleting)
 {
-    if (--deleting->waiting == 0)
-        request_reply(deleting->request, deleting->response);
+    struct request *request = deleting->request;
+    if (--deleting->waiting > 0)
+        return;
+
+    if (!deleting->is_delayed) {
+        request_reply(request, deleting->response);
+        return;
+    }
+
+    /* A checkpoint that fails closes partitions, which must not happen while one of them calls this. */
+    request->timer.fire = on_delayed_starts;
+    timer_set(&deleting->api->runtime->timers, &request->timer, env_now(deleting->api->runtime->env));
 }
 
 static void on_started(struct start_wait *wait, int16_t error)
@@ -112,6 +140,10 @@ static void delete_one(struct fetch_api *api, struct deleting *deleting, struct 
                                 .result = result};
     if (result->low_watermark >= offset)
         return;
+    if (!partition->tier && partition->log->start_offset < offset) {
+        deleted->delayed_dir = partition->dir;
+        deleting->is_delayed = true;
+    }
     deleting->waiting++;
     list_push(&partition->start_waits, &deleted->wait.link);
     partition->observed = true;
@@ -144,7 +176,7 @@ void handle_delete_records(struct fetch_api *api, struct request *request)
     int32_t partitions = 0;
     for (int32_t t = 0; t < asked->topics.count; t++)
         partitions += asked->topics.items[t].partitions.count;
-    *deleting = (struct deleting){.request = request, .response = response, .waiting = 1};
+    *deleting = (struct deleting){.api = api, .request = request, .response = response, .waiting = 1};
     deleting->list = arena_zalloc(arena, (size_t)partitions * sizeof *deleting->list);
     wire_array(arena, &response->topics, delete_records_response_topic, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {

@@ -93,6 +93,21 @@ def test_expired_records_leave_the_store_and_an_idle_topic_uploads_nothing(clust
     assert segments_in(tmp_path) == [stays]
 
 
+def test_delete_records_that_waited_for_the_upload_survives_a_crash(clusters, tmp_path):
+    store = tmp_path / "store"
+    cluster = clusters(1, **backup_settings(store), replica_high_watermark_checkpoint_interval_ms=3600000)
+    cluster.create("queue")
+    wait_for_backup(cluster)
+    store.rename(tmp_path / "away")
+    store.write_text("a file, so that no directory is made here")
+
+    produce(cluster, "queue", [("k", "old"), ("k", "new")])
+    assert delete_records(cluster, "queue", 1).returncode == 0
+    cluster.nodes[1].kill()
+    cluster.start()
+    assert start_of(cluster, "queue") == 1
+
+
 def test_an_outage_of_the_store_only_delays_compaction_and_delete_records(clusters, tmp_path):
     store = tmp_path / "store"
     cluster = clusters(1, **backup_settings(store, remote_log_manager_task_retry_backoff_max_ms=200))
