@@ -126,8 +126,15 @@ static bool look_at_partition(struct search *search, const struct described_grou
     struct routed_topic *topic = map_get_str(&search->routes.topics, id.topic);
     if (!topic)
         topic = routes_find(&search->routes, arena_str(search->arena, id.topic).data, false);
-    if (id.index >= 0 && id.index < topic->count)
-        group_set_end(group, partition, ends_of(search, topic)[id.index]);
+    if (!topic || !topic->count)
+        return false;
+
+    if (id.index >= 0 && id.index < topic->count) {
+        int64_t end = ends_of(search, topic)[id.index];
+        if (end < 0)
+            return false;
+        group_set_end(group, partition, end);
+    }
     if (partition->lag <= 0)
         return true;
 
@@ -193,6 +200,7 @@ void lag_diagnose(struct client *client, const struct map *brokers, const struct
         .client = client, .arena = &diagnosis->arena, .diagnosis = diagnosis, .topics = topics};
     int32_t unknown = 0;
     routes_init(&search.routes, client);
+    search.routes.goes_on = true;
     for (size_t i = 0; i < diagnosis->brokers.count; i++)
         if (map_get_int(brokers, diagnosis->brokers.items[i].id))
             unknown += look_at_broker(&search, diagnosis->brokers.items[i].id);

@@ -333,7 +333,7 @@ struct routed_topic *routes_find(struct routes *routes, const char *name, bool c
             routes_grow(topic);
         return topic;
     }
-    if (routes->awaits_topics && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)
+    if (routes->goes_on || (routes->awaits_topics && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION))
         return NULL;
     client_complain("topic", str_of(name), topic->error ? topic->error : KE_LEADER_NOT_AVAILABLE, STR_NULL);
     exit(1);
@@ -361,8 +361,8 @@ static bool ask_offsets(struct routes *routes, const struct routed_topic *topic,
     for (size_t i = 0; i < query->count; i++)
         if (routes_heal(query->items[i].error))
             left = true;
-        else if (client_complain("cannot list the offsets of", str_of(topic->name), query->items[i].error,
-                                 STR_NULL))
+        else if (!routes->goes_on && client_complain("cannot list the offsets of", str_of(topic->name),
+                                                     query->items[i].error, STR_NULL))
             exit(1);
     return left;
 }
@@ -382,6 +382,8 @@ static void list_offsets(struct routes *routes, struct routed_topic *topic, stru
     while (ask_offsets(routes, topic, &query) &&
            !(routes->fickle && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)) {
         if (client_now(routes->client) >= until) {
+            if (routes->goes_on)
+                break;
             client_complain("cannot list the offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE,
                             STR_NULL);
             exit(1);

@@ -48,6 +48,7 @@ struct routes {
     int64_t find_ms;    /* So long routes_find() waits. */
     bool partial;       /* Do without partitions that have no leader and get none: their offsets are -1. */
     bool fickle;        /* The same with topics that are deleted. */
+    bool goes_on;       /* An error does not end the process: the offset is -1, and the topic is not found. */
     bool awaits_topics; /* routes_find() returns NULL for a topic that does not exist. */
     struct pattern *include; /* Owned. Topics that come to match it are added; NULL: none. */
     bool internal;           /* The cluster's own too. */
