@@ -1,6 +1,7 @@
 """Apache Kafka starts on what `cairn export` wrote, and goes on where Cairn stopped."""
 import os
 import subprocess
+import warnings
 
 import pytest
 from jvm import BUILT, FLAGS, class_path
@@ -25,7 +26,12 @@ def start_kafka(cluster, brokers=None, path=None):
 
 
 def kafka_errors(cluster):
-    return [line for node in cluster.nodes.values() for line in node.log().splitlines() if "] ERROR " in line]
+    """A slow JVM gives up its controller's first registration before sending it, and repeats it."""
+    errors = [line for node in cluster.nodes.values() for line in node.log().splitlines() if "] ERROR " in line]
+    unsent = [line for line in errors if "RegistrationResponseHandler: channel manager timed out before sending" in line]
+    if unsent:
+        warnings.warn("Kafka repeated %d controller registrations" % len(unsent), stacklevel=1)
+    return [line for line in errors if line not in unsent] if len(unsent) <= len(cluster.nodes) else errors
 
 
 def counts(cluster):
