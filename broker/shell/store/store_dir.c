@@ -324,14 +324,22 @@ static bool is_wanted(const struct listing *listing, const struct batch *batch, 
     return key[size - 1] == '/' ? strncmp(key, listing->after, size) >= 0 : strcmp(key, listing->after) > 0;
 }
 
+/* The directory's time shows the file system's clock, in case this machine's is ahead. */
+static bool is_abandoned(int fd, const char *name)
+{
+    struct stat file, dir;
+    if (fstatat(fd, name, &file, 0) != 0 || fstat(fd, &dir) != 0)
+        return false;
+    return file.st_mtime < time(NULL) - ABANDONED_SECONDS && file.st_mtime < dir.st_mtime - ABANDONED_SECONDS;
+}
+
 static void take_entry(const struct listing *listing, struct batch *batch, const char *base, int fd,
                        const struct dirent *entry)
 {
     char key[STORE_KEY_MAX];
     struct stat status;
     const char *name = entry->d_name, *tilde = strchr(name, '~');
-    if (tilde && strlen(tilde) == 17 && fstatat(fd, name, &status, 0) == 0 &&
-        status.st_mtime < time(NULL) - ABANDONED_SECONDS)
+    if (tilde && strlen(tilde) == 17 && is_abandoned(fd, name))
         unlinkat(fd, name, 0);
     if (name[0] == '.' || name[strspn(name, STORE_KEY_CHARACTERS)])
         return;
