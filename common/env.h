@@ -250,6 +250,11 @@ struct env_ops {
     /* For the control loop, of any loop. May be NULL. */
     void (*loop_usage)(struct env *env, struct loop_usage *usage);
 
+    /* How far the wall clock is behind the other nodes', for the whole process. Both may be NULL. */
+    void (*set_clock_lag)(int64_t lag_ms);
+    int64_t (*clock_lag_ms)(void);
+    bool (*has_jvm_truststore)(void); /* A JVM option names one. May be NULL. */
+
     const struct audit_ops *audit;       /* See audit_output.h. NULL: there is no audit log. */
     const struct oauth_ops *oauth;       /* See oauth.h. NULL: there is no identity provider to reach. */
     const struct kerberos_ops *kerberos; /* See kerberos.h. NULL: there is no Kerberos. */
@@ -306,6 +311,12 @@ static inline int env_current_loop(struct env *env)
 static inline int64_t env_wall(struct env *env)
 {
     return env->ops->wall_ms(env);
+}
+
+/* The time by which credentials expire. A clock that is behind does not keep them valid. */
+static inline int64_t env_login_wall(struct env *env)
+{
+    return env_wall(env) + (env->ops->clock_lag_ms ? env->ops->clock_lag_ms() : 0);
 }
 
 #endif

@@ -77,7 +77,7 @@ static bool find_token(const struct sasl_door *door, struct str id, enum sasl_me
                        struct sasl_token *found)
 {
     const struct listener_auth *auth = door->owner;
-    int64_t now_ms = env_wall(auth->runtime->env);
+    int64_t now_ms = env_login_wall(auth->runtime->env);
     struct token *token = image_token(auth->view->image, id);
     if (!token || token_is_over(&token->info, now_ms))
         return false;

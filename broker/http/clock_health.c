@@ -37,8 +37,8 @@ static const char *meaning_of(const struct admin *admin, const struct clock_off 
         return "Until cairn.version is 8, each broker deletes by its own clock.";
     if (off->is_disputed)
         return "No majority tells which clock is right, so retention goes by the earlier one.";
-    return "Retention goes by the time of the majority. Certificates, tokens and log lines go by the node's "
-           "own clock.";
+    return "Retention goes by the time of the majority, and certificates and tokens expire by the later "
+           "time.";
 }
 
 /* With no other clock to compare with, only the operator can tell a wrong clock from a long downtime. */
@@ -74,10 +74,13 @@ void clock_health_describe(const struct admin *admin, struct arena *arena,
         node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
     }
 
-    if (admin->replicas->time.ignores_jump)
+    enum clock_jump jump = admin->replicas->time.ignored_jump;
+    if (jump)
         node_health_add_finding(
             arena, response,
-            STR("most clocks of the cluster are more than a day ahead of the time that it last knew"),
+            arena_printf(arena,
+                         "most clocks of the cluster are more than a day %s the time that it last knew",
+                         jump == JUMP_AHEAD ? "ahead of" : "behind"),
             STR(JUMP_MEANING), STR(JUMP_CURE));
     describe_jump(admin, arena, response);
 }

@@ -19,7 +19,7 @@ bool session_init(struct session *session, const struct admin *admin, enum sessi
 {
     const struct runtime *runtime = admin->runtime;
     *session = (struct session){.kind = kind,
-                                .expires_ms = env_wall(runtime->env) +
+                                .expires_ms = env_login_wall(runtime->env) +
                                               config_int(runtime->config, "admin.session.timeout.ms")};
     if (str_empty(user) || user.size > SESSION_USER_MAX || str_has_nul(user))
         return false;
@@ -77,7 +77,7 @@ bool session_is_current(const struct session *session, const struct admin *admin
     uint8_t stamp[SESSION_STAMP_SIZE];
     for (int i = 0; i < stamp_count(session, admin); i++)
         if (find_stamp(session, admin, i, stamp) && secret_eq(stamp, session->stamp, sizeof stamp))
-            return env_wall(admin->runtime->env) < session->expires_ms;
+            return env_login_wall(admin->runtime->env) < session->expires_ms;
     return false;
 }
 
@@ -132,7 +132,8 @@ static bool is_signed_by_node(const struct session *session, const struct admin 
     const struct runtime *runtime = admin->runtime;
     struct node_signer signer = node_proof_signer(signature + MAC_SIZE);
     bool is_own = signer.node_id == runtime->id && uuid_eq(signer.incarnation, runtime->incarnation);
-    int64_t oldest_ms = env_wall(runtime->env) - config_int(runtime->config, "admin.session.timeout.ms");
+    int64_t oldest_ms =
+        env_login_wall(runtime->env) - config_int(runtime->config, "admin.session.timeout.ms");
     if (!is_own && signer_end_ms(admin->view->image, signer) < oldest_ms)
         return false;
 
@@ -203,7 +204,7 @@ bool session_read_token(struct session *session, const struct admin *admin, stru
         bool known = session_stamp(session, admin, i);
         make_mac(session, admin, mac);
         if (secret_eq(mac, given, MAC_SIZE) && known)
-            return env_wall(admin->runtime->env) < session->expires_ms;
+            return env_login_wall(admin->runtime->env) < session->expires_ms;
     }
     return false;
 }

@@ -4,6 +4,19 @@
 
 #include "broker/metadata/image.h"
 
+#include <stdlib.h>
+
 #define CLOCKS_KEY_RECORDED "agreed.ms" /* The time with which clocks are compared after a restart. */
+#define CLOCKS_ALONE " alone"           /* It follows a time that a cluster's only node has recorded. */
+
+enum { CLOCKS_RECORD_INTERVAL_MS = 60 * 60 * 1000 };
+
+/* 0: there is none. */
+static inline int64_t image_recorded_ms(const struct image *image)
+{
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
+    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
+    return wall_ms > 0 && wall_ms < INT64_MAX / 4 ? wall_ms : 0;
+}
 
 #endif

@@ -22,7 +22,7 @@
 
 #define TIER_KEY_GENERATION "generation" /* 16 hex digits. */
 #define TIER_KEY_INHERITED "inherited"   /* The generations that a restore took segments from, by commas. */
-/* When the plan of the restore that began the generation was made. */
+/* The backup's time at the restore that began the generation. */
 #define TIER_KEY_RESTORED "restored.ms"
 #define TIER_KEY_FIRST "first" /* The generation that the nodes began with, if they have taken another. */
 /* With the id of a log directory of a cluster that this one was restored from. The value is its broker. */

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "broker/metadata/stale_note.h"
+#include "broker/replica/replicas.h"
 
 enum { CONFIGS_MS = 60000 };  /* After a pause, the source's configs arrive later than its records. */
 enum { FILE_CLOCK_MS = 100 }; /* A file system's clock may be this far ahead of the broker's. */
@@ -57,7 +58,9 @@ static int64_t absence_ms(const struct mirror_copy *copy)
     current_ms = last->max_timestamp > current_ms ? last->max_timestamp : current_ms;
     if (last->max_timestamp < 0 || written_ms < current_ms)
         current_ms = written_ms;
-    return wall_ms - current_ms;
+
+    int64_t agreed_ms = replicas_stamp(copy->partition->replicas);
+    return (agreed_ms > wall_ms ? agreed_ms : wall_ms) - current_ms;
 }
 
 static int64_t delay_ms(const struct mirror_copy *copy)

@@ -14,7 +14,6 @@
 enum {
     REVIEW_MS = 250,
     SAMPLE_AGE_MS_MAX = 10000,
-    RECORD_INTERVAL_MS = 60 * 60 * 1000,
     OUTVOTING_VOTERS = 3,
 };
 
@@ -109,54 +108,68 @@ static struct time_range compare_samples(struct quorum *quorum)
     return range;
 }
 
-/* 0: there is none. */
-static int64_t recorded_ms(const struct image *image)
-{
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
-    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
-    return is_time(wall_ms) ? wall_ms : 0;
-}
-
 /* The offset against which a jump ahead is measured. LATEST_UNKNOWN: the cluster has had no time yet. */
 static int64_t last_known_ms(const struct quorum *quorum, int64_t now)
 {
     const struct cluster_time *time = time_of(quorum);
-    int64_t last_ms = recorded_ms(quorum->view->image);
+    int64_t last_ms = image_recorded_ms(quorum->view->image);
 
     if (!last_ms)
-        return time->ignores_jump ? time->earliest_ms : time->latest_ms;
+        return time->ignored_jump ? time->earliest_ms : time->latest_ms;
     return last_ms - now > time->earliest_ms ? last_ms - now : time->earliest_ms;
 }
 
-static void notice_jump(struct quorum *quorum, struct time_range range, int64_t now)
+static bool was_recorded_alone(const struct image *image)
 {
-    struct cluster_time *time = time_of(quorum);
-    if (range.earliest_ms == EARLIEST_UNKNOWN)
-        return;
-
-    int64_t known_ms = last_known_ms(quorum, now);
-    bool ignores = range.earliest_ms - CLOCK_IGNORED_MS > known_ms &&
-                   !wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms);
-    if (ignores && !time->ignores_jump)
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
-                  "most system clocks are more than a day ahead of the cluster's last known time; retention "
-                  "ignores the difference. Correct the clocks, or if they are right, set clock.confirmed.ms",
-                  "seconds=%lld", (long long)(range.earliest_ms - known_ms) / 1000);
-
-    if (ignores)
-        time->earliest_ms = known_ms;
-    time->ignores_jump = ignores;
+    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
+    return text && strstr(text, CLOCKS_ALONE);
 }
 
-/* The latest time follows a jump, so that producers with the same clock are served. */
-static void take_range(struct quorum *quorum, struct time_range range)
+/* The first node of a cluster, whose clock has not moved, is outvoted like any other. */
+static bool is_own_record(const struct quorum *quorum)
+{
+    const struct image *image = quorum->view->image;
+    return was_recorded_alone(image) && env_wall(quorum->runtime->env) >= image_recorded_ms(image);
+}
+
+static enum clock_jump find_jump(const struct quorum *quorum, struct time_range range, int64_t now)
+{
+    if (range.earliest_ms - CLOCK_IGNORED_MS > last_known_ms(quorum, now))
+        return wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms) ? JUMP_NONE : JUMP_AHEAD;
+    if (now + range.latest_ms + CLOCK_IGNORED_MS < image_recorded_ms(quorum->view->image) &&
+        !is_own_record(quorum))
+        return wall_clock_is_confirmed(quorum->replicas, now + range.latest_ms) ? JUMP_NONE : JUMP_BACK;
+    return JUMP_NONE;
+}
+
+/* The time that a jump back has left. The running one is more exact than the recorded one. */
+static int64_t left_behind_ms(const struct quorum *quorum, int64_t now)
+{
+    int64_t last_ms = image_recorded_ms(quorum->view->image) - now, running_ms = time_of(quorum)->latest_ms;
+    return running_ms >= last_ms && running_ms <= last_ms + CLOCK_IGNORED_MS ? running_ms : last_ms;
+}
+
+/* After a jump, deletion goes by the earlier of both times and timestamps by the later, so either may be
+ * wrong. */
+static void take_range(struct quorum *quorum, struct time_range range, int64_t now)
 {
     struct cluster_time *time = time_of(quorum);
-    if (time->ignores_jump && range.earliest_ms > time->earliest_ms) {
-        time->latest_ms = range.latest_ms;
-        range.earliest_ms = time->earliest_ms;
+    enum clock_jump jump = find_jump(quorum, range, now);
+
+    if (jump) {
+        time->earliest_ms = jump == JUMP_AHEAD ? last_known_ms(quorum, now) : range.earliest_ms;
+        time->latest_ms = jump == JUMP_AHEAD ? range.latest_ms : left_behind_ms(quorum, now);
+    } else {
+        cluster_time_take(time, range);
     }
-    cluster_time_take(time, range);
+
+    if (jump && jump != time->ignored_jump)
+        log_event(
+            &quorum->runtime->logger, LOG_ERROR, "raft",
+            "most system clocks differ by more than a day from the cluster's last known time; retention "
+            "goes by the earlier one. Correct the clocks, or if they are right, set clock.confirmed.ms",
+            "ahead_seconds=%lld", (long long)jump * (time->latest_ms - time->earliest_ms) / 1000);
+    time->ignored_jump = jump;
 }
 
 static void list_clocks_off(struct quorum *quorum)
@@ -166,7 +179,7 @@ static void list_clocks_off(struct quorum *quorum)
     const struct sample *sample;
 
     clocks->off_count = 0;
-    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || time_of(quorum)->ignores_jump)
+    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || time_of(quorum)->ignored_jump)
         return;
 
     for (size_t at = 0; clocks->off_count < CLOCKS_OFF_MAX && map_next(&clocks->samples, &at, &sample);) {
@@ -179,26 +192,35 @@ static void list_clocks_off(struct quorum *quorum)
 
 static void record_time(struct quorum *quorum, int64_t wall_ms)
 {
-    char text[sizeof "-9223372036854775808"];
+    char text[sizeof "-9223372036854775808" CLOCKS_ALONE];
     int64_t end;
 
-    snprintf(text, sizeof text, "%lld", (long long)wall_ms);
+    snprintf(text, sizeof text, "%lld%s", (long long)wall_ms,
+             time_of(quorum)->source == TIME_OWN ? CLOCKS_ALONE : "");
     quorum_brief_controller(quorum);
     controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_RECORDED),
                           str_of(text));
     quorum_append_decided(quorum, &end);
 }
 
-static void review_as_only_voter(struct quorum *quorum, bool has_others, int64_t now)
+/* No other node is fetching. It goes on from the recorded time, unless its own clock is far behind that. */
+static void review_as_only_voter(struct quorum *quorum, struct clock_reading own)
 {
     struct cluster_time *time = time_of(quorum);
-    int64_t last_ms = recorded_ms(quorum->controller->image);
+    int64_t last_ms = image_recorded_ms(quorum->controller->image), own_ms = own.wall_ms - own.now_ms;
+    bool resumes = last_ms && (!cluster_time_is_known(time) || time->ignored_jump == JUMP_BACK);
+
+    if (resumes && own.wall_ms + CLOCK_IGNORED_MS < last_ms && time->source != TIME_OWN) {
+        take_range(quorum, (struct time_range){own_ms, own_ms}, own.now_ms);
+        return;
+    }
 
     /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
-    if (!has_others)
-        time->latest_ms = LATEST_UNKNOWN;
-    if (last_ms && !cluster_time_is_known(time))
-        time->earliest_ms = last_ms - now;
+    time->latest_ms = LATEST_UNKNOWN;
+    if (resumes) {
+        time->earliest_ms = last_ms - own.now_ms;
+        time->ignored_jump = JUMP_NONE;
+    }
 }
 
 static void review_record(struct quorum *quorum, bool has_others, int64_t now)
@@ -208,27 +230,28 @@ static void review_record(struct quorum *quorum, bool has_others, int64_t now)
     if (!cluster_time_is_known(time) || time->source != TIME_AGREED || !image_checks_nodes(image))
         return;
 
-    int64_t last_ms = recorded_ms(image), agreed_ms = now + time->earliest_ms;
+    int64_t last_ms = image_recorded_ms(image);
+    int64_t agreed_ms = now + (time->ignored_jump == JUMP_BACK ? time->latest_ms : time->earliest_ms);
     bool lost_others = quorum->clocks.had_others && !has_others && quorum->raft.voters.count == 1;
     quorum->clocks.had_others = has_others;
 
     /* If the time of one clock that is far behind were recorded, its correction would look like a jump. */
     bool is_disputed = time->latest_ms > time->earliest_ms + CLOCK_IGNORED_MS / 2;
-    if (is_disputed && !time->ignores_jump && (!last_ms || agreed_ms < last_ms))
+    if (is_disputed && !time->ignored_jump && (!last_ms || agreed_ms < last_ms))
         return;
 
-    if ((lost_others || llabs(agreed_ms - last_ms) >= RECORD_INTERVAL_MS) && is_time(agreed_ms))
+    if ((lost_others || llabs(agreed_ms - last_ms) >= CLOCKS_RECORD_INTERVAL_MS) && is_time(agreed_ms))
         record_time(quorum, agreed_ms);
 }
 
 /* The only node can compare its clock only with its own last run. */
 static void review_as_only_node(struct quorum *quorum)
 {
-    int64_t last_ms = recorded_ms(quorum->controller->image);
+    int64_t last_ms = image_recorded_ms(quorum->controller->image);
     wall_clock_resume(quorum->replicas, last_ms);
 
     int64_t believed_ms = wall_clock_believed(quorum->replicas);
-    if (llabs(believed_ms - last_ms) >= RECORD_INTERVAL_MS && is_time(believed_ms))
+    if (llabs(believed_ms - last_ms) >= CLOCKS_RECORD_INTERVAL_MS && is_time(believed_ms))
         record_time(quorum, believed_ms);
 }
 
@@ -244,9 +267,11 @@ static bool agree(struct quorum *quorum, struct clock_reading own)
         return false;
 
     struct time_range range = compare_samples(quorum);
-    notice_jump(quorum, range, own.now_ms);
-    take_range(quorum, range);
-    return range.earliest_ms != EARLIEST_UNKNOWN;
+    if (range.earliest_ms == EARLIEST_UNKNOWN)
+        return false;
+
+    take_range(quorum, range, own.now_ms);
+    return true;
 }
 
 void clocks_on_controller_start(struct quorum *quorum)
@@ -261,8 +286,8 @@ static void review(struct quorum *quorum, struct clock_reading own)
     quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
 
     if (quorum->controller && quorum_still_leads(quorum)) {
-        if (quorum->raft.voters.count == 1)
-            review_as_only_voter(quorum, has_others, own.now_ms);
+        if (quorum->raft.voters.count == 1 && !has_others)
+            review_as_only_voter(quorum, own);
         review_record(quorum, has_others, own.now_ms);
     }
     if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
@@ -282,7 +307,7 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
     response->cut_bound_ms = cut_bound_to_send(quorum);
     wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
     struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
-    out->ignores_jump = time->ignores_jump;
+    out->ignored_jump = (int8_t)time->ignored_jump;
     out->earliest_ms = now + time->earliest_ms;
     out->latest_ms = time->latest_ms == LATEST_UNKNOWN ? 0 : now + time->latest_ms;
 
@@ -312,9 +337,12 @@ void clocks_on_response(struct quorum *quorum, const struct fetch_response *resp
     struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
-    time_of(quorum)->ignores_jump = leader->ignores_jump;
-    if (leader->ignores_jump)
+    time_of(quorum)->ignored_jump =
+        (enum clock_jump)((leader->ignored_jump > 0) - (leader->ignored_jump < 0));
+    if (leader->ignored_jump) {
+        time_of(quorum)->earliest_ms = range.earliest_ms;
         time_of(quorum)->latest_ms = range.latest_ms;
+    }
     cluster_time_take(time_of(quorum), range);
     wall_clock_note_reached(quorum->replicas, response->cut_bound_ms);
 
@@ -353,6 +381,14 @@ static void log_own_clock(struct quorum *quorum, struct clock_reading own)
     quorum->clocks.is_own_off = error_ms != 0;
 }
 
+/* Credentials go by the earliest time: one wrong clock or record must not lock everybody out. */
+static void publish_lag(const struct quorum *quorum, struct clock_reading own)
+{
+    const struct env_ops *ops = quorum->runtime->env->ops;
+    if (ops->set_clock_lag)
+        ops->set_clock_lag(quorum->clocks.is_own_off ? -cluster_time_error_ms(time_of(quorum), own) : 0);
+}
+
 bool clocks_own_may_be_ahead(const struct quorum *quorum)
 {
     struct clock_reading own = read_clocks(quorum);
@@ -370,7 +406,7 @@ void clocks_settle(struct quorum *quorum)
     bool has_changed = source != time_of(quorum)->source;
     time_of(quorum)->source = source;
     if (source == TIME_OWN)
-        time_of(quorum)->ignores_jump = false;
+        time_of(quorum)->ignored_jump = JUMP_NONE;
     if (!has_changed && !is_due)
         return;
 
@@ -384,6 +420,7 @@ void clocks_settle(struct quorum *quorum)
         replicas_review_wall(quorum->replicas);
     wall_clock_review_cut(quorum->replicas);
     log_own_clock(quorum, own);
+    publish_lag(quorum, own);
 }
 
 void clocks_free(struct clocks *clocks)

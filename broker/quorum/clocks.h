@@ -10,7 +10,8 @@
  *
  * THE RECORDED TIME. The controller writes the agreed time to the metadata (RESOURCE_CLOCKS) once an hour.
  * Clocks that share a machine or a time server are wrong together. If they are over a day ahead of both the
- * running and the recorded time, the earliest time does not follow until the operator confirms it.
+ * running and the recorded time, the earliest time does not follow until the operator confirms it. If they
+ * are as far behind the recorded time, the latest time does not.
  *
  * AN ONLY VOTER can lead while all other nodes are down. After a restart it then goes on from the recorded
  * time, which it also writes when the last other node stops fetching. Its retention is late by the time that

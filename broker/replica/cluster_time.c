@@ -8,6 +8,9 @@
 /* Clocks count whole milliseconds, so an offset can gain one on each node that it passes. */
 enum { ROUNDING_MS = 10 };
 
+/* Two clocks that are off by this in opposite directions stay within the default margin of a restore. */
+enum { CUT_TOLERANCE_MS = 4000 };
+
 void cluster_time_init(struct cluster_time *time, int64_t now_ms)
 {
     time->source = TIME_PENDING;
@@ -74,12 +77,15 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
         return stamp_ms;
 
     int64_t latest_ms = time->latest_ms;
-    if (stamp_ms - own.now_ms - CLOCK_TOLERANCE_MS > latest_ms)
+    if (stamp_ms - own.now_ms - CUT_TOLERANCE_MS > latest_ms)
         stamp_ms = own.now_ms + latest_ms;
 
     int64_t agreed_ms = own.now_ms + earliest_ms;
+    if (stamp_ms + CUT_TOLERANCE_MS < agreed_ms)
+        stamp_ms = agreed_ms;
+
     bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
-    bool may_be_recorded = latest_ms == LATEST_UNKNOWN || time->ignores_jump;
+    bool may_be_recorded = latest_ms == LATEST_UNKNOWN || time->ignored_jump == JUMP_AHEAD;
     if (!is_disputed || (!may_be_recorded && agreed_ms + CLOCK_TOLERANCE_MS < reached_ms))
         return stamp_ms;
 

@@ -39,6 +39,9 @@ enum time_source {
     TIME_AGREED,
 };
 
+/* Of a majority of the clocks. The earliest time ignores one ahead, and the latest time one back. */
+enum clock_jump { JUMP_BACK = -1, JUMP_NONE, JUMP_AHEAD };
+
 struct time_range {
     int64_t earliest_ms, latest_ms; /* Offsets. */
 };
@@ -46,8 +49,8 @@ struct time_range {
 struct cluster_time {
     _Atomic enum time_source source;
     _Atomic int64_t earliest_ms, latest_ms; /* Offsets. */
-    _Atomic bool ignores_jump;              /* The earliest time has not followed a majority of the clocks. */
-    int64_t start_ms;                       /* When the node started, by its monotonic clock. */
+    _Atomic enum clock_jump ignored_jump;
+    int64_t start_ms; /* When the node started, by its monotonic clock. */
     struct cut_clock cut;
 };
 

@@ -177,7 +177,7 @@ static void add_offset(const struct restore_plan *plan, const struct checkpoint_
                                               .expire_timestamp = -1,
                                               .topic_id = topic->id},
                 &value, NULL);
-    batch_add(batch, &(struct record_data){.timestamp = plan->made_ms,
+    batch_add(batch, &(struct record_data){.timestamp = restore_plan_begin_ms(plan),
                                            .key = {key.data, (int32_t)key.size},
                                            .value = {value.data, (int32_t)value.size}});
     buf_free(&key);
@@ -210,7 +210,7 @@ static void append_record(void *context, const struct buf *key, const struct buf
     if (self->err)
         return;
 
-    batch_add(&self->batch, &(struct record_data){.timestamp = self->plan->made_ms,
+    batch_add(&self->batch, &(struct record_data){.timestamp = restore_plan_begin_ms(self->plan),
                                                   .key = {key->data, (int32_t)key->size},
                                                   .value = {value->data, (int32_t)value->size}});
     if (self->batch.records.size >= BATCH_BYTES)
@@ -282,7 +282,7 @@ static bool write_schemas(struct restore *restore, struct target *target)
         return good;
 
     while (!err && checkpoint_next_schema_record(&in, &key, &value)) {
-        batch_add(&batch, &(struct record_data){.timestamp = plan->made_ms,
+        batch_add(&batch, &(struct record_data){.timestamp = restore_plan_begin_ms(plan),
                                                 .key = {(const uint8_t *)key.data, key.size},
                                                 .value = {(const uint8_t *)value.data, value.size}});
         if (batch.records.size >= BATCH_BYTES || !cursor_left(&in))

@@ -209,6 +209,8 @@ bool restore_guards_check_damaged(struct restore *restore, const struct checkpoi
 void restore_plan_encode(const struct restore_plan *plan, struct buf *out); /* `out` is empty. */
 /* From plan->bytes. ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Free the plan in any case. */
 NODISCARD enum err restore_plan_decode(struct restore_plan *plan);
+/* Where the restored cluster's backup time begins. After a jump of the clock it is before `made_ms`. */
+int64_t restore_plan_begin_ms(const struct restore_plan *plan);
 void restore_plan_free(struct restore_plan *plan);
 
 #endif

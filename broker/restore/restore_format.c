@@ -1,7 +1,10 @@
 /* restore_format.c - a plan as an object of the store; see plan.h. */
+#include "broker/metadata/tiers.h"
 #include "broker/restore/plan.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"
+
+#include <stdlib.h>
 
 enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, CRC_BYTES = 4 };
 /* Version 5 is an encrypted one: see broker/checkpoint/encryption.h. */
@@ -103,4 +106,10 @@ enum err restore_plan_decode(struct restore_plan *plan)
         err = take_checkpoint(&in, &plan->schemas);
     struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};
     return err ? err : import_plan_decode(&plan->metadata, &rest);
+}
+
+int64_t restore_plan_begin_ms(const struct restore_plan *plan)
+{
+    const char *text = image_config(plan->metadata.image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_RESTORED);
+    return text ? strtoll(text, NULL, 10) & INT64_MAX : plan->made_ms;
 }

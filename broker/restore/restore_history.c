@@ -14,7 +14,7 @@ static void note_own(const struct restore *restore, const struct restore_source 
                      struct restore_history *history)
 {
     history->started = true;
-    history->stale |= own->set.newest_ms - restore->plan.made_ms > STALE_MS;
+    history->stale |= own->set.newest_ms - restore_plan_begin_ms(&restore->plan) > STALE_MS;
 
     for (size_t i = 0; i < own->set.writers.count; i++)
         history->registered |= own->set.writers.items[i] == restore->node_id;
@@ -36,7 +36,7 @@ static bool has_stopped(struct restore *restore, const struct checkpoint_set *se
 static void note_source(struct restore *restore, const struct restore_source *source,
                         struct restore_history *history)
 {
-    int64_t missed_ms = source->set.newest_ms - restore->plan.made_ms;
+    int64_t missed_ms = source->set.newest_ms - restore_plan_begin_ms(&restore->plan);
 
     history->stale |= missed_ms > STALE_MS;
     if (missed_ms <= history->missed_ms)
@@ -56,7 +56,7 @@ static bool read_generation(struct restore *restore, struct restore_source *foun
 
     /* Without its metadata, nothing shows whether it descends from the plan or from the source. */
     bool is_named = found->generation == plan->generation || found->generation == plan->source_generation;
-    if (good && found->set.lacks_key && !is_named && found->set.newest_ms > plan->made_ms)
+    if (good && found->set.lacks_key && !is_named && found->set.newest_ms > restore_plan_begin_ms(plan))
         good = restore_source_refuse_key(restore, found);
 
     if (good && restore_source_continues(found, plan->generation))

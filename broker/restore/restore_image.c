@@ -13,6 +13,7 @@
 #include "broker/metadata/restored_brokers.h"
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
+#include "broker/replica/cluster_time.h"
 #include "broker/restore/plan.h"
 #include "common/bugs.h"
 
@@ -249,6 +250,15 @@ static void suspend_listener_marks(struct restore_draft *draft)
         }
 }
 
+/* The backup's time never goes back, so a clock that may be far ahead must not start it. */
+static int64_t begin_ms(const struct restore_draft *draft)
+{
+    int64_t newest_ms = draft->source->set.newest_ms;
+    bool is_jump = image_recorded_ms(draft->source->set.metadata->image) &&
+                   draft->plan.made_ms - CLOCK_IGNORED_MS > newest_ms;
+    return is_jump ? newest_ms : draft->plan.made_ms;
+}
+
 static void set_generations(struct restore_draft *draft)
 {
     struct tier_generations old = image_tier_generations(draft->image);
@@ -261,7 +271,7 @@ static void set_generations(struct restore_draft *draft)
                       (const char *)inherited.data);
     snprintf(text, sizeof text, "%016llx", (unsigned long long)draft->plan.generation);
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_GENERATION, text);
-    snprintf(text, sizeof text, "%lld", (long long)draft->plan.made_ms);
+    snprintf(text, sizeof text, "%lld", (long long)begin_ms(draft));
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_RESTORED, text);
     buf_free(&inherited);
     /* Set in a restored source, it would let this copy delete the objects of that source. */
@@ -279,8 +289,13 @@ static void record_time(const struct restore *restore, struct restore_draft *dra
     int64_t known_ms = draft->source->set.newest_ms;
     char text[sizeof "-9223372036854775808"];
 
+    /* The backup's time can be ahead of the one that its cluster believed. */
+    int64_t recorded_ms = image_recorded_ms(draft->source->set.metadata->image);
+    if (recorded_ms && known_ms - CLOCKS_RECORD_INTERVAL_MS > recorded_ms)
+        known_ms = recorded_ms;
+
     /* The nodes of a drill each make the same plan. */
-    if (restore->generation && restore->now_ms < known_ms)
+    if (!recorded_ms && restore->generation && restore->now_ms < known_ms)
         known_ms = restore->now_ms;
 
     snprintf(text, sizeof text, "%lld", (long long)known_ms);

@@ -112,7 +112,7 @@ static void conclude(struct exchange *exchange, const struct jwt_identity *ident
 static enum err validate(const struct exchange *exchange, struct jwt_identity *identity, struct buf *why)
 {
     const struct oauth_server *server = exchange->server;
-    int64_t now_ms = env_wall(exchange->env);
+    int64_t now_ms = env_login_wall(exchange->env);
     struct jwt jwt;
     enum err err = jwt_parse(str_of(exchange->token), &jwt, why);
     if (err)

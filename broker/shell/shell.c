@@ -2,8 +2,10 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/clock_lag.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/handshakes.h"
+#include "broker/shell/java_tls.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/log_output.h"
 #include "broker/shell/loop_threads.h"
@@ -57,6 +59,11 @@ static int64_t wall_ms(struct env *env)
 {
     (void)env;
     return clock_ms(CLOCK_REALTIME);
+}
+
+static bool has_jvm_truststore(void)
+{
+    return java_property(JAVA_TRUSTSTORE) != NULL;
 }
 
 static void random_bytes(struct env *env, void *data, size_t size)
@@ -187,6 +194,9 @@ static int count_cores(struct env *env)
 
 static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .wall_ms = wall_ms,
+                                       .set_clock_lag = clock_lag_set,
+                                       .clock_lag_ms = clock_lag_ms,
+                                       .has_jvm_truststore = has_jvm_truststore,
                                        .random = random_bytes,
                                        .connect = shell_connect,
                                        .open_tls = shell_open_tls,

@@ -1,6 +1,8 @@
 /* tls_expiry.c - see tls_expiry.h. */
 #include "broker/shell/tls_expiry.h"
 
+#include "broker/shell/clock_lag.h"
+
 #include <string.h>
 #include <time.h>
 
@@ -34,7 +36,7 @@ int64_t tls_expiry_of(SSL *ssl)
 
 bool tls_expiry_has_passed(int64_t end_s)
 {
-    return end_s != TLS_NEVER_EXPIRES && time(NULL) >= end_s;
+    return end_s != TLS_NEVER_EXPIRES && time(NULL) + clock_lag_ms() / 1000 >= end_s;
 }
 
 static int on_new_ticket(SSL *ssl, void *unused)

@@ -67,7 +67,7 @@ static void on_step(void *owner, const struct sasl_step *step)
     } else if (step->outcome == SASL_DONE && !is_principal_name(step->user)) {
         result.fault = "Authentication failed: the principal name is empty, too long or contains a zero byte";
     } else if (step->outcome == SASL_DONE) {
-        limit_session(sasl, step->expires_ms, env_wall(request->server->env));
+        limit_session(sasl, step->expires_ms, env_login_wall(request->server->env));
         sasl->state = SASL_KNOWN;
     }
     if (step->outcome != SASL_CONTINUE)

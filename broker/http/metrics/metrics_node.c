@@ -218,7 +218,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     metric_gauge(out, "cairn_log_full_directories", "Log directories whose disk is full", full);
     metric_gauge(out, "cairn_clock_doubted",
                  "1 while the system clock differs from the other nodes', or has jumped forward",
-                 replicas_doubt_wall(replicas) || replicas->time.ignores_jump);
+                 replicas_doubt_wall(replicas) || replicas->time.ignored_jump);
     metric_gauge(out, "cairn_log_damaged", "Corrupt log ranges that are not repaired yet", rotten);
     metric_counter(out, "cairn_log_damage_found_total", "Corrupt log ranges found", replicas->rot_found);
     metric_counter(out, "cairn_log_damage_repaired_total", "Corrupt log ranges repaired",

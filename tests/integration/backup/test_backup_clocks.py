@@ -78,18 +78,33 @@ def test_clocks_that_are_ahead_from_the_start_do_not_date_the_backup(clusters, t
     assert values_of(cluster, "t") == ["meanwhile"]
 
 
-def test_a_restored_node_compares_its_clock_with_its_backup(clusters, tmp_path, monkeypatch):
-    cluster = clusters(1, **backup_settings(tmp_path))
-    cluster.create("kept")
-    write(cluster, "kept", ["one"])
-    wait_for_backup(cluster)
+def restore_ahead(cluster, monkeypatch):
     lose(cluster)
-
     with monkeypatch.context() as patch:
         for name, value in {**cluster.environment, "BAD_CLOCK_SECONDS": str(MONTH_S)}.items():
             patch.setenv(name, value)
-        restore(cluster.nodes[1])
-    cluster.boot(cluster.nodes[1], MONTH_S)
-    wait_for(lambda: "30 days ahead of the time that it last knew" in cluster.run("doctor").stdout, "the finding")
-    wait_for_rounds(cluster, tmp_path)
-    assert values_of(cluster, "kept") == ["one"]
+        for node in cluster.nodes.values():
+            restore(node)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_restored_nodes_compare_their_clocks_with_their_backup(clusters, tmp_path, monkeypatch, nodes):
+    cluster = clusters(nodes, **{**backup_settings(tmp_path), **PATIENT, "log_retention_check_interval_ms": 50})
+    cluster.create("kept")
+    write(cluster, "kept", ["one"])
+    cluster.cairn("consume", "kept", "--group", "g", "--until-end")
+    wait_for_backup(cluster)
+
+    for _ in range(2):
+        restore_ahead(cluster, monkeypatch)
+        for node in cluster.nodes.values():
+            cluster.boot(node, MONTH_S)
+        wait_for(lambda: "ahead of the time that it last knew" in cluster.run("doctor").stdout, "the finding")
+        wait_for_rounds(cluster, tmp_path)
+        assert values_of(cluster, "kept") == ["one"]
+
+    # Only the command's clock is wrong.
+    restore_ahead(cluster, monkeypatch)
+    cluster.start()
+    assert wait_for_backup(cluster)["cut_ms"] <= time.time() * 1000
+    assert cluster.cairn("consume", "kept", "--group", "g", "--until-end") == ""

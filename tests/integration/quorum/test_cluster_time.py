@@ -192,6 +192,47 @@ def test_clocks_that_are_ahead_from_the_start_wait_for_a_confirmation(clusters, 
     wait_for(lambda: MOST_AHEAD not in cluster.run("doctor").stdout, "each node to learn of it")
 
 
+@pytest.mark.parametrize("how", ["jump", "boot", "only_voter"])
+def test_what_is_written_while_all_clocks_are_behind_does_not_expire(clusters, how):
+    cluster = clusters(**QUICK, **PATIENT)
+    if how == "jump":
+        cluster.turn_all(-MONTH_S)
+    else:
+        reboot_all(cluster, -30, -30, -30)
+    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
+    fill(cluster, "kept", "1:2:3", "message.timestamp.type=LogAppendTime")
+    cluster.cairn("consume", "kept", "--group", "g", "--until-end")
+
+    cluster.turn_all(0)
+    reboot_all(cluster, 0, 0, 0)
+    wait_for_retention(cluster, *cluster.nodes.values())
+    assert "clock" not in cluster.run("doctor").stdout
+    assert read_all(cluster, "kept")[0] == [(0, b"a")]
+    assert ["g", "kept", "0", "1"] in [line.split()[:4] for line in offsets_of(cluster, "g").splitlines()]
+
+
+def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_clock(clusters):
+    cluster = clusters(nodes=2, start=False, **QUICK, **PATIENT)
+    broker, voter = cluster.nodes.values()
+    cluster.turn_all(MONTH_S)
+    cluster.start()
+    cluster.turn_all(0)
+    wait_for_finding(cluster, "more than a day behind")
+    wait_for_retention(cluster, broker, voter)
+    fill(cluster, "kept", "2")
+
+    broker.stop()
+    voter.stop()
+    voter.start()
+    wait_for(voter.answers, "the voter")
+    wait_for_retention(cluster, voter)
+    assert len(stored(voter, "kept")) == 1
+
+    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(0), "--all-brokers")
+    broker.start()
+    wait_for(lambda: cluster.run("doctor").stdout and "clock" not in cluster.run("doctor").stdout, "the finding to go")
+
+
 def test_a_clock_that_was_behind_needs_no_confirmation(clusters):
     cluster = clusters(nodes=2, **QUICK, **PATIENT)
     reboot_all(cluster, -30, 0)

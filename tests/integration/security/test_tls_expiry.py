@@ -101,3 +101,20 @@ def test_sessions_and_connections_end_with_the_certificate(clusters, tmp_path, e
         assert client.resume(session).is_served() == (identity is lasting), (client.port, client.context.maximum_version)
         assert client.is_served() == (identity is lasting), (client.port, client.context.maximum_version)
     assert "certificate has expired during the connection" in node.log()
+
+
+def test_a_clock_that_is_behind_keeps_no_certificate_valid(clusters, tmp_path):
+    ca = Identity(tmp_path, "ca")
+    brief, lasting = Identity(tmp_path, "brief", ca), Identity(tmp_path, "lasting", ca)
+    shorten(brief, ca)
+
+    cluster = clusters(start=False, ssl_keystore_location=Identity(tmp_path, "node", ca).pem, ssl_truststore_location=ca.crt,
+                       ssl_client_auth="required")
+    late = cluster.nodes[1]
+    for node in cluster.nodes.values():
+        cluster.boot(node, 0 if node is late else LIFETIME_S + 60, listeners=listeners(node))
+    cluster.wait_ready()
+    wait_for(lambda: "the system clock differs" in late.log(), "the node to learn the time")
+
+    assert Client(late, KAFKA_PORT, context_of(lasting, VERSIONS[1])).is_served()
+    assert not Client(late, KAFKA_PORT, context_of(brief, VERSIONS[1])).is_served()
