@@ -8,9 +8,7 @@
 static bool find_gap(const struct cluster_view *view, const struct image *image, struct buf *why)
 {
     struct arena arena = {0};
-    const struct rule_nodes nodes = rule_nodes_of(image, &arena);
-    const char *report = login_report(view, true, &arena);
-    struct client_auth_gap gap = client_auth_find_gap(image, &nodes, view->runtime->id, report, true);
+    struct client_auth_gap gap = login_report_find_gap(view, image, true, &arena);
 
     if (gap.requiring_id >= 0)
         buf_printf(why,

@@ -27,6 +27,7 @@ static const struct login_config access_config = {"admin.access", "read-only", N
 
 struct login_items {
     const struct config *config;
+    bool has_jvm_truststore;
     struct buf text;
     const char *listener, *mark; /* Of the next items. */
 };
@@ -72,6 +73,28 @@ static void put_config(struct login_items *items, const struct login_config *con
         buf_printf(&items->text, "#%08x", crc32c(0, value, strlen(value)));
 }
 
+/* Without its own line a listener trusts the general store, and without that the system's CAs. */
+static void put_truststore(struct login_items *items)
+{
+    static const char *const names[] = {TRUSTSTORE_CONFIG, "ssl.truststore.certificates"};
+    const char *own = NULL, *general = NULL, *value = "";
+    for (size_t i = 0; i < countof(names); i++) {
+        own = own ? own : given_for_listener(items, names[i]);
+        general = general ? general : config_given(items->config, names[i]);
+    }
+
+    begin_item(items);
+    buf_printf(&items->text, "/" TRUSTSTORE_CONFIG "=%s",
+               own || general || items->has_jvm_truststore ? TRUSTSTORE_GIVEN : "");
+
+    /* Nodes may differ in where they state it, so this item is compared with the node's last start. */
+    char name[OPTION_NAME_MAX];
+    listener_option_name(items->listener, TRUSTSTORE_CONFIG, name);
+    if (own)
+        value = general && strcmp(own, general) != 0 ? TRUSTSTORE_GIVEN : "default";
+    buf_printf(&items->text, "," HTTP_LISTENER_MARK "%s/%s=%s", items->listener, name, value);
+}
+
 static void put_client_auth(struct login_items *items, bool inherits)
 {
     const char *value = given_for_listener(items, CLIENT_AUTH_CONFIG);
@@ -80,6 +103,8 @@ static void put_client_auth(struct login_items *items, bool inherits)
 
     begin_item(items);
     buf_printf(&items->text, "=%s", value ? value : "");
+    if (value && !str_is_any_case(str_of(value), "none"))
+        put_truststore(items);
 }
 
 static bool has_security_configs(const struct config *config)
@@ -152,7 +177,9 @@ static void put_http_listener(struct login_items *items, const char *name, const
 
 const char *login_report(const struct cluster_view *view, bool only_early, struct arena *arena)
 {
-    struct login_items items = {.config = view->runtime->config};
+    const struct env_ops *ops = view->runtime->env->ops;
+    struct login_items items = {.config = view->runtime->config,
+                                .has_jvm_truststore = ops->has_jvm_truststore && ops->has_jvm_truststore()};
     bool has_logins = false;
     for (int i = 0; i < view->listeners.count; i++) {
         const struct listener *listener = &view->listeners.list[i];
@@ -175,4 +202,12 @@ const char *login_report(const struct cluster_view *view, bool only_early, struc
         report = arena_printf(arena, "%.*s", (int)items.text.size, (char *)items.text.data).data;
     buf_free(&items.text);
     return report;
+}
+
+struct client_auth_gap login_report_find_gap(const struct cluster_view *view, const struct image *image,
+                                             bool only_early, struct arena *arena)
+{
+    const struct rule_nodes nodes = rule_nodes_of(image, arena);
+    return client_auth_find_gap(image, &nodes, view->runtime->id, login_report(view, only_early, arena),
+                                true);
 }

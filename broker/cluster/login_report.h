@@ -3,9 +3,13 @@
 #define BROKER_CLUSTER_LOGIN_REPORT_H
 
 #include "broker/cluster/view.h"
+#include "broker/metadata/client_auth.h"
 #include "common/arena.h"
 
 /* `only_early`: of the listeners that open before a broker is admitted. NULL: there is nothing to report. */
 const char *login_report(const struct cluster_view *view, bool only_early, struct arena *arena);
+/* The first line that this node's file lacks, by what `image` has of the nodes. */
+struct client_auth_gap login_report_find_gap(const struct cluster_view *view, const struct image *image,
+                                             bool only_early, struct arena *arena);
 
 #endif

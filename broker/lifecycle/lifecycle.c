@@ -13,6 +13,7 @@
 #include "broker/cluster/config_reports.h"
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/limits.h"
+#include "broker/cluster/login_report.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/backups.h"
@@ -85,6 +86,22 @@ static const char *describe_rejection(int16_t error)
     return "the controller rejected the broker registration";
 }
 
+static void log_rejection(const struct registration *registration, int16_t error)
+{
+    const struct logger *logger = &registration->runtime->logger;
+    struct arena arena = {0};
+    struct client_auth_gap gap = {.requiring_id = -1};
+    if (error == KE_INVALID_CONFIG)
+        gap = login_report_find_gap(registration->view, registration->view->image, false, &arena);
+
+    if (gap.requiring_id >= 0)
+        log_event(logger, LOG_WARN, "broker", describe_rejection(error), "error=%s listener=%.*s config=%.*s",
+                  kafka_error_name(error), STR_ARG(gap.listener), STR_ARG(gap.config));
+    else
+        log_event(logger, LOG_WARN, "broker", describe_rejection(error), "error=%s", kafka_error_name(error));
+    arena_free(&arena);
+}
+
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
 {
     struct registration *registration = context;
@@ -101,9 +118,7 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     int64_t now = env_now(registration->runtime->env);
     if (!err && response->error_code != KE_NOT_CONTROLLER && now >= registration->refusal_ms) {
         registration->refusal_ms = now + REFUSED_AGAIN_MS;
-        log_event(&registration->runtime->logger, LOG_WARN, "broker",
-                  describe_rejection(response->error_code), "error=%s",
-                  kafka_error_name(response->error_code));
+        log_rejection(registration, response->error_code);
     }
     again_in(registration, SOON_MS);
 }

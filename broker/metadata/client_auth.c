@@ -3,6 +3,8 @@
 
 #include "broker/metadata/dynamic_configs.h"
 
+#include <stdio.h>
+
 const char *client_auth_reported(const struct image *image, int32_t id)
 {
     return image_config(image, RESOURCE_NODE_CONFIGS, str_of(id_as_text(id).text), CLIENT_AUTH_CONFIG);
@@ -60,6 +62,20 @@ static bool falls_short(struct str value, struct str strict)
     return !str_is_any_case(value, "required");
 }
 
+static bool has_dynamic_truststore(const struct config_set *own, struct client_auth_gap gap)
+{
+    char listener[OPTION_NAME_MAX], name[OPTION_NAME_MAX];
+    snprintf(listener, sizeof listener, "%.*s", STR_ARG(gap.listener));
+    listener_option_name(listener, TRUSTSTORE_CONFIG, name);
+    if (!own || !(str_is(gap.config, TRUSTSTORE_CONFIG) || str_is(gap.config, name)))
+        return false;
+    if (map_get_str(&own->values, str_of(name)))
+        return true;
+
+    listener_option_name(listener, "ssl.truststore.certificates", name);
+    return map_get_str(&own->values, str_of(name)) != NULL;
+}
+
 struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
                                             int32_t id, const char *report, bool only_unset)
 {
@@ -71,6 +87,8 @@ struct client_auth_gap client_auth_find_gap(const struct image *image, const str
     while (next_listener(&report, &item, &value)) {
         if (str_empty(value) && dynamic && str_is(describe_gap(item, id).config, CLIENT_AUTH_CONFIG))
             value = str_of(dynamic);
+        if (str_empty(value) && has_dynamic_truststore(own, describe_gap(item, id)))
+            value = STR(TRUSTSTORE_GIVEN);
         if (only_unset && !str_empty(value))
             continue;
 

@@ -20,6 +20,8 @@
 #include "broker/metadata/rules.h"
 
 #define CLIENT_AUTH_CONFIG "ssl.client.auth"
+#define TRUSTSTORE_CONFIG "ssl.truststore.location"
+#define TRUSTSTORE_GIVEN "#given" /* Paths differ between nodes, and are not compared. */
 #define HTTP_LISTENER_MARK "~"
 
 const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no such configs. */

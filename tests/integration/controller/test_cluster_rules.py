@@ -1,5 +1,6 @@
 """A cluster has one set of rules, whatever one node's file says."""
 import base64
+import signal
 import socket
 import struct
 import subprocess
@@ -9,7 +10,7 @@ import pytest
 from confluent_kafka import Producer
 
 from support.backup_tools import backup_settings, wait_for_backup
-from support.clients import text
+from support.clients import coordinator_of, text
 from support.cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
 from support.restoring import lose, restore
 from support.sasl import PLAIN, Talk, token
@@ -161,6 +162,28 @@ def test_one_file_does_not_allow_everyone(clusters):
     wait_for(lambda: all(eve_sees_topic(node) for node in nodes), "the complete change to take effect")
 
 
+@ONE_CONTROLLER
+def test_the_doctor_names_super_users_although_that_broker_refuses_it(clusters):
+    cluster = clusters(2, **AUTHORIZER, **PATIENT, offsets_topic_replication_factor=2, min_insync_replicas=1)
+    broker, voter = cluster.nodes.values()
+    cluster.place("t", "1")
+    cluster.cairn("produce", "t", text="a\n")
+    cluster.cairn("consume", "t", "--group", "first", "--until-end")
+    group = next(name for name in "abcdefghijklmnop" if coordinator_of(cluster, name) is voter)
+    cluster.cairn("consume", "t", "--group", group, "--until-end")
+
+    member = subprocess.Popen(["kcat", "-q", "-E", "-b", voter.address, "-G", group, "t"], stderr=subprocess.DEVNULL)
+    try:
+        wait_for(lambda: "1 member" in cluster.run("group", "describe", group).stderr, "the member")
+        member.send_signal(signal.SIGSTOP)
+        restart(broker, super_users="User:bob")
+        wait_for(lambda: cluster.ask("topic", "describe", "t")[0]["leader"] == 1, "the broker to lead")
+        assert "super.users differs" in cluster.run("doctor").stdout
+    finally:
+        member.kill()
+        member.wait()
+
+
 def test_one_file_does_not_allow_everyone_while_there_are_no_topics(clusters):
     cluster = guarded_cluster(clusters, 3)
     wait_for_health(cluster)
@@ -198,6 +221,25 @@ def test_a_broker_that_loses_ssl_client_auth_opens_no_listener(clusters, tmp_pat
 
     restart(node, listeners=listeners(node), ssl_client_auth="none")
     wait_for_finding(cluster, "listener SSL requires a client certificate on node 2, and not on node 1")
+
+
+@pytest.mark.parametrize("line", ["ssl.truststore.location", "listener.name.ssl.ssl.truststore.location"])
+def test_a_broker_that_loses_its_truststore_trusts_no_other(clusters, tmp_path, line):
+    cluster = clusters(1, start=False, ssl_client_auth="required")
+    certificates, node = Certificates(tmp_path, cluster), cluster.nodes[1]
+    cluster.settings["ssl.keystore.location"] = certificates["server.pem"]
+    if line.startswith("listener"):
+        cluster.settings["ssl.truststore.location"] = certificates["server.pem"]
+    node.start(listeners=listeners(node), **{line: certificates["ca.crt"]})
+    cluster.wait_ready()
+
+    assert node.stop() == 0
+    node.start(listeners=listeners(node))
+    wait_for(lambda: "listener=SSL config=" + line in node.log(), "the rejection")
+    assert not node.answers() and connect(node) is None
+
+    restart(node, listeners=listeners(node), **{line: certificates["server.pem"]})
+    restart(node, listeners=listeners(node), ssl_truststore_location=certificates["server.pem"])
 
 
 @pytest.mark.parametrize("secured", ["CONTROLLER", "SSL"])
