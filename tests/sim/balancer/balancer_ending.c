@@ -164,12 +164,17 @@ static void check_leaders_moved(const struct world *world, int id)
                 world_fail(world, "A1", "n%d is in maintenance, and still leads %s-%d", id, topic->name, i);
 }
 
-/* A hold ends by the clock of the active controller, which can be an hour behind that of the last one. */
+/* A hold ends by the agreed time, which can go back an hour when a node's clock stops counting. */
 static int64_t hold_left_ms(const struct task *task)
 {
-    const struct machine *controller = balancer_faults_controller(task->world);
+    const struct world *world = task->world;
+    int64_t skew_ms = INT64_MAX;
+    for (int id = 1; id <= world->plan.nodes; id++)
+        if (id != task->id && world->machines[id].skew_ms < skew_ms)
+            skew_ms = world->machines[id].skew_ms;
+
     int64_t until_ms = image_broker(brokers_image(task->world), task->id)->repairs_held_until_ms;
-    return controller ? until_ms - env_wall(&controller->process->env) : INT64_MAX;
+    return until_ms - world_wall_ms(world) - skew_ms;
 }
 
 /* The broker is down for longer than the threshold. It returns during the hold, or not at all. */
@@ -190,7 +195,8 @@ static void maintain_broker(const struct task *task)
     broker_stop(&world->machines[task->id]);
     write_for(world, threshold_us(world));
     run_for(world, down_us - threshold_us(world));
-    if (world_draw(world, 2) && hold_left_ms(task) <= request.duration_ms)
+    if (world_draw(world, 2) && !excused(hold_left_ms(task) > request.duration_ms,
+                                         "B1: a clock that is behind may prolong a maintenance"))
         balancer_goals_await(task->truth);
     end_holds(task->truth);
 }

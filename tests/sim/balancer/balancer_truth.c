@@ -142,6 +142,11 @@ static bool was_sent(const struct balancer_truth *truth, struct str topic, struc
 static bool is_requested(const struct step *step)
 {
     struct id_list target = meta_target(step->next);
+    bool is_reverted = !meta_is_moving(step->next) && set_of(target) == set_of(meta_origin(step->old));
+    if (is_reverted && was_sent(step->truth, str_of(step->topic->name),
+                                (struct sent_change){.index = step->next->index, .count = -1}))
+        return true;
+
     return step->next->move_reason == MOVE_MANUAL &&
            was_sent(step->truth, str_of(step->topic->name),
                     (struct sent_change){
