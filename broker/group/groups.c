@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "broker/group/mirror_marks.h"
+#include "broker/metadata/rules.h"
+#include "broker/replica/wall_clock.h"
 #include "common/marks.h"
 
 struct group *group_find(const struct groups *groups, struct str id)
@@ -224,7 +226,8 @@ static void look_after(struct timer *timer)
     struct coordinators *coordinators = coordinators_of(groups);
     struct group *group;
     if (coordinator_writable(groups->shard)) {
-        int64_t wall = replicas_wall(coordinators->replicas);
+        int64_t keep_ms = cluster_setting_int(coordinators->settings, "offsets.retention.minutes") * 60000;
+        int64_t wall = wall_clock_for_retention(coordinators->replicas, keep_ms);
         for (size_t at = 0; map_next(&groups->by_id, &at, &group);) {
             group_expire_offsets(group, wall);
             group_drop_if_unused(group);

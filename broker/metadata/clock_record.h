@@ -7,16 +7,21 @@
 #include <stdlib.h>
 
 #define CLOCKS_KEY_RECORDED "agreed.ms" /* The time with which clocks are compared after a restart. */
+#define CLOCKS_KEY_GAPS "gaps.ms"       /* The end and the length of each of time_gaps.h, by commas. */
 #define CLOCKS_ALONE " alone"           /* It follows a time that a cluster's only node has recorded. */
 
-enum { CLOCKS_RECORD_INTERVAL_MS = 60 * 60 * 1000 };
+enum { CLOCKS_RECORD_INTERVAL_MS = 5 * 60 * 1000 };
 
 /* 0: there is none. */
-static inline int64_t image_recorded_ms(const struct image *image)
+static inline int64_t clock_record_ms(const char *text)
 {
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
     int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
     return wall_ms > 0 && wall_ms < INT64_MAX / 4 ? wall_ms : 0;
+}
+
+static inline int64_t image_recorded_ms(const struct image *image)
+{
+    return clock_record_ms(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED));
 }
 
 #endif

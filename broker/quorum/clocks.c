@@ -2,8 +2,8 @@
 #include "broker/quorum/clocks.h"
 
 #include "broker/controller/controller.h"
-#include "broker/metadata/clock_record.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/time_gaps.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/wall_clock.h"
@@ -129,7 +129,8 @@ static bool was_recorded_alone(const struct image *image)
 static bool is_own_record(const struct quorum *quorum)
 {
     const struct image *image = quorum->view->image;
-    return was_recorded_alone(image) && env_wall(quorum->runtime->env) >= image_recorded_ms(image);
+    return quorum->raft.voters.count == 1 && was_recorded_alone(image) &&
+           env_wall(quorum->runtime->env) >= image_recorded_ms(image);
 }
 
 static enum clock_jump find_jump(const struct quorum *quorum, struct time_range range, int64_t now)
@@ -190,6 +191,21 @@ static void list_clocks_off(struct quorum *quorum)
     }
 }
 
+static void record_gaps(struct controller *controller, int64_t wall_ms)
+{
+    const char *stored = image_config(controller->image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_GAPS);
+    struct time_gaps gaps = image_time_gaps(controller->image);
+    struct buf text = {0};
+
+    time_gaps_record(&gaps, wall_ms);
+    time_gaps_print(&gaps, &text);
+
+    struct str value = gaps.count ? (struct str){(const char *)text.data, (int32_t)text.size} : STR_NULL;
+    if (!str_is(value, stored))
+        controller_set_config(controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_GAPS), value);
+    buf_free(&text);
+}
+
 static void record_time(struct quorum *quorum, int64_t wall_ms)
 {
     char text[sizeof "-9223372036854775808" CLOCKS_ALONE];
@@ -198,6 +214,7 @@ static void record_time(struct quorum *quorum, int64_t wall_ms)
     snprintf(text, sizeof text, "%lld%s", (long long)wall_ms,
              time_of(quorum)->source == TIME_OWN ? CLOCKS_ALONE : "");
     quorum_brief_controller(quorum);
+    record_gaps(quorum->controller, wall_ms);
     controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_RECORDED),
                           str_of(text));
     quorum_append_decided(quorum, &end);
@@ -381,12 +398,18 @@ static void log_own_clock(struct quorum *quorum, struct clock_reading own)
     quorum->clocks.is_own_off = error_ms != 0;
 }
 
-/* Credentials go by the earliest time: one wrong clock or record must not lock everybody out. */
+/* One clock that is ahead must not lock everybody out, and a jump back revives no credential. */
 static void publish_lag(const struct quorum *quorum, struct clock_reading own)
 {
     const struct env_ops *ops = quorum->runtime->env->ops;
-    if (ops->set_clock_lag)
-        ops->set_clock_lag(quorum->clocks.is_own_off ? -cluster_time_error_ms(time_of(quorum), own) : 0);
+    const struct cluster_time *time = time_of(quorum);
+    if (!ops->set_clock_lag)
+        return;
+
+    int64_t lag_ms = time->source == TIME_OWN || time->ignored_jump == JUMP_BACK
+                         ? replicas_stamp(quorum->replicas) - own.wall_ms
+                         : -cluster_time_error_ms(time, own);
+    ops->set_clock_lag(lag_ms > CLOCK_TOLERANCE_MS ? lag_ms : 0);
 }
 
 bool clocks_own_may_be_ahead(const struct quorum *quorum)

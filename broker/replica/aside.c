@@ -5,6 +5,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "broker/replica/tiered.h"
+#include "broker/replica/wall_clock.h"
 
 #include <stdio.h>
 
@@ -342,7 +343,8 @@ static int64_t retention_ms_of(const struct replicas *replicas, const struct asi
 
 static bool has_expired(const struct replicas *replicas, const struct aside_manifest *manifest)
 {
-    int64_t retention_ms = retention_ms_of(replicas, manifest), wall_ms = replicas_wall(replicas);
+    int64_t retention_ms = retention_ms_of(replicas, manifest);
+    int64_t wall_ms = wall_clock_for_retention(replicas, retention_ms);
     return retention_ms >= 0 && wall_ms > manifest->time_ms && wall_ms - manifest->time_ms > retention_ms;
 }
 

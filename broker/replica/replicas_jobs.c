@@ -397,9 +397,11 @@ void partition_retain(struct partition *partition)
 {
     if (!replicas_are_informed(partition->replicas) && !partition->dir->full)
         return;
-    int64_t wall = partition->dir->full ? wall_clock_if_full(partition->replicas, partition->log)
-                                        : replicas_wall(partition->replicas);
-    int64_t watermark = partition->isr.high_watermark, lag_ms = wall - env_wall(partition->replicas->env);
+    int64_t wall = partition->dir->full
+                       ? wall_clock_if_full(partition->replicas, partition->log)
+                       : wall_clock_for_retention(partition->replicas, partition->log->config.retention_ms);
+    int64_t watermark = partition->isr.high_watermark,
+            lag_ms = replicas_wall(partition->replicas) - env_wall(partition->replicas->env);
     partition->log->file_clock_lag_ms = lag_ms > 0 ? lag_ms : 0;
     int64_t warm = partition_warm_ages(partition, wall);
     int64_t limit = tiered_retention_limit(partition);

@@ -9,6 +9,7 @@
 #include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tiers.h"
+#include "broker/metadata/time_gaps.h"
 #include "broker/replica/replicas.h"
 
 #include <stdlib.h>
@@ -120,6 +121,13 @@ int64_t replicas_wall(const struct replicas *replicas)
     return believed_ms < own.wall_ms ? believed_ms : own.wall_ms;
 }
 
+int64_t wall_clock_for_retention(const struct replicas *replicas, int64_t retention_ms)
+{
+    struct time_gaps gaps = image_time_gaps(replicas->settings->image);
+    int64_t wall_ms = replicas_wall(replicas);
+    return wall_ms ? wall_ms - time_gaps_delay_ms(&gaps, wall_ms, retention_ms) : 0;
+}
+
 static int64_t newest_timestamp(const struct plog *log)
 {
     int64_t newest_ms = 0;
@@ -129,7 +137,7 @@ static int64_t newest_timestamp(const struct plog *log)
     return newest_ms;
 }
 
-int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *log)
+static int64_t wall_if_full(const struct replicas *replicas, const struct plog *log)
 {
     struct clock_reading own = read_clocks(replicas);
     bool has_time = replicas->time.source == TIME_OWN || cluster_time_is_known(&replicas->time);
@@ -139,6 +147,16 @@ int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *l
     int64_t newest_ms = newest_timestamp(log);
     return own.wall_ms - DAY_MS <= newest_ms || wall_clock_is_confirmed(replicas, own.wall_ms) ? own.wall_ms
                                                                                                : newest_ms;
+}
+
+int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *log)
+{
+    struct time_gaps gaps = image_time_gaps(replicas->settings->image);
+    int64_t wall_ms = wall_if_full(replicas, log);
+
+    /* The full disk may be the reason why no time is being recorded. */
+    gaps.recorded_ms = 0;
+    return wall_ms ? wall_ms - time_gaps_delay_ms(&gaps, wall_ms, log->config.retention_ms) : 0;
 }
 
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms)

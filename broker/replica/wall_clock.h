@@ -16,8 +16,11 @@ void wall_clock_resume(struct replicas *replicas, int64_t believed_ms);
 int64_t wall_clock_believed(const struct replicas *replicas); /* Its own, without such a jump. */
 bool wall_clock_is_confirmed(const struct replicas *replicas, int64_t wall_ms); /* By clock.confirmed.ms. */
 
+/* replicas_wall(), less the gaps of metadata/time_gaps.h within this retention. */
+int64_t wall_clock_for_retention(const struct replicas *replicas, int64_t retention_ms);
+
 /*
- * replicas_wall() for a log on a full disk, which may be the reason why no quorum agrees on a time. This
+ * The same for a log on a full disk, which may be the reason why no quorum agrees on a time. This
  * node's clock stands in if it is confirmed or at most a day past the log's newest record. Otherwise that
  * record's time does.
  */

@@ -1,6 +1,7 @@
 /* tls_peer.c - see tls_peer.h. */
 #include "broker/shell/tls_peer.h"
 
+#include "broker/shell/clock_lag.h"
 #include "broker/shell/tls_parts.h"
 
 #include <openssl/err.h>
@@ -99,6 +100,7 @@ bool tls_peer_is_trusted(const struct tls *listener, struct socket *socket)
     /* A handshake applies the same purpose, key strengths and callback. */
     X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(check);
     X509_VERIFY_PARAM_set_auth_level(rules, SSL_CTX_get_security_level(context));
+    X509_VERIFY_PARAM_set_time(rules, time(NULL) + clock_lag_ms() / 1000);
     if (SSL_CTX_get_verify_callback(context))
         X509_STORE_CTX_set_verify_cb(check, SSL_CTX_get_verify_callback(context));
     bool is_trusted = X509_STORE_CTX_set_default(check, "ssl_client") &&

@@ -7,6 +7,7 @@
  */
 #include "broker/tier/work.h"
 
+#include "broker/replica/wall_clock.h"
 #include "broker/tier/lag.h"
 
 static bool has_open_work(const struct tier_work *work)
@@ -76,7 +77,8 @@ static bool remote_may_expire(const struct tier_work *work, int64_t local_size)
 
     struct tier_retention retention = {.before_ms = INT64_MIN};
     if (tier->retention_ms >= 0)
-        retention.before_ms = replicas_wall(work->tiers->replicas) - span_of(tier->retention_ms);
+        retention.before_ms =
+            wall_clock_for_retention(work->tiers->replicas, tier->retention_ms) - span_of(tier->retention_ms);
     if (tier->retention_bytes >= 0)
         retention.excess_bytes = tier_size(state) + local_size - tier->retention_bytes;
     if (work->oldest.sequence < state->first_sequence)
@@ -110,8 +112,9 @@ bool work_stays_idle(struct tier_work *work)
     struct partition_figures figures = partition_figures(partition);
     bool has_changed = figures.segments != idle->segments ||
                        figures.local_start_offset != idle->local_start || figures.corrupt_ranges;
-    bool may_expire =
-        figures.size >= idle->size_limit || replicas_wall(partition->replicas) >= idle->until_wall_ms;
+    bool may_expire = figures.size >= idle->size_limit ||
+                      wall_clock_for_retention(partition->replicas, partition->log->config.retention_ms) >=
+                          idle->until_wall_ms;
     return !has_changed && !may_expire &&
            (partition->role != PARTITION_LEADER || leader_is_idle(work, &figures));
 }

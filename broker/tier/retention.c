@@ -1,6 +1,7 @@
 /* retention.c - retention.ms and retention.bytes of a tiered partition, on its leader; see task.h. */
 #include "broker/tier/task.h"
 
+#include "broker/replica/wall_clock.h"
 #include "common/bugs.h"
 #include "storage/plog_tiered.h"
 
@@ -31,7 +32,9 @@ bool retention_plan(struct tier_work *work, struct task *task)
     if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
         return false;
     retention->before_ms =
-        tier->retention_ms < 0 ? INT64_MIN : replicas_wall(partition->replicas) - span_of(tier->retention_ms);
+        tier->retention_ms < 0
+            ? INT64_MIN
+            : wall_clock_for_retention(partition->replicas, tier->retention_ms) - span_of(tier->retention_ms);
     if (has_bug(BUG_REMOTE_AGED_LOCALLY) && partition->log->config.retention_ms >= 0)
         retention->before_ms = replicas_wall(partition->replicas) - partition->log->config.retention_ms;
     retention->excess_bytes = tier->retention_bytes < 0
@@ -91,7 +94,8 @@ void retention_without_store(struct tier_work *work)
     if (!uploads_fail || partition_check_leader(partition, -1) || !replicas_are_informed(partition->replicas))
         return;
 
-    int64_t wall_ms = replicas_wall(partition->replicas), watermark = partition->isr.high_watermark;
+    int64_t wall_ms = wall_clock_for_retention(partition->replicas, tier->retention_ms);
+    int64_t watermark = partition->isr.high_watermark;
     int64_t warm = partition_warm_ages(partition, wall_ms);
     struct plog_expiry expiry = {.retention_ms = tier->retention_ms,
                                  .retention_bytes = tier->retention_bytes,

@@ -167,7 +167,7 @@ def reboot_all(cluster, *days):
     for node in cluster.nodes.values():
         node.kill()
     for node, ahead in zip(cluster.nodes.values(), days, strict=True):
-        cluster.boot(node, ahead * DAY_S)
+        cluster.boot(node, int(ahead * DAY_S))
     cluster.wait_ready()
 
 
@@ -209,6 +209,37 @@ def test_what_is_written_while_all_clocks_are_behind_does_not_expire(clusters, h
     assert "clock" not in cluster.run("doctor").stdout
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
     assert ["g", "kept", "0", "1"] in [line.split()[:4] for line in offsets_of(cluster, "g").splitlines()]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("hours", [(0, 12), (-12, 0), (-720, 12)], ids=["ahead", "behind", "far_behind"])
+def test_a_step_of_all_clocks_does_not_age_records(clusters, nodes, hours):
+    cluster = clusters(nodes, **QUICK, **PATIENT, offsets_retention_minutes=360)
+    reboot_all(cluster, *[hours[0] / 24] * nodes)
+    cluster.create("kept", retention_ms=6 * 3600000, message_timestamp_type="LogAppendTime")
+    cluster.cairn("produce", "kept", text="a\n")
+    cluster.cairn("consume", "kept", "--group", "g", "--until-end")
+
+    cluster.turn_all(hours[1] * 3600)
+    for _ in range(2):
+        wait_for_retention(cluster, *cluster.nodes.values())
+        assert read_all(cluster, "kept")[0] == [(0, b"a")]
+        assert cluster.cairn("consume", "kept", "--group", "g", "--until-end") == ""
+        reboot_all(cluster, *[0] * nodes)
+
+
+def test_clocks_that_were_behind_need_no_confirmation_if_the_controllers_was_right(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    controller = cluster.controller()
+    others = [node for node in cluster.nodes.values() if node is not controller]
+    assert others[0].stop() == 0
+    cluster.boot(others[0], -MONTH_S)
+    cluster.wait_ready()
+    cluster.turn(others[1], -MONTH_S)
+    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
+
+    cluster.turn_all(0)
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "the finding to go")
 
 
 def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_clock(clusters):

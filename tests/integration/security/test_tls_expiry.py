@@ -103,18 +103,30 @@ def test_sessions_and_connections_end_with_the_certificate(clusters, tmp_path, e
     assert "certificate has expired during the connection" in node.log()
 
 
-def test_a_clock_that_is_behind_keeps_no_certificate_valid(clusters, tmp_path):
+@pytest.mark.parametrize("nodes, behind", [(3, "one"), (3, "all"), (1, "all")])
+def test_a_clock_that_is_behind_keeps_no_certificate_valid(clusters, tmp_path, nodes, behind):
     ca = Identity(tmp_path, "ca")
     brief, lasting = Identity(tmp_path, "brief", ca), Identity(tmp_path, "lasting", ca)
     shorten(brief, ca)
 
-    cluster = clusters(start=False, ssl_keystore_location=Identity(tmp_path, "node", ca).pem, ssl_truststore_location=ca.crt,
-                       ssl_client_auth="required")
-    late = cluster.nodes[1]
+    cluster = clusters(nodes, start=False, ssl_keystore_location=Identity(tmp_path, "node", ca).pem, ssl_truststore_location=ca.crt,
+                       ssl_client_auth="required", admin_access="full", listener_name_admin_ssl_client_auth="requested")
     for node in cluster.nodes.values():
-        cluster.boot(node, 0 if node is late else LIFETIME_S + 60, listeners=listeners(node))
+        cluster.boot(node, 25 * 3600, listeners=listeners(node), admin_listeners=f"https://{node.host}:{ADMIN_PORT}")
     cluster.wait_ready()
-    wait_for(lambda: "the system clock differs" in late.log(), "the node to learn the time")
+
+    late = cluster.nodes[1]
+    if behind == "all":
+        cluster.turn_all(0)
+    else:
+        cluster.turn(late, 0)
+    wait_for(lambda: not Client(late, KAFKA_PORT, context_of(brief, VERSIONS[1])).is_served(), "the node to notice")
 
     assert Client(late, KAFKA_PORT, context_of(lasting, VERSIONS[1])).is_served()
-    assert not Client(late, KAFKA_PORT, context_of(brief, VERSIONS[1])).is_served()
+    assert b"CN=lasting" in session_of(late, lasting) and b"CN=brief" not in session_of(late, brief)
+
+
+def session_of(node, identity):
+    with contextlib.closing(http.client.HTTPSConnection(node.host, ADMIN_PORT, context=context_of(identity, VERSIONS[1]))) as connection:
+        connection.request("GET", "/v1/session")
+        return connection.getresponse().read()
