@@ -23,7 +23,7 @@ static const struct login_config sasl_configs[] = {
     {"sasl.oauthbearer.expected.audience", "", "oauthbearer", "sasl.oauthbearer.allow.unverified.audience"},
 };
 static const struct login_config mapping_config = {MAPPING_CONFIG, "DEFAULT", NULL, NULL};
-static const struct login_config access_config = {"admin.access", "read-only", NULL, NULL};
+static const struct login_config access_config = {ADMIN_ACCESS_CONFIG, "read-only", NULL, NULL};
 
 struct login_items {
     const struct config *config;
@@ -87,7 +87,7 @@ static void put_truststore(struct login_items *items)
     buf_printf(&items->text, "/" TRUSTSTORE_CONFIG "=%s",
                own || general || items->has_jvm_truststore ? TRUSTSTORE_GIVEN : "");
 
-    /* Nodes may differ in where they state it, so this item is compared with the node's last start. */
+    /* Nodes may differ in where they state it, so this item is compared like an HTTP listener's. */
     char name[OPTION_NAME_MAX];
     listener_option_name(items->listener, TRUSTSTORE_CONFIG, name);
     if (own)

@@ -76,28 +76,45 @@ static bool has_dynamic_truststore(const struct config_set *own, struct client_a
     return map_get_str(&own->values, str_of(name)) != NULL;
 }
 
+/* Returns -1 if there is none. One node with the console makes no rule for the others. */
+static int32_t find_stricter_node(const struct image *image, const struct rule_nodes *nodes, struct str item,
+                                  struct str value)
+{
+    int needed = str_is(describe_gap(item, -1).config, ADMIN_ACCESS_CONFIG) ? 2 : 1;
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        needed -= falls_short(value, strict_value(client_auth_reported(image, nodes->items[i].id), item));
+        if (needed == 0)
+            return nodes->items[i].id;
+    }
+    return -1;
+}
+
 struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
                                             int32_t id, const char *report, bool only_unset)
 {
     /* A general dynamic value replaces the one in the file, where an SSL listener inherits that. */
     const struct config_set *own = image_config_set(image, RESOURCE_BROKER, str_of(id_as_text(id).text));
     const char *dynamic = own ? listener_marked_value(&own->values, CLIENT_AUTH_CONFIG) : NULL;
+    const char *last_report = client_auth_reported(image, id);
+    bool is_new = !last_report && !image_broker(image, id);
 
     struct str item, value;
     while (next_listener(&report, &item, &value)) {
         if (str_empty(value) && dynamic && str_is(describe_gap(item, id).config, CLIENT_AUTH_CONFIG))
             value = str_of(dynamic);
-        if (str_empty(value) && has_dynamic_truststore(own, describe_gap(item, id)))
-            value = STR(TRUSTSTORE_GIVEN);
         if (only_unset && !str_empty(value))
             continue;
+        if (falls_short(value, strict_value(last_report, item)))
+            return describe_gap(item, id);
 
-        for (size_t i = 0; i < nodes->count; i++) {
-            int32_t other = nodes->items[i].id;
-            if ((other == id || !is_http(item)) &&
-                falls_short(value, strict_value(client_auth_reported(image, other), item)))
-                return describe_gap(item, other);
-        }
+        bool may_differ = is_http(item) && (!str_empty(value) || (only_unset && !is_new));
+        if (may_differ || has_dynamic_truststore(own, describe_gap(item, id)))
+            continue;
+
+        int32_t other = find_stricter_node(image, nodes, item, value);
+        if (other >= 0)
+            return describe_gap(item, other);
     }
     return (struct client_auth_gap){.requiring_id = -1};
 }

@@ -6,7 +6,8 @@
  * whose value is also empty without a line, "default" if the line states that, and else "#" and a checksum.
  *
  * Kafka listeners are compared by name. Nodes may well differ in their HTTP listeners, whose names begin with
- * HTTP_LISTENER_MARK, so those are compared only with the same node's last report.
+ * HTTP_LISTENER_MARK, so a missing line of those refuses only a node that had it, or a new one. A restore
+ * keeps each node's last report.
  *
  * A node has set up TLS before it has the metadata, so it cannot take these configs from the cluster.
  * Instead, the controller rejects a broker that lacks the line. One that states another value is admitted, so
@@ -20,6 +21,7 @@
 #include "broker/metadata/rules.h"
 
 #define CLIENT_AUTH_CONFIG "ssl.client.auth"
+#define ADMIN_ACCESS_CONFIG "admin.access"
 #define TRUSTSTORE_CONFIG "ssl.truststore.location"
 #define TRUSTSTORE_GIVEN "#given" /* Paths differ between nodes, and are not compared. */
 #define HTTP_LISTENER_MARK "~"

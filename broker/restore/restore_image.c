@@ -5,6 +5,7 @@
  * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
 #include "broker/controller/roster.h"
+#include "broker/metadata/client_auth.h"
 #include "broker/metadata/clock_record.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/dynamic_configs.h"
@@ -219,9 +220,11 @@ static void drop_node_record(void *context, const struct meta_record *record)
     bool of_lost_broker =
         type == RESOURCE_BROKER && item_number(record->config.name, &id) && !image_broker(draft->image, id);
     bool lists_signers = type == RESOURCE_SECRET && !str_is(record->config.key, SECRET_SALTS);
+    bool is_guard = type == RESOURCE_CLUSTER_RULES ||
+                    (type == RESOURCE_CLOCKS && str_is(record->config.key, CLOCKS_KEY_GAPS)) ||
+                    (type == RESOURCE_NODE_CONFIGS && str_is(record->config.key, CLIENT_AUTH_CONFIG));
     bool of_nodes = type == RESOURCE_CONTROLLER || type == RESOURCE_UNREGISTERED ||
-                    type == RESOURCE_BALANCER ||
-                    (resource_needs_node_checks(type) && type != RESOURCE_CLUSTER_RULES);
+                    type == RESOURCE_BALANCER || (resource_needs_node_checks(type) && !is_guard);
     if (!of_nodes && !of_lost_broker && !lists_signers)
         return;
     removal.config.value = STR_NULL;

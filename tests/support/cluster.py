@@ -275,7 +275,7 @@ class SideNode(Node):
     def configure(self, **settings):
         last = self.cluster.nodes[len(self.cluster.nodes)]
         roles = {} if self is last else {"process_roles": "broker", "listeners": "PLAINTEXT://" + self.address}
-        return super().configure(controller_quorum_voters="%d@%s:%d" % (last.id, last.host, CONTROLLER_PORT), **roles, **settings)
+        return super().configure(controller_quorum_voters="%d@%s:%d" % (last.id, last.host, CONTROLLER_PORT), **{**roles, **settings})
 
 
 class OneController(Cluster):

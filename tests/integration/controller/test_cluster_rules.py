@@ -242,6 +242,42 @@ def test_a_broker_that_loses_its_truststore_trusts_no_other(clusters, tmp_path, 
     restart(node, listeners=listeners(node), ssl_truststore_location=certificates["server.pem"])
 
 
+def cluster_with_two_truststores(clusters, tmp_path, nodes, **settings):
+    cluster = clusters(nodes, start=False, ssl_client_auth="required", **settings)
+    certificates = Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.%s.location" % store: certificates["server.pem"] for store in ("keystore", "truststore")})
+    return cluster, {"listener.name.ssl.ssl.truststore.location": certificates["ca.crt"]}
+
+
+def assert_needs_line(node, addresses, line):
+    node.start(listeners=addresses)
+    wait_for(lambda: "config=listener.name.ssl.ssl.truststore.location" in node.log(), "the rejection")
+    assert not node.answers() and connect(node) is None
+    restart(node, listeners=addresses, **line)
+
+
+@ONE_CONTROLLER
+def test_a_new_broker_needs_the_truststore_line_of_the_others(clusters, tmp_path):
+    cluster, line = cluster_with_two_truststores(clusters, tmp_path, 2)
+    broker, voter = cluster.nodes.values()
+    voter.start(listeners=listeners(voter), **line)
+    wait_for(voter.answers, "the first node")
+    assert_needs_line(broker, listeners(broker).split(",CONTROLLER")[0], line)
+
+
+def test_a_restored_broker_needs_its_truststore_line(clusters, tmp_path):
+    cluster, line = cluster_with_two_truststores(clusters, tmp_path, 1, **backup_settings(tmp_path / "store"))
+    node = cluster.nodes[1]
+    node.start(listeners=listeners(node), **line)
+    cluster.wait_ready()
+    cluster.create("t")
+    wait_for_backup(cluster)
+
+    lose(cluster)
+    restore(node)
+    assert_needs_line(node, listeners(node), line)
+
+
 @pytest.mark.parametrize("secured", ["CONTROLLER", "SSL"])
 def test_a_node_that_loses_its_protocol_map_opens_no_listener_without_a_login(clusters, tmp_path, secured):
     cluster = clusters(1, start=False, sasl_mechanism_controller_protocol="PLAIN", sasl_enabled_mechanisms="PLAIN",
