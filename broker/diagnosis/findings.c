@@ -264,7 +264,10 @@ static void report_unregistered(struct diagnosis *diagnosis, const struct diagno
              broker->id, (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example)),
         "These partitions stay under-replicated until a node with that id starts, or the replicas move to a "
         "broker that has none of them.",
-        TEXT(diagnosis, "cairn rebalance --exclude-broker %d --execute", broker->id));
+        TEXT(diagnosis,
+             "start broker %d and check its log; if it is permanently lost: cairn rebalance --exclude-broker "
+             "%d --execute",
+             broker->id, broker->id));
 }
 
 void diagnose_partition_totals(struct diagnosis *diagnosis)
