@@ -18,8 +18,10 @@ enum bug {
     BUG_LEADER_TIDIES,     /* R3: a new leader drops what it does not know to be committed. */
     BUG_LENGTHS_COMPARED,  /* R4: a follower's log is taken to agree unless it is longer. */
     BUG_SHORT_LOG_WINS,    /* R5: a voter does not look at the candidate's log. */
-    BUG_FORGETFUL_VOTE,    /* R5: a voter that has lost records votes before it has them again. */
-    BUG_WATERMARK_TRUSTED, /* R5: a follower believes the watermark before its log agrees. */
+    BUG_FORGETFUL_VOTE,    /* R5 with only,bit-rot,aimed-faults: a voter that has lost records votes before it
+                              has them again. */
+    BUG_WATERMARK_TRUSTED, /* R5 with only,aimed-faults: a follower believes the watermark before its log
+                              agrees. */
     BUG_IDS_PASSED_OVER,   /* R6: who does not give out producer ids does not note which are taken. */
     BUG_MINORITY_COMMITS,  /* R7: half of the voters, rounded down, pass for a majority. */
     BUG_FICKLE_FOLLOWER,   /* R8: a follower that hears its leader would vote for another. */
@@ -32,9 +34,10 @@ enum bug {
     BUG_ANY_DISK_VOTES,    /* R13: a voter does not look by which directory it is asked. */
     BUG_STRANGER_ELECTED,  /* R13: nor of which cluster the candidate is. */
     BUG_GIVEN_ID_UNUSED,   /* R13: a node without metadata knows no strangers, though it has a cluster.id. */
-    BUG_STRANGER_SOUGHT,   /* R13: an empty node notes the address of a leader who calls another disk. */
-    BUG_VOTERS_UNREAD,     /* R14: a node that starts does not look for voter sets in its log. */
-    BUG_REFUSAL_COUNTS,    /* R15: a rejected pre-vote counts as granted. */
+    BUG_STRANGER_SOUGHT, /* R13 with only: an empty node notes the address of a leader who calls another disk.
+                          */
+    BUG_VOTERS_UNREAD,   /* R14: a node that starts does not look for voter sets in its log. */
+    BUG_REFUSAL_COUNTS,  /* R15: a rejected pre-vote counts as granted. */
 
     /* Metadata and brokers. */
     BUG_SNAPSHOT_UNTOLD,  /* M1: replicas do not hear of what has come with a snapshot of the metadata. */
@@ -45,12 +48,13 @@ enum bug {
     BUG_FENCED_LISTED,    /* M3: clients are told of it for ever. */
     BUG_OLD_EPOCH_HEARD,  /* M4: a heartbeat of a broker's earlier process counts. */
     BUG_REPLICA_SURVIVES, /* M5: the first partition of a deleted topic stays. */
-    BUG_NAME_INHERITS,    /* M5: a new topic gets the directory of a deleted one with its name. */
+    BUG_NAME_INHERITS,    /* M5 with only,topic-deletion,aimed-faults: a new topic gets the directory of a
+                             deleted one with its name. */
     BUG_NEWS_UNSPREAD,    /* A1: a topic is said to be there before all brokers have heard of it. */
 
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
-    BUG_ROLLBACK_TRUSTED,     /* X1 with wrong-volumes: an older copy keeps its number. */
+    BUG_ROLLBACK_TRUSTED,     /* X1 with only,wrong-volumes: an older copy keeps its number. */
     BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
     BUG_UNVERIFIED_VOTES, /* R5 with wrong-volumes: a voter trusts its log after its machine was restored. */
     BUG_ROLLBACK_BY_ONE,  /* R5 with wrong-volumes: one lagging voter makes it give up committed metadata. */
@@ -63,16 +67,17 @@ enum bug {
     BUG_OWN_CLOCK,        /* D1 with wrong-clock,retention: a broker deletes by its own clock. */
 
     /* Partitions. */
-    BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */
-    BUG_DAMAGED_COUNTS,    /* P2: a replica that throws its damaged records away counts as complete. */
-    BUG_LEADER_CUTS,       /* P3: a new leader drops what he does not know to be committed. */
-    BUG_LOGS_UNCOMPARED,   /* P3: after a crash of all the last one that is back leads, whatever it has. */
-    BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
-    BUG_UNANSWERED_VOID,   /* P4: a proposal without a response counts as rejected. */
-    BUG_TOO_FEW_COMMIT,    /* P4: the watermark moves while too few replicas are in sync. */
-    BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
-    BUG_JOINS_BEHIND,      /* P6: a follower that keeps up is proposed before it has all that is committed. */
-    BUG_LATE_PROPOSAL,     /* P7: the controller takes a proposal that was made for an earlier state. */
+    BUG_ACK_TOO_EARLY,    /* P1: acks=all is answered when the leader has the records. */
+    BUG_DAMAGED_COUNTS,   /* P2: a replica that throws its damaged records away counts as complete. */
+    BUG_LEADER_CUTS,      /* P3: a new leader drops what he does not know to be committed. */
+    BUG_LOGS_UNCOMPARED,  /* P3: after a crash of all the last one that is back leads, whatever it has. */
+    BUG_PROPOSED_IGNORED, /* P4: a replica that may be in sync any moment does not count yet. */
+    BUG_UNANSWERED_VOID,  /* P4: a proposal without a response counts as rejected. */
+    BUG_TOO_FEW_COMMIT,   /* P4: the watermark moves while too few replicas are in sync. */
+    BUG_END_GUESSED,   /* P5 with only,aimed-faults: a new leader says where a partition ends before he knows.
+                        */
+    BUG_JOINS_BEHIND,  /* P6: a follower that keeps up is proposed before it has all that is committed. */
+    BUG_LATE_PROPOSAL, /* P7: the controller takes a proposal that was made for an earlier state. */
     BUG_REFUSALS_SWAPPED,  /* P7: it looks who may be in sync before it looks whether the leader is. */
     BUG_REFUSED_TAKEN,     /* P7: it refuses a replica that may not be in sync, and takes the proposal. */
     BUG_EPOCH_INHERITED,   /* P8: a leader who follows on none gets no epoch of his own. */
@@ -83,7 +88,8 @@ enum bug {
     BUG_ANYBODY_LEADS,     /* P12: elections are unclean though nobody has allowed that. */
     BUG_CRASH_FORGIVEN,    /* P12: after a crash a broker's replicas still count as complete. */
     BUG_TOO_FEW_TAKE,      /* P13: records with acks=all are taken while too few replicas are in sync. */
-    BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
+    BUG_NOTHING_FLUSHED,   /* P16 with only,aimed-faults: a log whose settings are not known yet is flushed
+                              again and again. */
     BUG_STALE_JOINER,      /* P17: the broker epoch of a replica that joins the ISR is not compared. */
 
     /* Unclean elections and acks=1. */
@@ -134,18 +140,22 @@ enum bug {
     BUG_EPOCHS_LOST,       /* S3: a list of epochs that cannot be read is not made anew. */
     BUG_EPOCH_UNSAVED,     /* S3: an epoch that a follower learns from the records is not written down. */
     BUG_INDEX_TRUSTED,     /* S3: nobody looks whether an index leads to the right batch. */
-    BUG_ABORTED_FORGOTTEN, /* S3: lists of aborted transactions are not made anew with the other indexes. */
-    BUG_ABORTED_TRUSTED,   /* S3: nobody looks whether a list of aborted transactions is what it was. */
-    BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */
+    BUG_ABORTED_FORGOTTEN, /* S3 with only,transactions: lists of aborted transactions are not made anew with
+                              the other indexes. */
+    BUG_ABORTED_TRUSTED, /* S3 with only,transactions: nobody looks whether a list of aborted transactions is
+                            what it was. */
+    BUG_DAMAGE_CUT,      /* S4: damage in what was flushed is cut away like a torn end. */
     BUG_TRUNCATE_UNSYNCED, /* S9: a truncated segment rolls before the truncation is on disk. */
     BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
     BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */
     BUG_FULL_UNTOLD,       /* S5: a disk is full, and the log does not say so. */
-    BUG_SWAP_ABANDONED,    /* D1: a compacted segment that a crash kept from its place is thrown away. */
+    BUG_SWAP_ABANDONED,    /* D1 with only,compaction,aimed-faults: a compacted segment that a crash kept from
+                              its place is thrown away. */
     BUG_CLEANED_UNSYNCED,  /* S1: a compacted segment takes its place before it is on the platter. */
     BUG_GAP_IS_CORRUPT,    /* S6: the scrubber takes a gap that compaction has left for corruption. */
-    BUG_MENDED_BLINDLY,    /* S7: over damaged records goes whatever another replica has at their offset. */
-    BUG_SENT_UNPROVED,     /* S8: records go to readers as they stand in the file. */
+    BUG_MENDED_BLINDLY, /* S7 with only,bit-rot,tombstones: over damaged records goes whatever another replica
+                           has at their offset. */
+    BUG_SENT_UNPROVED,  /* S8: records go to readers as they stand in the file. */
 
     /* Deletions. */
     BUG_SIZE_OVERSHOT,    /* D1 with only,retention: less than retention.bytes is left. */
@@ -153,8 +163,10 @@ enum bug {
     BUG_ONE_MORE_GONE,    /* D1 with only,delete-records: the record at the offset is deleted too. */
     BUG_REMOVED_EARLY,    /* D2 with only,reassignment: a replica is deleted when its move begins. */
     BUG_HORIZON_UNREAD,   /* D3 with only,tombstones: any delete horizon counts as passed. */
-    BUG_OLD_DISK_TRUSTED, /* D4 with only,tombstones: a replaced disk returns with its deleted keys. */
-    BUG_LAG_IGNORED,      /* D4 with only,tombstones: tombstones expire while a replica is out of sync. */
+    BUG_OLD_DISK_TRUSTED, /* D4 with only,tombstones,aimed-faults,wrong-volumes: a replaced disk returns with
+                             its deleted keys. */
+    BUG_LAG_IGNORED,      /* D4 with only,tombstones,aimed-faults: tombstones expire while a replica is out of
+                             sync. */
 
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */

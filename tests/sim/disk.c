@@ -280,6 +280,8 @@ static enum err disk_rename(struct disk *disk, const char *from, const char *to)
     if (!machine_disk_op(own(disk)->machine))
         return ERR_IO;
     change_name(own(disk), dir, old_name, new_name, inode);
+    if (own(disk)->on_rename)
+        own(disk)->on_rename(own(disk)->machine, to);
     return OK;
 }
 

@@ -49,6 +49,7 @@ struct sim_disk {
     int64_t (*wall_ms)(const struct machine *machine); /* NULL: files have no times. */
     /* May replace the huge sizes of a disk with others. NULL: they stay. */
     void (*measure)(const struct machine *machine, const char *path, int64_t *total, int64_t *free_bytes);
+    void (*on_rename)(struct machine *machine, const char *to); /* May be NULL. */
     uint32_t reboots;
     int64_t reads;       /* Of files, as a measure of work. */
     char last_path[300]; /* Of the directory where a name was looked for last... */

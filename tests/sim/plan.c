@@ -442,8 +442,6 @@ bool plan_may_break(uint64_t seed, const char *invariant)
         return plan.searches && plan.copiers > 0;
     if (strcmp(invariant, "N2") == 0)
         return plan.searches;
-    if (strcmp(invariant, "D4") == 0)
-        return plan.faults[FAULT_DISK];
     if (strcmp(invariant, "T5") == 0)
         return plan.copiers > 0;
     if (strcmp(invariant, "T6") == 0)

@@ -6,7 +6,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/replica/log_dirs.h"
 
-enum { WAIT_US = 1500000, REST_US = 5000000, HOLD_US = 300000 };
+enum { WAIT_US = 1500000, REST_US = 5000000, HOLD_US = 300000, SWAP_OPERATIONS = 20 };
 
 enum moment {
     MOMENT_APPENDED,   /* The leader has records above its high watermark. */
@@ -50,7 +50,7 @@ static const int16_t keys[] = {API_JOIN_GROUP,
 struct aimed {
     struct world *world;
     struct timer next, strike;
-    bool is_waiting;
+    bool is_waiting, may_crash_swap;
     enum moment moment;
     const char *topic;
     uint64_t key_bits;             /* By index in `keys`. */
@@ -210,6 +210,18 @@ void aimed_on_call(struct world *world, int from, int to, int16_t key)
         }
 }
 
+/* A compacted segment takes the place of others in several renames. */
+static void on_rename(struct machine *machine, const char *to)
+{
+    struct aimed *self = machine->world->aimed;
+    if (self && text_ends_with(to, ".log.swap") && self->may_crash_swap && !machine->fuse &&
+        !machine->world->mended && faults_may_kill(machine->world)) {
+        mark_reached("aimed-faults,compaction", "a crash is aimed at the end of a compaction");
+        self->may_crash_swap = false;
+        machine->fuse = (int)world_between(machine->world, 1, SWAP_OPERATIONS);
+    }
+}
+
 /* ---- choosing ---- */
 
 static const char *draw_topic(struct world *world)
@@ -234,6 +246,7 @@ static void on_next(struct timer *timer)
     self->moment = (enum moment)world_draw(world, MOMENTS);
     self->topic = draw_topic(world);
     self->key_bits = prng_next(&world->prng);
+    self->may_crash_swap = self->key_bits >> 62 == 0;
     timer_set(&world->events, timer, world->now_us + WAIT_US);
 }
 
@@ -242,9 +255,11 @@ void aimed_begin(struct world *world)
     if (!plan_has(&world->plan, WITH_AIMED_FAULTS))
         return;
 
-    for (int i = 1; i <= world->plan.nodes; i++)
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        world->machines[i].disk.on_rename = on_rename;
         if (!world->machines[i].flaw.kind)
             world->machines[i].flaw.kind = FLAW_SCARCE;
+    }
 
     world->aimed = mem_alloc(sizeof *world->aimed);
     *world->aimed = (struct aimed){.world = world, .next.fire = on_next, .strike.fire = on_strike};

@@ -362,6 +362,17 @@ static void turn(struct client *client)
             continue;
 }
 
+/* With aimed faults, keys go out of use, so that a tombstone stays the last record of its key. */
+static int draw_key(struct world *world)
+{
+    enum { KEY_LIFE_US = 4000000 };
+    const struct plan *plan = &world->plan;
+    bool retires = plan->tombstone_percent && plan_has(plan, WITH_AIMED_FAULTS);
+    int first = retires ? (int)(world->now_us * plan->keys / KEY_LIFE_US) : 0;
+
+    return first + (int)world_draw(world, (uint64_t)plan->keys);
+}
+
 /* ---- writing ---- */
 
 static void write_batch(struct writer *writer, struct lane *lane)
@@ -377,8 +388,7 @@ static void write_batch(struct writer *writer, struct lane *lane)
         int size = snprintf(value, 60, "%s %llu", writer->client.process.machine->host,
                             (unsigned long long)writer->written++);
         value[size] = ' ';
-        int key_size = snprintf(key, sizeof key, "k%d",
-                                plan->compact ? (int)world_draw(world, (uint64_t)plan->keys) : 0);
+        int key_size = snprintf(key, sizeof key, "k%d", plan->compact ? draw_key(world) : 0);
         size += 1 + (int)world_draw(world, (uint64_t)plan->record_max);
         /* The first record has a value, which tells the batch from all others. */
         if (i > 0 && plan->tombstone_percent && world_chance(world, 10 * plan->tombstone_percent))

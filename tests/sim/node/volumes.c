@@ -331,10 +331,37 @@ static void await_topics(struct world *world, get_well_function *get_well)
     }
 }
 
+/* A volume returns after the tombstones that it has missed are gone from all other replicas. */
+static void return_late(struct world *world, get_well_function *get_well)
+{
+    const struct plan *plan = &world->plan;
+    struct machine *machine = mistakes_any_broker(world);
+    mistakes_write_for(world, WRITING_US);
+    if (!faults_may_lose_records(world))
+        return;
+
+    process_kill(machine);
+    make(machine, &(struct mistake){.kind = MISSING, .volumes = 1});
+    mistakes_write_for(world, PAUSE_US + 1000 * (int64_t)(plan->delete_retention_ms + plan->cleaner_ms));
+    get_well(world);
+
+    if (may_undo(machine)) {
+        mark_reached("wrong-volumes,tombstones,aimed-faults", "a volume returns after delete.retention.ms");
+        process_kill(machine);
+        undo(machine);
+    }
+    forget(machine);
+}
+
 void volumes_ending(struct world *world, get_well_function *get_well)
 {
     int first = world->plan.nodes - world->plan.brokers + 1, last = world->plan.nodes;
     get_well(world);
+    if (plan_has(&world->plan, WITH_TOMBSTONES) && plan_has(&world->plan, WITH_AIMED_FAULTS)) {
+        return_late(world, get_well);
+        get_well(world);
+    }
+
     await_topics(world, get_well);
     if (!rot_is_mended(world, true))
         return;
