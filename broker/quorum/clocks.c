@@ -129,8 +129,9 @@ static bool was_recorded_alone(const struct image *image)
 static bool is_own_record(const struct quorum *quorum)
 {
     const struct image *image = quorum->view->image;
-    return quorum->raft.voters.count == 1 && was_recorded_alone(image) &&
-           env_wall(quorum->runtime->env) >= image_recorded_ms(image);
+    bool has_moved = time_of(quorum)->ignored_jump == JUMP_BACK ||
+                     env_wall(quorum->runtime->env) < image_recorded_ms(image);
+    return quorum->raft.voters.count == 1 && was_recorded_alone(image) && !has_moved;
 }
 
 static enum clock_jump find_jump(const struct quorum *quorum, struct time_range range, int64_t now)

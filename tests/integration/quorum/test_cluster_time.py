@@ -242,6 +242,18 @@ def test_clocks_that_were_behind_need_no_confirmation_if_the_controllers_was_rig
     wait_for(lambda: cluster.run("doctor").returncode == 0, "the finding to go")
 
 
+def test_the_only_voter_may_be_corrected_first(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    reboot_all(cluster, -30, -30, -30)
+    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
+
+    cluster.turn(cluster.nodes[3], 0)
+    for _ in range(20):
+        assert "more than a day behind" in cluster.run("doctor").stdout
+    cluster.turn_all(0)
+    wait_for(lambda: "clock" not in cluster.run("doctor").stdout, "the finding to go")
+
+
 def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_clock(clusters):
     cluster = clusters(nodes=2, start=False, **QUICK, **PATIENT)
     broker, voter = cluster.nodes.values()
