@@ -70,7 +70,8 @@ enum bug {
     BUG_ACK_TOO_EARLY,    /* P1: acks=all is answered when the leader has the records. */
     BUG_DAMAGED_COUNTS,   /* P2: a replica that throws its damaged records away counts as complete. */
     BUG_LEADER_CUTS,      /* P3: a new leader drops what he does not know to be committed. */
-    BUG_LOGS_UNCOMPARED,  /* P3: after a crash of all the last one that is back leads, whatever it has. */
+    BUG_LOGS_UNCOMPARED,  /* P3 with only,aimed-faults: after a crash of all the last one that is back leads,
+                             whatever it has. */
     BUG_PROPOSED_IGNORED, /* P4: a replica that may be in sync any moment does not count yet. */
     BUG_UNANSWERED_VOID,  /* P4: a proposal without a response counts as rejected. */
     BUG_TOO_FEW_COMMIT,   /* P4: the watermark moves while too few replicas are in sync. */

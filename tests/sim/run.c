@@ -144,6 +144,24 @@ static void lose_copies(struct world *world)
     timer_set(&world->events, &away->start, world->now_us + 1);
 }
 
+/* All nodes crash, and one also loses its page cache, so only the logs show who may lead. */
+static void crash_all(struct world *world)
+{
+    mistakes_write_for(world, STEP_US);
+    get_well(world);
+    if (!faults_may_lose_records(world))
+        return;
+
+    struct machine *lost = mistakes_any_broker(world);
+    world_say(world, "--- all nodes crash, and %s loses its power", lost->host);
+    machine_power_off(lost);
+    for (int i = 1; i <= world->plan.nodes; i++)
+        process_kill(&world->machines[i]);
+
+    world_run(world, world->now_us + STEP_US);
+    get_well(world);
+}
+
 /* Who has proposed it as being in sync, and has heard nothing yet? */
 static struct machine *proposer_of(struct world *world, const struct machine *joiner)
 {
@@ -244,6 +262,8 @@ static void do_mischief(struct world *world)
     if (late_reregister(world))
         get_well(world);
     mistakes_ending(world, get_well);
+    if (plan_has(&world->plan, WITH_AIMED_FAULTS) && !world->plan.flush && world->plan.min_isr > 1)
+        crash_all(world);
     tier_ending(world, get_well);
     add_missing_rot(world);
     backup_ending(world, get_well);
