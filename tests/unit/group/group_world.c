@@ -177,6 +177,7 @@ void group_world_begin_as(const struct coordinator_kind *kind, uint64_t seed)
     *world = (struct group_world){
         .env = {.ops = &ops}, .kind = kind, .seed = seed, .prng = {seed}, .now_ms = 1000000};
     replicas.env = &world->env;
+    replicas.settings = &world->settings;
     world->image = image_new();
     world->settings = (struct settings){&world->config, world->image, 1};
     world->partition.log = &world->log;

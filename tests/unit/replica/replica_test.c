@@ -386,6 +386,16 @@ Test(replica, a_broker_does_not_wait_to_leave_for_what_nobody_can_take_over)
 
 /* ---- clocks ---- */
 
+/* In steps that the cluster takes for the passing of time. */
+static void pass_hours(int nodes, int64_t from, int64_t to)
+{
+    for (int64_t minutes = from * 60; minutes <= to * 60; minutes += 5) {
+        for (int node = 1; node <= nodes; node++)
+            lab_turn_clock(node, minutes * 60000);
+        lab_wait_ms(1000);
+    }
+}
+
 Test(replica, a_clock_that_leaps_ahead_deletes_nothing)
 {
     static const int64_t hour_ms = 3600000;
@@ -399,6 +409,8 @@ Test(replica, a_clock_that_leaps_ahead_deletes_nothing)
     cr_expect_eq(offset_of(1, -2), 0, "by that clock they are a year old");
     lab_turn_clock(1, 13 * hour_ms);
     lab_wait_ms(5000);
+    cr_expect_eq(offset_of(1, -2), 0, "a step does not age them");
+    pass_hours(1, 13, 26);
     cr_expect_eq(offset_of(1, -2), 3, "time does pass");
     lab_end();
 }
@@ -420,6 +432,8 @@ Test(replica, a_clock_that_is_far_ahead_from_the_start_deletes_nothing)
     cr_expect_eq(offset_of(3, -2), 0, "one clock of three is no proof");
     lab_turn_clock(1, 13 * hour_ms);
     lab_wait_ms(5000);
+    cr_expect_eq(offset_of(3, -2), 0, "a step does not age them");
+    pass_hours(3, 13, 26);
     cr_expect_eq(offset_of(3, -2), 3, "time does pass");
     lab_end();
 }
