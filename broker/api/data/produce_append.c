@@ -121,12 +121,35 @@ static void end_wait(struct produced *produced)
     producing_go_on(produced->producing);
 }
 
+static uint64_t conn_number(const struct produced *produced)
+{
+    if (produced->posted)
+        return produced->posted->conn;
+
+    const struct conn *conn = produced->producing->request->conn;
+    return conn ? conn->number : 0;
+}
+
+/* The batch may be truncated, and this broker may lead again before it reads the next one. */
+static void note_uncommitted(const struct produced *produced, int16_t error)
+{
+    struct offer offer = {.partition = produced_partition(produced),
+                          .conn = conn_number(produced),
+                          .batch = {.producer_id = produced->producer_id,
+                                    .producer_epoch = produced->producer_epoch,
+                                    .base_sequence = produced->sequence},
+                          .was_appended = true};
+    if (produced->producer_id >= 0 && offer.partition && offer.partition->log)
+        refusals_note(&owner_of(produced)->refusals, &offer, error);
+}
+
 static void on_committed(struct commit_wait *wait, int16_t error)
 {
     struct produced *produced = (struct produced *)(void *)wait;
     if (error) {
         produced->result->error_code = error;
         produced->result->base_offset = -1;
+        note_uncommitted(produced, error);
     }
     if (!produced->posted)
         produced->producing->copied--;
@@ -151,9 +174,9 @@ static bool view_offer(const struct produced *produced, const struct partition *
                        struct offer *offer)
 {
     const struct records *records = &produced->asked->records;
-    const struct conn *conn = produced->posted ? NULL : produced->producing->request->conn;
     offer->partition = partition;
-    offer->conn = conn ? conn->number : produced->posted ? produced->posted->conn : 0;
+    offer->conn = conn_number(produced);
+    offer->was_appended = false;
     return partition && partition->log && !batch_view(records->data, (size_t)records->size, &offer->batch) &&
            offer->batch.producer_id >= 0;
 }
@@ -215,7 +238,7 @@ static bool wants_all(const struct produced *produced)
     return ((const struct produce_request *)produced->producing->request->body)->acks == -1;
 }
 
-static int16_t produced_write(const struct produced *produced, struct partition *partition,
+static int16_t produced_write(struct produced *produced, struct partition *partition,
                               struct append_result *appended)
 {
     const struct produce_api *api = owner_of(produced);
@@ -229,6 +252,11 @@ static int16_t produced_write(const struct produced *produced, struct partition 
     uint8_t *data = (uint8_t *)(uintptr_t)records->data;
     struct offer offer;
     bool numbered = view_offer(produced, partition, &offer);
+    produced->producer_id = numbered ? offer.batch.producer_id : -1;
+    if (numbered) {
+        produced->producer_epoch = offer.batch.producer_epoch;
+        produced->sequence = offer.batch.base_sequence;
+    }
     /* To a partition that knows nothing of a producer any of his batches could be the first. */
     if (numbered && refusals_await_another(&api->refusals, &offer)) {
         *appended = (struct append_result){0};

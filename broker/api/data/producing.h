@@ -55,6 +55,9 @@ struct produced {            /* One partition of a request. */
     const struct produce_request_partition *asked;
     struct produce_response_partition *result;
     struct uuid topic_id;
+    int64_t producer_id; /* Of the written batch, whose bytes may be dropped while it waits. -1: none. */
+    int32_t sequence;
+    int16_t producer_epoch;
 };
 
 struct producing {

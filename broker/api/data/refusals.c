@@ -30,6 +30,7 @@ struct refusal {
     int32_t behind; /* So many more may have been under way behind it... */
     uint64_t conn;  /* ...on this connection. */
     int16_t error;
+    bool was_appended;
 };
 
 /* Who gets another error does not send the same again. */
@@ -96,7 +97,8 @@ void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t
         refusal = mem_alloc(sizeof *refusal);
         map_put(&refusals->all, key, sizeof key, refusal);
     }
-    *refusal = (struct refusal){offer->batch.base_sequence, IN_FLIGHT_MAX - 1, offer->conn, error};
+    *refusal = (struct refusal){offer->batch.base_sequence, IN_FLIGHT_MAX - 1, offer->conn, error,
+                                offer->was_appended};
 }
 
 int16_t refusals_explain(struct refusals *refusals, const struct offer *offer)
@@ -122,7 +124,7 @@ bool refusals_await_another(const struct refusals *refusals, const struct offer 
 bool refusals_is_back(const struct refusals *refusals, const struct offer *offer)
 {
     const struct refusal *refusal = find(refusals, offer);
-    return refusal && refusal->sequence == offer->batch.base_sequence;
+    return refusal && !refusal->was_appended && refusal->sequence == offer->batch.base_sequence;
 }
 
 void refusals_move(struct refusals *from, struct refusals *to, const struct partition *partition)

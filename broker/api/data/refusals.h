@@ -17,7 +17,8 @@ struct refusals {
 struct offer {
     const struct partition *partition;
     struct record_batch batch;
-    uint64_t conn; /* The number of the one that has brought it; 0: that is gone. */
+    uint64_t conn;     /* The number of the one that has brought it; 0: that is gone. */
+    bool was_appended; /* Its commit has failed, which does not show that no batch is in front of it. */
 };
 void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t error); /* Not appended. */
 /* The error for one that is out of order. */

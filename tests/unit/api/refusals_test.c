@@ -17,7 +17,7 @@ static struct record_batch batch_of(int64_t producer, int32_t sequence)
 static struct offer *offer_of(int64_t producer, int32_t sequence)
 {
     static struct offer offer;
-    offer = (struct offer){&partition, batch_of(producer, sequence), conn};
+    offer = (struct offer){&partition, batch_of(producer, sequence), conn, false};
     return &offer;
 }
 
@@ -57,6 +57,16 @@ Test(refusals, what_follows_gets_the_same_error_until_the_first_has_come, .fini 
     cr_expect_str_eq(explain(7, 3), "OUT_OF_ORDER_SEQUENCE_NUMBER", "nobody has refused the second");
     refuse_one(7, 2, KE_REQUEST_TIMED_OUT);
     cr_expect_str_eq(explain(7, 4), "REQUEST_TIMED_OUT");
+}
+
+Test(refusals, a_truncated_batch_explains_a_gap_and_overtakes_nothing, .fini = forget)
+{
+    struct offer truncated = {&partition, batch_of(7, 1), conn, true};
+    write_one(7, 0);
+    refusals_note(&refusals, &truncated, KE_NOT_LEADER_OR_FOLLOWER);
+
+    cr_expect_str_eq(explain(7, 2), "NOT_LEADER_OR_FOLLOWER");
+    cr_expect_not(refusals_is_back(&refusals, offer_of(7, 1)));
 }
 
 /* Its transaction was aborted, say. */

@@ -88,7 +88,8 @@ Test(loops, a_rejected_batch_is_remembered_by_the_loop_that_gets_its_partition)
 {
     struct plog log = {0};
     struct partition moved = {.log = &log, .index = 1}, other = {.log = &log, .index = 2};
-    struct offer first = {&moved, {.producer_id = 7}, 1}, second = {&other, {.producer_id = 7}, 1};
+    struct offer first = {&moved, {.producer_id = 7}, 1, false},
+                 second = {&other, {.producer_id = 7}, 1, false};
     struct refusals from = {0}, to = {0};
     refusals_note(&from, &first, KE_NOT_LEADER_OR_FOLLOWER);
     refusals_note(&from, &second, KE_NOT_LEADER_OR_FOLLOWER);
