@@ -45,8 +45,10 @@ struct porter {
     bool newer;         /* Speaks the second generation. */
     struct claim claim; /* To its id: */
     char id[16];
-    bool replaced; /* Somebody else was the producer when it asked for what it waits for. */
-    bool goes_on;  /* It wants to be the producer that it is, in a new epoch. */
+    bool replaced;         /* Somebody else was the producer when it asked for what it waits for. */
+    int64_t committed_end; /* Of the partition that it produces to, when it asked. */
+    int32_t asked_node;
+    bool goes_on; /* It wants to be the producer that it is, in a new epoch. */
     int64_t producer_id;
     int16_t epoch;
     struct uuid output;             /* The topic that it has written to; zero: none yet... */
@@ -381,7 +383,17 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
     struct porter *porter = context;
     const struct produce_response *response = body;
     (void)arena;
-    if (!answered(porter, err, err ? KE_NONE : response->topics.items[0].partitions.items[0].error_code))
+    const struct produce_response_partition *result =
+        err ? NULL : &response->topics.items[0].partitions.items[0];
+
+    /* A deposed leader has not seen the marker that fences it, and acknowledges a retry without writing. */
+    if (result && !result->error_code && porter->replaced &&
+        excused(result->base_offset < porter->committed_end &&
+                    porter->asked_node !=
+                        truth_leader(world_of(porter), (struct place){porter->output, result->index}),
+                "T4: a deposed leader acknowledged a committed batch again"))
+        porter->replaced = false;
+    if (!answered(porter, err, result ? result->error_code : KE_NONE))
         return;
     porter->sequences[porter->parts[porter->at].output]++;
     if (++porter->at == porter->count)
@@ -425,6 +437,8 @@ static void produce(struct porter *porter, struct arena *arena)
         return;
     }
     porter->output = output->place.topic_id;
+    porter->committed_end = truth_end(world_of(porter), output->place);
+    porter->asked_node = output->leader;
     put_copy(porter, part, &bytes);
     struct produce_request *request = wire_new(arena, produce_request);
     request->transactional_id = str_of(porter->id);
