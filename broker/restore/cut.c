@@ -132,8 +132,10 @@ static bool take_topics(struct cut *cut, const struct tier_checkpoint *checkpoin
         const struct checkpoint_topic *listed = map_get(&counts, &topic->id, sizeof topic->id);
         struct cut_partition *known;
         for (int32_t i = listed ? listed->partition_count : 0; (known = cut_partition_of(cut, topic->id, i));
-             i++)
+             i++) {
             raise_to(&known->untiered_ms, checkpoint->stamp.confirmed_ms);
+            known->was_added |= listed != NULL;
+        }
     }
 
     map_free(&counts);

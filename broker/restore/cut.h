@@ -36,6 +36,7 @@ struct backup_entry { /* What one checkpoint says of a partition's backup. */
 
 struct cut_partition { /* One that is tiered or backed up. */
     bool is_backup;
+    bool was_added;      /* A recent checkpoint has its topic without it. */
     int64_t covered_ms;  /* As its leaders report it. */
     int64_t untiered_ms; /* When it was not uploaded yet, if that was recent, or when it joined the cut. */
 

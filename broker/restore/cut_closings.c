@@ -86,7 +86,8 @@ static bool was_never_written(const struct cut *cut, const struct topic *topic, 
     const struct image *image = cut->settings.image;
     const struct meta_partition *state = &topic->partitions[index];
     const struct cut_partition *known = cut_partition_of(cut, topic->id, index);
-    bool is_new = !known || (known->untiered_ms && !image_joined_cut_ms(image, str_of(topic->name)));
+    bool is_new = !known || known->was_added ||
+                  (known->untiered_ms && !image_joined_cut_ms(image, str_of(topic->name)));
 
     return is_new && state->leader < 0 && state->partition_epoch == 0;
 }
