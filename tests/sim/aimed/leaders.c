@@ -90,10 +90,8 @@ static void desert(struct machine *leader)
             faults_crash(&world->machines[i], false);
 }
 
-static void mark_log(const struct aimed *self)
+static void mark_log(const struct aimed *self, const char *topic)
 {
-    const char *topic = self->history->topic;
-
     mark_if(self->history == &self->world->truth->metadata, "aimed-faults", "a fault is aimed at the quorum");
     mark_if(plan_has_topic(topic), "aimed-faults", "a fault is aimed at a partition");
     mark_if(topic_is_internal(str_of(topic)), "aimed-faults,groups", "a fault is aimed at a coordinator");
@@ -115,7 +113,7 @@ static void on_strike(struct timer *timer)
               moment_names[self->moment], self->history ? self->history->name : "");
     world_exercise(world, WITH_AIMED_FAULTS);
     if (self->history) {
-        mark_log(self);
+        mark_log(self, self->history->topic);
         prober_follow(world, self->history, target->number);
     }
 

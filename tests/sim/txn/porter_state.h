@@ -1,0 +1,50 @@
+/* porter_state.h - what a transactional producer of porter.c knows. */
+#ifndef TESTS_SIM_PORTER_STATE_H
+#define TESTS_SIM_PORTER_STATE_H
+
+#include "tests/sim/group/member.h"
+#include "tests/sim/txn/ledger.h"
+#include "tests/sim/txn/reign.h"
+
+enum { PLACES_MAX = 24, OUTPUTS_MAX = 8 };
+enum step { STEP_INIT, STEP_IDLE, STEP_ADD, STEP_PRODUCE, STEP_ADD_OFFSETS, STEP_OFFSETS, STEP_END };
+
+struct part { /* Of a transaction. */
+    struct place from;
+    char topic[16];
+    int32_t output;
+    int32_t turn; /* In which the member had it. */
+    int64_t first, next;
+    int32_t epoch;
+    uint64_t commit; /* 0: not sent yet. */
+};
+
+struct porter {
+    struct member *member;
+    bool newer;         /* Speaks the second generation. */
+    struct claim claim; /* To its id: */
+    char id[16];
+    bool replaced;         /* Somebody else was the producer when it asked for what it waits for. */
+    int64_t committed_end; /* Of the partition that it produces to, when it asked. */
+    int32_t asked_node;
+    bool goes_on; /* It wants to be the producer that it is, in a new epoch. */
+    int64_t producer_id;
+    int16_t epoch;
+    struct uuid output;             /* The topic that it has written to; zero: none yet... */
+    int32_t sequences[OUTPUTS_MAX]; /* ...and how much, by partition. */
+    struct peer link;               /* To the coordinator... */
+    int32_t coordinator;            /* ...which is this node; 0: it is not known. */
+    enum step step;
+    struct part parts[PLACES_MAX];
+    size_t count, at;        /* The latter is produced next. */
+    size_t most;             /* Of them in one transaction: as many as it had time for. */
+    struct member_name name; /* As which the member began. */
+    bool abort, ending;      /* On purpose; it was asked for the end... */
+    bool repeated;           /* ...more than once. */
+    bool outdated;           /* It was told so, for a reason that is known, and has yet to abort. */
+    int64_t begun_us;
+    bool busy;
+    struct timer timer;
+};
+
+#endif
