@@ -37,8 +37,14 @@ def test_others_take_over_long_before_a_session_is_over(clusters, controller):
     # What is under way to a node that hangs is the client's to give up.
     writer = Writer(cluster, "t", socket_timeout_ms=1000)
     write_to_all(writer, b"before")
+    assert writer.producer.flush(GUARD_S) == 0
     leader.signal(signal.SIGSTOP)
-    write_to_all(writer, b"meanwhile")
+
+    # After a timeout, librdkafka 2.0 can send a queued batch ahead of the retries, and then gives up.
+    for partition in range(PARTITIONS):
+        writer.write(b"meanwhile", partition=partition)
+    assert writer.producer.flush(GUARD_S) == 0
+    assert sum(value == b"meanwhile" for _, _, value in writer.acknowledged) == PARTITIONS
     told = "".join(node.log() for node in others)
     assert 'msg="Fencing broker" broker=%d reason="it is unresponsive: ' % leader.id in told, told
     leader.signal(signal.SIGCONT)
