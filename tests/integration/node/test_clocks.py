@@ -20,7 +20,10 @@ def test_a_clock_that_leaps_ahead_is_doubted_and_deletes_nothing(clusters):
         cluster.create(topic, retention_ms=hours * HOUR_S * 1000)
         cluster.cairn("produce", topic, text="a\n")
     cluster.turn(node, 2 * HOUR_S)
-    wait_for(lambda: not read_all(cluster, "brief")[0], "a small leap to be believed")
+    cluster.create("witness", retention_ms=1)
+    cluster.cairn("produce", "witness", text="a\n")
+    wait_for(lambda: not read_all(cluster, "witness")[0], "retention after a small leap")
+    assert read_all(cluster, "brief")[0] == [(0, b"a")]
     assert metric(node, "cairn_clock_doubted") == 0
 
     cluster.turn(node, 1000 * HOUR_S)
