@@ -2,6 +2,7 @@
 #include "broker/backup/backup_work.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/wall_clock.h"
 #include "broker/restore/cut.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -34,8 +35,10 @@ static bool delay_has_passed(const struct backup_work *work, int64_t replaced_ms
     int64_t margin_ms = cut_margin_ms(setting(work, "remote.log.upload.interval.ms"));
     int64_t needed_until_ms =
         replaced_ms + backup_delete_delay_ms(&work->backups->view->settings) + margin_ms;
-    return has_bug(BUG_BASE_SWEPT) || (store_has_passed(work, needed_until_ms + 1) &&
-                                       replicas_wall(work->backups->replicas) > needed_until_ms);
+    return has_bug(BUG_BASE_SWEPT) ||
+           (store_has_passed(work, needed_until_ms + 1) &&
+            wall_clock_for_retention(work->backups->replicas, needed_until_ms - replaced_ms) >
+                needed_until_ms);
 }
 
 /* Until a restored cluster can be restored itself, its source's objects are the only backup. */

@@ -2,6 +2,7 @@
 #include "broker/remote/task.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/wall_clock.h"
 
 enum { TURN_SECONDS = 2, TURN_BYTES_MIN = 1 << 20 };
 
@@ -29,8 +30,8 @@ void remote_describe_upload(const struct remote_store *remote, const struct part
         vec_push(&upload->epochs.list, log->epochs.list.items[i]);
     upload->disk = log->disk;
     plog_snapshot_path(log, upload->slice.base, upload->snapshot_path);
-    upload->forget_before_ms =
-        replicas_wall(partition->replicas) - span_of(setting(remote, "producer.id.expiration.ms"));
+    int64_t keep_ms = span_of(setting(remote, "producer.id.expiration.ms"));
+    upload->forget_before_ms = wall_clock_for_retention(partition->replicas, keep_ms) - keep_ms;
     upload->promoted_epoch = log->config.promoted_epoch;
     upload->chunk_bytes = (int32_t)setting(remote, "remote.log.chunk.bytes");
     upload->page_segments = (int32_t)setting(remote, "remote.log.index.page.segments");

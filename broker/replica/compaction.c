@@ -9,6 +9,7 @@
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/wall_clock.h"
 #include "storage/cleaner.h"
 
 #include <stdlib.h>
@@ -150,9 +151,11 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     int64_t threads = thread_count(replicas);
     int64_t map_bytes = broker_setting_int(replicas->settings, "log.cleaner.dedupe.buffer.size") / threads;
     int64_t wall_ms = replicas_wall(replicas), lead_ms = replicas_stamp(replicas) - wall_ms;
+    int64_t aged_ms = wall_clock_for_retention(replicas, partition->log->config.delete_retention_ms);
+    int64_t gaps_ms = wall_ms > aged_ms ? wall_ms - aged_ms : 0;
     struct clean_how how = {
-        .wall_ms = wall_ms,
-        .horizon_lead_ms = lead_ms > 0 ? lead_ms : 0,
+        .wall_ms = wall_ms - gaps_ms,
+        .horizon_lead_ms = (lead_ms > 0 ? lead_ms : 0) + gaps_ms,
         .only = only,
         .wall_doubted = lead_ms > CLOCK_IGNORED_MS,
         .awaited = partition->state.isr.count < partition->state.replicas.count,
@@ -216,6 +219,10 @@ static bool is_candidate(const struct partition *partition, int64_t now)
 
 static enum err find_need(const struct partition *partition, int64_t wall_ms, struct clean_need *need)
 {
+    int64_t lag_ms = partition->log->config.min_compaction_lag_ms;
+    if (lag_ms > 0)
+        wall_ms = wall_clock_for_retention(partition->replicas, lag_ms);
+
     struct log_moment moment = partition_cleanable(partition, wall_ms);
     return cleaner_look(partition->log, backed_up_cleanable(partition, moment.stable_offset), moment.wall_ms,
                         need);

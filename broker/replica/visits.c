@@ -3,6 +3,7 @@
 
 #include "broker/metadata/rules.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/wall_clock.h"
 
 enum { IDLE_TURNS = 64 };
 
@@ -127,7 +128,8 @@ void partition_review_flush(struct partition *partition)
 void partition_expire(struct partition *partition, int64_t producer_expiration_ms)
 {
     const struct replicas *replicas = partition->replicas;
-    producers_expire(&partition->log->producers, replicas_wall(replicas) - producer_expiration_ms,
+    producers_expire(&partition->log->producers,
+                     wall_clock_for_retention(replicas, producer_expiration_ms) - producer_expiration_ms,
                      env_now(replicas->env) - producer_expiration_ms);
     if (!partition->tier || partition->loop == CONTROL_LOOP)
         partition_retain(partition);

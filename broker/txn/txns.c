@@ -2,6 +2,7 @@
 #include "broker/metadata/rules.h"
 #include "broker/txn/txn.h"
 
+#include "broker/replica/wall_clock.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 #include "messages.h"
@@ -106,8 +107,8 @@ static void look_after(struct timer *timer)
 {
     struct txns *txns = container_of(timer, struct txns, regular);
     struct coordinators *coordinators = txns->shard->coordinators;
-    int64_t oldest = replicas_wall(coordinators->replicas) -
-                     cluster_setting_int(coordinators->settings, "transactional.id.expiration.ms");
+    int64_t keep_ms = cluster_setting_int(coordinators->settings, "transactional.id.expiration.ms");
+    int64_t oldest = wall_clock_for_retention(coordinators->replicas, keep_ms) - keep_ms;
     struct txn *txn;
     for (size_t at = 0; coordinator_writable(txns->shard) && map_next(&txns->by_id, &at, &txn);)
         if (txn->state != TXN_ONGOING && !txn_is_ending(txn) && txn->update_ms < oldest) {

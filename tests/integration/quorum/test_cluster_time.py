@@ -2,6 +2,7 @@
 import time
 
 import pytest
+from confluent_kafka import Producer
 
 from support.bad_clock import SkewedCluster
 from support.clients import commit, coordinator_of, lines_of, metric, read_all
@@ -226,6 +227,36 @@ def test_a_step_of_all_clocks_does_not_age_records(clusters, nodes, hours):
         assert read_all(cluster, "kept")[0] == [(0, b"a")]
         assert cluster.cairn("consume", "kept", "--group", "g", "--until-end") == ""
         reboot_all(cluster, *[0] * nodes)
+
+
+def compact_until_gone(cluster, topic):
+    """Returns what is left once the cleaner has removed a value that is written here."""
+    value = str(time.monotonic_ns())
+    cluster.cairn("produce", topic, "--key-separator", ":", text="witness:%s\n" % value)
+
+    def is_gone():
+        cluster.cairn("produce", topic, "--key-separator", ":", text="witness:next\n")
+        return value not in lines_of(cluster, topic, "%s")
+
+    wait_for(is_gone, "a compaction")
+    return lines_of(cluster, topic, "%k")
+
+
+def test_a_step_of_all_clocks_does_not_age_tombstones_or_transactional_ids(clusters):
+    cluster = clusters(1, **QUICK, **PATIENT, log_cleaner_backoff_ms=50, transactional_id_expiration_ms=3600000,
+                       transaction_remove_expired_transaction_cleanup_interval_ms=50)
+    cluster.create("t", cleanup_policy="compact", delete_retention_ms=3600000, segment_ms=1, min_cleanable_dirty_ratio=0)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "billing"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", key="deleted")
+    producer.commit_transaction()
+    assert "deleted" in compact_until_gone(cluster, "t")
+
+    cluster.turn_all(8 * 3600)
+    for _ in range(2):
+        assert "deleted" in compact_until_gone(cluster, "t")
+    assert "billing" in cluster.cairn("kafka-transactions", "list")
 
 
 def test_clocks_that_were_behind_need_no_confirmation_if_the_controllers_was_right(clusters):
