@@ -5,10 +5,11 @@
 #include "broker/cluster/replay_log.h"
 #include "broker/metadata/client_auth.h"
 
-static bool find_gap(const struct cluster_view *view, const struct image *image, struct buf *why)
+static bool find_gap(const struct cluster_view *view, const struct image *image, bool only_early,
+                     struct buf *why)
 {
     struct arena arena = {0};
-    struct client_auth_gap gap = login_report_find_gap(view, image, true, &arena);
+    struct client_auth_gap gap = login_report_find_gap(view, image, only_early, &arena);
 
     if (gap.requiring_id >= 0)
         buf_printf(why,
@@ -36,19 +37,32 @@ enum err controller_tls_check_log(const struct cluster_view *view, struct plog *
 
     struct image *image = image_clone(view->image);
     replay_whole_log(image, log);
-    bool has_gap = find_gap(view, image, why);
+    bool has_gap = find_gap(view, image, true, why);
     image_free(image);
     return has_gap ? ERR_INVALID : OK;
 }
 
-void controller_tls_check_image(const struct cluster_view *view)
+static void fail_on_gap(const struct cluster_view *view, bool only_early)
 {
     struct buf why = {0};
-    if (!has_unset_listener(view) || !find_gap(view, view->image, &why))
+    if (view->runtime->failed || !find_gap(view, view->image, only_early, &why))
         return;
 
     log_event(&view->runtime->logger, LOG_ERROR, "broker", "shutting down because of this node's config",
               "reason=\"%.*s\"", (int)why.size, (char *)why.data);
     view->runtime->failed = true;
     buf_free(&why);
+}
+
+void controller_tls_check_image(const struct cluster_view *view)
+{
+    if (has_unset_listener(view))
+        fail_on_gap(view, true);
+    controller_tls_check_refusal(view);
+}
+
+void controller_tls_check_refusal(const struct cluster_view *view)
+{
+    if (view->acl_rules.known && client_auth_is_refused(view->image, view->runtime->id))
+        fail_on_gap(view, false);
 }

@@ -16,5 +16,7 @@ NODISCARD enum err controller_tls_check_log(const struct cluster_view *view, str
                                             struct buf *why);
 /* Makes the node fail. */
 void controller_tls_check_image(const struct cluster_view *view);
+/* The same for any listener, if the controller has refused this node after it registered. */
+void controller_tls_check_refusal(const struct cluster_view *view);
 
 #endif

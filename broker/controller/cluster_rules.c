@@ -124,6 +124,7 @@ static void drop_former_nodes(struct review *review)
         store_report(review, &(struct report){.id = node->id, .is_broker = node->is_broker});
         store_of_node(review, RULES_DIFFERS, node->id, NULL);
         store_of_node(review, REACH_SET, node->id, NULL);
+        store_of_node(review, CLIENT_AUTH_REFUSED, node->id, NULL);
     }
 }
 
@@ -346,6 +347,32 @@ static void derive_differences(struct review *review, const char *const *before)
     }
 }
 
+/* ---- login configs ---- */
+
+static void refuse_only_lacking(struct review *review)
+{
+    int32_t id = client_auth_find_only_lacking(review->image, &review->nodes);
+    if (id < 0 || review->missing_brokers > 0 || review->missing_voters > 0)
+        return;
+
+    log_event(review->controller->logger, LOG_WARN, "controller",
+              "a node lacks a login config of the other nodes, and has to shut down; its log names the line",
+              "node=%d", id);
+    store_of_node(review, CLIENT_AUTH_REFUSED, id, "true");
+}
+
+static void admit_corrected(struct review *review)
+{
+    const struct image *image = review->image;
+    for (size_t i = 0; i < review->nodes.count; i++) {
+        int32_t id = review->nodes.items[i].id;
+        if (client_auth_is_refused(image, id) &&
+            client_auth_find_gap(image, &review->nodes, id, client_auth_reported(image, id), true)
+                    .requiring_id < 0)
+            store_of_node(review, CLIENT_AUTH_REFUSED, id, NULL);
+    }
+}
+
 /* ---- the whole ---- */
 
 static void derive(struct review *review, const char *const *before)
@@ -356,6 +383,7 @@ static void derive(struct review *review, const char *const *before)
 
     derive_differences(review, before);
     derive_access(review);
+    admit_corrected(review);
 }
 
 void cluster_rules_review(struct controller *controller)
@@ -401,8 +429,13 @@ static void take_report(struct controller *controller, const struct report *repo
     for (size_t i = 0; i < RULE_COUNT && has_standard(&review, report); i++)
         before[i] = common_value(&review, &cluster_rules[i], &differs);
 
+    /* A restore keeps the login configs of a report. */
+    bool is_first =
+        !node_has_report(review.image, report->id) && !client_auth_reported(review.image, report->id);
     controller->review_due = false;
     store_report(&review, report);
+    if (is_first)
+        refuse_only_lacking(&review);
     derive(&review, before);
     arena_free(&review.arena);
 

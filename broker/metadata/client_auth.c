@@ -90,14 +90,13 @@ static int32_t find_stricter_node(const struct image *image, const struct rule_n
     return -1;
 }
 
-struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
-                                            int32_t id, const char *report, bool only_unset)
+static struct client_auth_gap find_gap(const struct image *image, const struct rule_nodes *nodes, int32_t id,
+                                       const char *report, bool only_unset, bool is_new)
 {
     /* A general dynamic value replaces the one in the file, where an SSL listener inherits that. */
     const struct config_set *own = image_config_set(image, RESOURCE_BROKER, str_of(id_as_text(id).text));
     const char *dynamic = own ? listener_marked_value(&own->values, CLIENT_AUTH_CONFIG) : NULL;
     const char *last_report = client_auth_reported(image, id);
-    bool is_new = !last_report && !image_broker(image, id);
 
     struct str item, value;
     while (next_listener(&report, &item, &value)) {
@@ -117,4 +116,47 @@ struct client_auth_gap client_auth_find_gap(const struct image *image, const str
             return describe_gap(item, other);
     }
     return (struct client_auth_gap){.requiring_id = -1};
+}
+
+bool client_auth_is_refused(const struct image *image, int32_t id)
+{
+    return image_config(image, RESOURCE_NODE_CONFIGS, STR(CLIENT_AUTH_REFUSED), id_as_text(id).text) != NULL;
+}
+
+struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
+                                            int32_t id, const char *report, bool only_unset)
+{
+    bool is_new = !client_auth_reported(image, id) && !image_broker(image, id);
+    return find_gap(image, nodes, id, report, only_unset, is_new || client_auth_is_refused(image, id));
+}
+
+/* A controller, or a broker of a cluster that is in use, may well have no console. */
+static bool lacks_line(const struct image *image, const struct rule_nodes *nodes,
+                       const struct rule_node *node, bool with_http)
+{
+    struct client_auth_gap gap =
+        find_gap(image, nodes, node->id, client_auth_reported(image, node->id), true, with_http);
+    if (str_is(gap.config, ADMIN_ACCESS_CONFIG))
+        return node->is_broker && image->partition_count == 0;
+    return gap.requiring_id >= 0;
+}
+
+static int32_t find_only_lacking(const struct image *image, const struct rule_nodes *nodes, bool with_http)
+{
+    int32_t found = -1;
+    for (size_t i = 0; i < nodes->count; i++) {
+        if (!lacks_line(image, nodes, &nodes->items[i], with_http))
+            continue;
+        if (found >= 0)
+            return -1;
+        found = nodes->items[i].id;
+    }
+    return found;
+}
+
+/* HTTP listeners that differ on several nodes must not hide the one node whose Kafka listener does. */
+int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes)
+{
+    int32_t id = find_only_lacking(image, nodes, false);
+    return id >= 0 ? id : find_only_lacking(image, nodes, true);
 }

@@ -13,6 +13,10 @@
  * Instead, the controller rejects a broker that lacks the line. One that states another value is admitted, so
  * that a rolling change works.
  *
+ * The node without the line may come first. So whenever a first report completes the reports of all nodes,
+ * and just one node lacks a line, the controller lists its id in the set CLIENT_AUTH_REFUSED of
+ * RESOURCE_NODE_CONFIGS. That node shuts down, and counts as new until it has the line.
+ *
  * PURE.
  */
 #ifndef BROKER_METADATA_CLIENT_AUTH_H
@@ -25,6 +29,7 @@
 #define TRUSTSTORE_CONFIG "ssl.truststore.location"
 #define TRUSTSTORE_GIVEN "#given" /* Paths differ between nodes, and are not compared. */
 #define HTTP_LISTENER_MARK "~"
+#define CLIENT_AUTH_REFUSED "refused"
 
 const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no such configs. */
 
@@ -40,5 +45,9 @@ struct client_auth_gap {
  */
 struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
                                             int32_t id, const char *report, bool only_unset);
+
+/* The node that lacks a line of the others. -1: none does, or several do. */
+int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes);
+bool client_auth_is_refused(const struct image *image, int32_t id);
 
 #endif

@@ -123,6 +123,7 @@ static void on_applied(void *owner)
 {
     struct node *node = owner;
     scram_fallback_on_metadata(&node->auth);
+    controller_tls_check_refusal(&node->view);
     lifecycle_applied(&node->registration);
 }
 

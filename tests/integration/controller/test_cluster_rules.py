@@ -11,7 +11,7 @@ from confluent_kafka import Producer
 
 from support.backup_tools import backup_settings, wait_for_backup
 from support.clients import coordinator_of, text
-from support.cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
+from support.cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, Cluster, OneController, wait_for
 from support.restoring import lose, restore
 from support.sasl import PLAIN, Talk, token
 from support.tls import Certificates, listeners
@@ -263,6 +263,44 @@ def test_a_new_broker_needs_the_truststore_line_of_the_others(clusters, tmp_path
     voter.start(listeners=listeners(voter), **line)
     wait_for(voter.answers, "the first node")
     assert_needs_line(broker, listeners(broker).split(",CONTROLLER")[0], line)
+
+
+@pytest.mark.parametrize("cluster_class, nodes", [(OneController, 2), (Cluster, 3)], ids=["first", "together"])
+@pytest.mark.parametrize("lost", ["ssl.client.auth", "listener.name.ssl.ssl.truststore.location"])
+def test_the_only_node_of_a_new_cluster_without_a_login_config_does_not_serve(clusters, tmp_path, lost, nodes):
+    cluster, lines = cluster_with_two_truststores(clusters, tmp_path, nodes, num_io_threads=3)
+    lines["ssl.client.auth"] = cluster.settings.pop("ssl.client.auth")
+    fewer = {name: value for name, value in lines.items() if name != lost}
+    *others, lacking = cluster.nodes.values()
+
+    lacking.start(listeners=listeners(lacking), **fewer)
+    if nodes == 2:
+        wait_for(lacking.answers, "the first node")
+    for node in others:
+        node.start(listeners=listeners(node).split(",CONTROLLER")[0] if nodes == 2 else listeners(node), **lines)
+
+    seen, refusals = 0, ("has no %s, and node" % lost, "listener=SSL config=" + lost)
+    for settings in fewer, lines:
+        wait_for(lambda seen=seen: any(refusal in lacking.log()[seen:] for refusal in refusals), "the refusal")
+        wait_for(lambda: connect(lacking) is None, "its listener to close")
+        lacking.kill()
+        seen = len(lacking.log())
+        lacking.start(listeners=listeners(lacking), **settings)
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+
+def test_a_rolling_restart_may_add_a_login_config(clusters, tmp_path):
+    cluster, line = cluster_with_two_truststores(clusters, tmp_path, 3)
+    line["ssl.client.auth"] = cluster.settings.pop("ssl.client.auth")
+    for node in cluster.nodes.values():
+        node.start(listeners=listeners(node))
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+    for node in cluster.nodes.values():
+        restart(node, listeners=listeners(node), **line)
+    wait_for_health(cluster)
 
 
 def test_a_restored_broker_needs_its_truststore_line(clusters, tmp_path):
