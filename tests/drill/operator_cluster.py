@@ -113,7 +113,7 @@ class Node:
     def start(self):
         with open(self.directory / "log", "a") as log:
             self.process = subprocess.Popen([self.binary, "server", self.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**os.environ, **self.environment})
+                                            env={**os.environ, "XDG_STATE_HOME": str(self.directory / "state"), **self.environment})
 
     def wait_stopped(self):
         """After SIGTERM. A process that has only just started has no handler for it yet."""
