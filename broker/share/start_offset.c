@@ -2,6 +2,7 @@
 #include "broker/share/start_offset.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/marks.h"
 
 struct start_search {
@@ -20,7 +21,8 @@ static int16_t find(struct partition *partition, struct offset_want want, struct
 {
     if (!partition)
         return KE_NOT_LEADER_OR_FOLLOWER;
-    if (partition_time_is_cold(partition, want.timestamp, env_now(partition->replicas->env)))
+    if ((partition->tier && tiered_search_waits(partition, want.timestamp)) ||
+        partition_time_is_cold(partition, want.timestamp, env_now(partition->replicas->env)))
         return KE_OFFSET_NOT_AVAILABLE;
 
     int16_t error = partition_find_offset(partition, &want, found);

@@ -104,6 +104,12 @@ def test_a_share_consumer_downloads_each_byte_once(cluster):
     assert downloaded(cluster) <= 1.15 * remote_metrics(cluster.nodes[1], "t")["remotelogsizebytes"]
 
 
+def test_a_share_group_finds_its_start_by_duration_in_the_store(cluster):
+    cluster.cairn("config", "set", "share.auto.offset.reset=by_duration:P1D", "--group", "recent")
+    lines = cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "recent", "--max-messages", PARTITIONS * RECORDS).split()
+    assert len(set(lines)) == PARTITIONS * RECORDS
+
+
 def test_partitions_take_turns_under_the_fetch_quota(cluster):
     setting = "remote.log.manager.fetch.max.bytes.per.second"
     cluster.cairn("config", "set", f"{setting}={3 * CHUNK}", "--all-brokers")
