@@ -343,10 +343,23 @@ static void on_marker(void *state, int64_t producer_id, int16_t epoch, bool comm
     offsets_on_marker(state, producer_id, commit);
 }
 
+/* A corrupt batch may have had the group's last epoch, and no later change would get an assignment. */
+static void repair_epoch(struct group *group)
+{
+    if (group->share && group->share->epoch < group->share->target_epoch)
+        group->share->epoch = group->share->target_epoch;
+    if (group->streams && group->streams->epoch < group->streams->target_epoch)
+        group->streams->epoch = group->streams->target_epoch;
+    if (group->consumer && group->consumer->epoch < group->consumer->target_epoch)
+        group->consumer->epoch = group->consumer->target_epoch;
+}
+
 static void loaded(void *state)
 {
     struct groups *groups = state;
     struct group *group;
+    for (size_t at = 0; map_next(&groups->by_id, &at, &group);)
+        repair_epoch(group);
     for (size_t at = 0; map_next(&groups->by_id, &at, &group);)
         if (group->share)
             share_group_loaded(group);
