@@ -30,6 +30,17 @@ static bool has_unset_listener(const struct cluster_view *view)
     return has_one;
 }
 
+/* Other nodes may have dropped a line since the end of this log, so only the current metadata refuses it. */
+static bool is_unchanged(const struct cluster_view *view, const struct image *image)
+{
+    struct arena arena = {0};
+    int32_t id = view->runtime->id;
+    bool is_same = str_is(str_of(client_auth_reported(image, id)), login_report(view, false, &arena));
+
+    arena_free(&arena);
+    return is_same && !client_auth_is_refused(image, id);
+}
+
 enum err controller_tls_check_log(const struct cluster_view *view, struct plog *log, struct buf *why)
 {
     if (!has_unset_listener(view))
@@ -37,7 +48,7 @@ enum err controller_tls_check_log(const struct cluster_view *view, struct plog *
 
     struct image *image = image_clone(view->image);
     replay_whole_log(image, log);
-    bool has_gap = find_gap(view, image, true, why);
+    bool has_gap = !is_unchanged(view, image) && find_gap(view, image, true, why);
     image_free(image);
     return has_gap ? ERR_INVALID : OK;
 }

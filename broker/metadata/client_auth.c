@@ -155,8 +155,30 @@ static int32_t find_only_lacking(const struct image *image, const struct rule_no
 }
 
 /* HTTP listeners that differ on several nodes must not hide the one node whose Kafka listener does. */
-int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes)
+static int32_t find_among(const struct image *image, const struct rule_nodes *nodes)
 {
     int32_t id = find_only_lacking(image, nodes, false);
     return id >= 0 ? id : find_only_lacking(image, nodes, true);
+}
+
+static int32_t find_in_role(const struct image *image, const struct rule_nodes *nodes, bool of_brokers)
+{
+    struct arena arena = {0};
+    struct rule_nodes some = {arena_alloc(&arena, (nodes->count + 1) * sizeof *some.items), 0};
+    for (size_t i = 0; i < nodes->count; i++)
+        if (nodes->items[i].is_broker == of_brokers)
+            some.items[some.count++] = nodes->items[i];
+
+    int32_t id = find_among(image, &some);
+    arena_free(&arena);
+    return id;
+}
+
+/* Nor must dedicated controllers hide a broker, or brokers a controller. */
+int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes)
+{
+    int32_t id = find_in_role(image, nodes, true);
+    if (id < 0)
+        id = find_in_role(image, nodes, false);
+    return id >= 0 ? id : find_among(image, nodes);
 }

@@ -46,7 +46,7 @@ struct client_auth_gap {
 struct client_auth_gap client_auth_find_gap(const struct image *image, const struct rule_nodes *nodes,
                                             int32_t id, const char *report, bool only_unset);
 
-/* The node that lacks a line of the others. -1: none does, or several do. */
+/* The node that lacks a line of the others. -1: none does, or several of one role do. */
 int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes);
 bool client_auth_is_refused(const struct image *image, int32_t id);
 

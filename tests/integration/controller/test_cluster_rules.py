@@ -290,6 +290,37 @@ def test_the_only_node_of_a_new_cluster_without_a_login_config_does_not_serve(cl
     wait_for_health(cluster)
 
 
+@ONE_CONTROLLER
+def test_a_controllers_file_does_not_hide_the_only_broker_without_a_line(clusters, tmp_path):
+    cluster, _ = cluster_with_two_truststores(clusters, tmp_path, 3)
+    lacking, other, voter = cluster.nodes.values()
+    line = "listener.name.admin.ssl.truststore.location"
+    voter.start(process_roles="controller", listeners=f"CONTROLLER://{voter.host}:{CONTROLLER_PORT}",
+                admin_listeners=f"https://{voter.host}:{ADMIN_PORT}")
+    lacking.start(admin_listeners=f"https://{lacking.host}:{ADMIN_PORT}")
+    wait_for(lacking.answers, "the first broker")
+
+    other.start(admin_listeners=f"https://{other.host}:{ADMIN_PORT}", **{line: tmp_path / "ca.crt"})
+    assert lacking.process.wait(GUARD_S) != 0 and "has no " + line in lacking.log()
+    wait_for(other.answers, "the second broker")
+    wait_for(lacking.start(admin_listeners=f"https://{lacking.host}:{ADMIN_PORT}", **{line: tmp_path / "ca.crt"}).answers, "the corrected one")
+
+
+def test_a_refused_node_starts_once_the_other_nodes_line_is_undone(clusters, tmp_path):
+    cluster, _ = cluster_with_two_truststores(clusters, tmp_path, 3, listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")
+    cluster.settings["ssl.truststore.location"] = tmp_path / "ca.crt"
+    changed, refused, _ = (node.start() for node in cluster.nodes.values())
+    cluster.wait_ready()
+    wait_for_health(cluster)
+
+    restart(changed, ssl_principal_mapping_rules="RULE:^CN=(.*)$/$1/")
+    assert refused.stop() == 0 and refused.start().process.wait(GUARD_S) != 0
+    assert changed.stop() == 0
+    wait_for(changed.start(ssl_principal_mapping_rules="DEFAULT").answers, "the node with the default")
+    refused.start()
+    cluster.wait_ready()
+
+
 def test_a_rolling_restart_may_add_a_login_config(clusters, tmp_path):
     cluster, line = cluster_with_two_truststores(clusters, tmp_path, 3)
     line["ssl.client.auth"] = cluster.settings.pop("ssl.client.auth")
