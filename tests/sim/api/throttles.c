@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/loops.h"
 
 #include <stdlib.h>
 
@@ -19,6 +20,7 @@ static const char *const replica_keys[RATE_KINDS] = {[RATE_LEADER] = "leader.rep
 
 struct meter {
     int64_t paid_us; /* When the rate has paid for all bytes that were counted. */
+    int64_t begun_us;
     int64_t largest; /* The most bytes in one response. */
 };
 
@@ -31,6 +33,8 @@ struct node_rate {
 struct throttled_node {
     struct uuid incarnation;
     int64_t applied, applied_us; /* The end of its metadata, and when it got there. */
+    int loops;
+    int64_t moved_us; /* When their number last changed, or a blocked one runs again. */
     struct node_rate rates[RATE_KINDS];
 };
 
@@ -158,6 +162,12 @@ void throttles_watch(const struct machine *machine)
 
     const struct node *node = broker_node(machine);
     struct throttled_node *seen = &world->truth->throttles->nodes[machine->number];
+    if (seen->loops != node->loops.wanted && seen->moved_us < world->now_us)
+        seen->moved_us = world->now_us;
+    if (seen->moved_us < sim_blocked_until_us(machine->process))
+        seen->moved_us = sim_blocked_until_us(machine->process);
+    seen->loops = node->loops.wanted;
+
     bool restarted = !uuid_eq(seen->incarnation, node->runtime.incarnation);
     if (!restarted && seen->applied == node->view.image->next_offset)
         return;
@@ -200,9 +210,12 @@ static void check_client(const struct seen_call *call, enum rate_kind kind, int6
         world_exercise(world, WITH_THROTTLES);
 
     /* A quota starts afresh when another event loop takes it over. */
-    bool may_move = world->plan.loops > 1 && (world->plan.uneven_loops || world->plan.blocks);
-    if (!rate || !bytes || excused(may_move, "K4: the plan's loops are blocked or change in number"))
+    const struct throttled_node *seen = &world->truth->throttles->nodes[call->to];
+    if (!rate || !bytes)
         return;
+    if (excused(seen->moved_us && seen->moved_us + SECOND_US >= rate->meters[call->from].begun_us,
+                "K4: a node's loops were blocked or changed in number"))
+        rate->meters[call->from] = (struct meter){.begun_us = call->sent_us};
 
     /* A consumer pays for a response afterwards, and a producer by the pause that it is told. */
     struct meter *meter = &rate->meters[call->from];

@@ -141,10 +141,17 @@ static void check_purge(const struct machine *machine, const struct partition *p
 {
     const struct world *world = machine->world;
     int64_t start = partition->log->start_offset;
-    bool has_other_reason = plan_has(&world->plan, WITH_RETENTION) || world->plan.tier.is_tiered ||
-                            history->mirrored || truth_is_deleted(world, history->place);
-    if (!partition->backup || start <= backup_end(&partition->backup->state) ||
-        excused(has_other_reason, "V7: retention, tiers, a mirror or a topic's deletion may move the start"))
+    if (!partition->backup || start <= backup_end(&partition->backup->state))
+        return;
+
+    /* Retention deletes whole segments, and D1 checks it. O4 and L1 check the next two. */
+    bool is_at_segment = start == partition->log->segments.items[0]->base;
+    bool may_expire = plan_has(&world->plan, WITH_RETENTION) && !plan_brokers_own(history->topic);
+    if (excused(may_expire && is_at_segment, "V7: retention may have deleted a segment") ||
+        excused(world->plan.tier.is_tiered && plan_has_topic(history->topic),
+                "V7: the topic may be tiered") ||
+        excused(history->mirrored, "V7: a mirror follows its source's start offset") ||
+        excused(truth_is_deleted(world, history->place), "V7: the topic may be deleted"))
         return;
 
     /* A loop that was blocked may delete the records and then learn of the backup, both in one event. No pass

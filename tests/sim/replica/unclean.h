@@ -55,6 +55,7 @@ struct unclean {
     VEC(struct unclean_epoch *) epochs;
     struct unclean_replica replicas[MACHINES_MAX + 1];
     int64_t highest_start; /* Of any replica's log: records below it were deleted, or are in the store. */
+    int64_t expired_end;   /* The highest start that retention has rightly given a log. */
     int replica_count, min_isr;
     bool may_be_enabled; /* By the client's requests, unclean.leader.election.enable may be true. */
     bool may_be_asked;   /* Its ElectLeaders request may still take effect. */

@@ -48,9 +48,9 @@ static int32_t committing_epoch(const struct unclean *truth, int32_t node, const
     return branch->batch.epoch;
 }
 
-static void check_acknowledged(const struct unclean_client *self, int64_t base)
+static void check_acknowledged(struct unclean_client *self, int64_t base)
 {
-    const struct unclean_producer *producer = &self->producer;
+    struct unclean_producer *producer = &self->producer;
     struct unclean *truth = self->truth;
     uint32_t crc = get_be32(producer->batch.data + BATCH_CRC_AT);
 
@@ -60,7 +60,9 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
             continue;
 
         const struct branch *branch = branch_at(epoch->tip, base);
-        bool is_deleted = !branch && base < epoch->begin && truth->world->plan.trim;
+        bool is_deleted =
+            !branch && base < epoch->begin && truth->world->plan.trim && base < truth->highest_start;
+        producer->last = branch;
         if (excused(is_deleted && producer->is_idempotent && producer->tries > 1,
                     "U5: a retried batch may be deleted"))
             return;
@@ -69,7 +71,8 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
 
         bool is_doubled = branch->parent && branch->parent->batch.crc == crc;
         if (is_doubled && producer->is_idempotent &&
-            !excused(truth->world->plan.trim, "U5: a duplicate in a plan that deletes records"))
+            !excused(truth->world->plan.trim && base <= truth->highest_start,
+                     "U5: the first copy of a duplicate is deleted"))
             world_fail(truth->world, "U5", "an idempotent batch is in one history twice, at %lld",
                        (long long)base);
 
@@ -86,13 +89,18 @@ static void check_acknowledged(const struct unclean_client *self, int64_t base)
 /* Only a leader that lacks the producer's last batch may find a gap in its sequence. */
 static bool may_find_gap(const struct unclean_client *self)
 {
-    for (size_t i = 0; i < self->truth->epochs.count; i++)
-        if (excused(self->truth->epochs.items[i]->is_unclean,
-                    "U5: a sequence gap after some unclean election"))
-            return true;
+    const struct unclean *truth = self->truth;
+    const struct branch *last = self->producer.last;
+    if (excused(truth->world->plan.trim && (!last || last->batch.next <= truth->highest_start),
+                "U5: the batch before a sequence gap is deleted"))
+        return true;
 
-    return excused(self->truth->world->plan.trim, "U5: a sequence gap in a plan that deletes records") ||
-           excused(unclean_state(self->truth)->leader != self->producer.node,
+    for (size_t i = last ? (size_t)last->batch.epoch : 0; last && i < truth->epochs.count; i++) {
+        const struct unclean_epoch *epoch = truth->epochs.items[i];
+        if (epoch->has_begun && epoch->leader == self->producer.node && !branch_has(epoch->tip, last))
+            return true;
+    }
+    return excused(unclean_state(truth)->leader != self->producer.node,
                    "U5: a sequence gap at a deposed leader");
 }
 

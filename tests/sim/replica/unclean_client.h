@@ -15,10 +15,11 @@ struct unclean_producer {
     int64_t id;
     int16_t epoch;
     int32_t sequence;
-    int32_t node;     /* Where the last request went. */
-    int written;      /* The number of batches so far. */
-    int tries;        /* Of the current batch. */
-    struct buf batch; /* It is empty once it is acknowledged. */
+    int32_t node;              /* Where the last request went. */
+    const struct branch *last; /* The last acknowledged batch of this producer epoch, if it is known. */
+    int written;               /* The number of batches so far. */
+    int tries;                 /* Of the current batch. */
+    struct buf batch;          /* It is empty once it is acknowledged. */
 };
 
 struct unclean_consumer {

@@ -98,7 +98,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     const struct fetch_response_partition *result = &response->topics.items[0].partitions.items[0];
     self->consumer.needs_reset = result->error_code == KE_OFFSET_OUT_OF_RANGE;
     if (self->consumer.needs_reset && self->consumer.last &&
-        !excused(self->truth->world->plan.trim, "U4: out of range in a plan that deletes records"))
+        !excused(self->truth->world->plan.trim && self->consumer.position <= self->truth->highest_start,
+                 "U4: a consumer's position is deleted"))
         world_fail(self->truth->world, "U4",
                    "a consumer that follows the leader epochs is out of range at %lld",
                    (long long)self->consumer.position);

@@ -18,6 +18,7 @@
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/commits.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/storage/deletions.h"
 
 void unclean_begin(struct world *world)
 {
@@ -424,6 +425,20 @@ static void check_erasure(const struct machine *machine, const struct partition 
         mistakes_check_set_aside(machine, partition, was->watermark);
 }
 
+static void check_start(const struct machine *machine, int64_t start)
+{
+    const struct world *world = machine->world;
+    const struct unclean *unclean = world->truth->unclean;
+    if (start <= unclean->highest_start || start <= unclean->expired_end ||
+        start <= deletions_requested(world, unclean->place))
+        return;
+
+    if (!excused(world->plan.tier.is_tiered, "U3: the start of a tiered log is not checked"))
+        world_fail(world, "U3",
+                   "the log of %s starts at %lld, and neither retention nor DeleteRecords allows that",
+                   machine->host, (long long)start);
+}
+
 void unclean_watch(const struct machine *machine, const struct partition *partition)
 {
     const struct world *world = machine->world;
@@ -435,11 +450,7 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     unclean_note_leader(machine, partition);
     if (partition->role == PARTITION_LEADER)
         watch_leader(machine, partition);
-    if (log->start_offset > 0 &&
-        !excused(world->plan.trim || world->plan.tier.is_tiered,
-                 "U3: any log start offset passes in a plan with deletions or tiers"))
-        world_fail(world, "U3", "the log of %s starts at %lld, and no record may be deleted", machine->host,
-                   (long long)log->start_offset);
+    check_start(machine, log->start_offset);
 
     uint32_t changes = log->cuts + log->swaps;
     bool has_only_grown = was->log == log && was->number == partition->number && was->changes == changes;

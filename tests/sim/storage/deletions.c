@@ -211,6 +211,9 @@ void deletions_retain(const struct machine *machine, struct partition *partition
     if (log->start_offset > before && log->start_offset <= retained) {
         allow_start(find_history(world, (struct place){partition->topic_id, partition->index}),
                     log->start_offset);
+        if (strcmp(partition->topic, UNCLEAN_TOPIC) == 0 &&
+            log->start_offset > world->truth->unclean->expired_end)
+            world->truth->unclean->expired_end = log->start_offset;
         world_exercise(world, WITH_RETENTION);
     }
 }
