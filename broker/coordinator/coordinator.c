@@ -369,7 +369,6 @@ static void on_committed(struct commit_wait *commit, int16_t error)
 {
     struct shard_wait *wait = (struct shard_wait *)(void *)commit;
     list_unlink(&wait->link);
-    mark_if(error, "", "a coordinator's wait for a commit fails");
     wait->done(wait, error ? KE_NOT_COORDINATOR : KE_NONE);
 }
 

@@ -13,6 +13,7 @@
 #include "tests/sim/loops.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/registry/schemas.h"
+#include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/truth.h"
 
@@ -142,6 +143,8 @@ void broker_settings(const struct machine *machine, struct buf *out)
                    "log.retention.bytes=%lld\nlog.retention.ms=%lld\nlog.retention.check.interval.ms=500\n",
                    (long long)plan->retention_bytes, (long long)plan->retention_ms);
     mistakes_settings(machine, out);
+    if (broker && plan->script && plan->script->settings)
+        buf_printf(out, "%s", plan->script->settings);
     buf_printf(out, "log.level=%s\n",
                machine->world->trace ? "debug"
                : machine->flaw.kind  ? "warn"
@@ -256,6 +259,17 @@ static void resize_loops(struct broker *broker, int64_t now)
     broker->resize_ms = now + world_between(world, 500, 5000);
 }
 
+/* Without the feature it is killed before its logs are saved, as after a container's grace period. */
+static void end_process(struct process *process, struct node *node)
+{
+    process->dead = !plan_has(&process->world->plan, WITH_CLEAN_SHUTDOWNS);
+    node_save(node);
+
+    if (!process->dead)
+        world_exercise(process->world, WITH_CLEAN_SHUTDOWNS);
+    process->dead = true;
+}
+
 static void turn(struct process *process)
 {
     struct broker *broker = (struct broker *)(void *)process;
@@ -292,9 +306,8 @@ static void turn(struct process *process)
         open_doors(broker, false);
     if (node->runtime.state == NODE_STOPPED && !broker->end_ms)
         broker->end_ms = now + 50;
-    process->dead = broker->end_ms && now >= broker->end_ms;
-    if (process->dead)
-        node_save(node);
+    if (broker->end_ms && now >= broker->end_ms)
+        end_process(process, node);
 }
 
 static void loop_ran(struct process *process, int number, bool settled)

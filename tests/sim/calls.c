@@ -10,6 +10,7 @@
 #include "tests/sim/loops.h"
 #include "tests/sim/replica/fetch_offsets.h"
 #include "tests/sim/replica/proposals.h"
+#include "tests/sim/script/script.h"
 #include "tests/sim/txn/markers.h"
 
 struct watched_call {
@@ -75,6 +76,11 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
 
     if (world->aimed && peer->port && call->key != API_FETCH)
         aimed_on_call(world, process->machine->number, find_node(world, peer->host), call->key);
+    if (world->isolates_markers && call->key == API_WRITE_TXN_MARKERS &&
+        strcmp(peer->host, process->machine->host) != 0) {
+        world->isolates_markers = false;
+        script_isolate(process->machine);
+    }
     if (!of_node)
         aimed_moves_on_request(world, call->key);
 

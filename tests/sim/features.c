@@ -49,6 +49,8 @@ static const struct {
     [WITH_MIXED_COMMITS] = {"mixed-commits", 50, BIT(TRANSACTIONS)},
     [WITH_DEGRADED_MOVES] = {"degraded-moves", 40, 0},
     [WITH_UNDONE_CHANGES] = {"undone-changes", 30, 0},
+    [WITH_SCRIPTED_FAULTS] = {"scripted-faults", 50, 0},
+    [WITH_CLEAN_SHUTDOWNS] = {"clean-shutdowns", 70, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

@@ -53,7 +53,8 @@ static struct flawed_file *own_file(struct file *file)
 static enum err file_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
 {
     struct flawed_file *self = own_file(file);
-    enum err err = strike(self->flaw, "read", self->path, NEEDS_DEVICE);
+    enum err err =
+        strike(self->flaw, "read", self->path, NEEDS_DEVICE | (self->flaw->reopens ? NEEDS_DESCRIPTOR : 0));
     *got = 0;
     return err ? err : self->below->ops->read(self->below, pos, data, size, got);
 }

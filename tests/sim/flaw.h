@@ -23,6 +23,7 @@ struct flaw {
     const char *where; /* Only paths that begin so are meant. */
     int64_t at;        /* Counted from 1 on; 0: none fails. */
     bool lasts;
+    bool reopens;         /* A read needs a descriptor, as if the file cache had closed its file. */
     int64_t seen, struck; /* How many could have failed so far, and how many did. */
     char first[200];      /* What failed first. */
     bool mended;          /* Nothing fails any more. */

@@ -202,13 +202,19 @@ int plan_forced_loops(void)
     return text && *text >= '1' && *text <= '4' ? *text - '0' : 0;
 }
 
+const char *plan_forced_script(void)
+{
+    const char *name = getenv("SCRIPT");
+    return name && *name ? name : NULL;
+}
+
 const char *plan_forced(void)
 {
     static const char *const texts[] = {"", " LOOPS=1", " LOOPS=2", " LOOPS=3", " LOOPS=4"};
     static char text[512];
-    const char *features = getenv("FEATURES");
-    snprintf(text, sizeof text, "%s%s%s", texts[plan_forced_loops()], features ? " FEATURES=" : "",
-             features ? features : "");
+    const char *features = getenv("FEATURES"), *script = plan_forced_script();
+    snprintf(text, sizeof text, "%s%s%s%s%s", texts[plan_forced_loops()], features ? " FEATURES=" : "",
+             features ? features : "", script ? " SCRIPT=" : "", script ? script : "");
     return text;
 }
 

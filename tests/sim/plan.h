@@ -45,6 +45,9 @@ struct plan {
     bool is_mixed;     /* Its seed has SEED_MIXED. */
     uint64_t features; /* Those that such a seed has drawn. */
 
+    const struct script *script; /* See script.h; NULL in a seed's own run. */
+    const char *lossy_topic;     /* That script destroys records of it, and checks it in place of truth.c. */
+
     int controllers, brokers, nodes; /* nodes < controllers + brokers: some are both. */
     int producers, readers, clients; /* Clients in all: these, an administrator and members. */
     int topics, partitions, replicas, min_isr;
@@ -135,6 +138,7 @@ static inline bool plan_has(const struct plan *plan, enum sim_feature feature)
 void plan_draw(struct plan *plan, struct prng *prng); /* The generator's state is the seed. */
 void plan_add_features(struct plan *plan, struct prng prng);
 int plan_forced_loops(void);
+const char *plan_forced_script(void); /* SCRIPT, or NULL. */
 void plan_add_mirror(struct plan *plan, struct prng *prng);
 const char *plan_seed_letter(uint64_t seed); /* That is written before its number. */
 uint64_t plan_seed_number(uint64_t seed);

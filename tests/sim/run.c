@@ -14,6 +14,7 @@
 #include "tests/sim/node/blocks.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/script/script.h"
 #include "tests/sim/share/takings.h"
 #include "tests/sim/slowness.h"
 #include "tests/sim/storage/spoil.h"
@@ -279,18 +280,35 @@ static void check_told(struct world *world)
         world_fail(world, "S5", "%s does not say that this failed: %s", machine->host, flaw->first);
 }
 
-void run_trial(const struct trial *trial, bool trace, struct result *result)
+static void begin_world(struct world *world)
 {
-    struct world *world = mem_zalloc(sizeof *world);
     struct buf plan = {0};
-    const struct scenario *scenario = trial->scenario < 0 ? NULL : &scenarios[trial->scenario];
-    world_init(world, trial, trace);
-    world->broken = result->broken;
     plan_print(&world->plan, &plan);
     world_say(world, "%.*s", (int)plan.size, plan.data);
     buf_free(&plan);
+
     truth_init(world);
     faults_begin(world);
+}
+
+static void end_world(struct world *world)
+{
+    late_end(world);
+    aimed_end(world);
+    aimed_moves_end(world);
+
+    for (int i = 1; i <= world->machine_count; i++) {
+        process_kill(&world->machines[i]);
+        sim_disk_free(&world->machines[i].disk);
+        sim_disk_free(&world->machines[i].other_disk);
+    }
+    truth_free(world);
+    vec_free(&world->events.heap);
+}
+
+static void run_plan(struct world *world, const struct trial *trial)
+{
+    const struct scenario *scenario = trial->scenario < 0 ? NULL : &scenarios[trial->scenario];
     int64_t end_us = (int64_t)world->plan.chaos_ms * 1000;
     world_run(world, end_us / 2);
     if (scenario && scenario->act)
@@ -333,20 +351,42 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
     if (!scenario)
         do_mischief(world);
     check_told(world);
-    late_end(world);
-    aimed_end(world);
-    aimed_moves_end(world);
+}
+
+static void run_script(struct world *parent, const struct script *script, struct result *result)
+{
+    struct world *world = mem_zalloc(sizeof *world);
+    world_init_script(world, parent, script);
+    world_say(world, "=== the script %s begins on a new cluster", script->name);
+
+    begin_world(world);
+    script_perform(world, get_well);
+    result->hash ^= world->hash;
+    result->simulated_us += world->now_us;
+    result->exercised |= FEATURE_BIT(WITH_SCRIPTED_FAULTS);
+
+    end_world(world);
+    mem_free(world);
+}
+
+void run_trial(const struct trial *trial, bool trace, struct result *result)
+{
+    struct world *world = mem_zalloc(sizeof *world);
+    world_init(world, trial, trace);
+    world->broken = result->broken;
+
+    begin_world(world);
+    if (!plan_forced_script())
+        run_plan(world, trial);
     *result = (struct result){.hash = world->hash,
                               .simulated_us = world->now_us,
                               .operations = world->machines[1].flaw.seen,
                               .exercised = world->exercised};
-    for (int i = 1; i <= world->machine_count; i++) {
-        process_kill(&world->machines[i]);
-        sim_disk_free(&world->machines[i].disk);
-        sim_disk_free(&world->machines[i].other_disk);
-    }
-    truth_free(world);
+    end_world(world);
+
+    const struct script *script;
+    for (size_t i = 0; (script = script_draw(world, i)); i++)
+        run_script(world, script, result);
     marks_take(&result->marks, world->plan.features);
-    vec_free(&world->events.heap);
     mem_free(world);
 }

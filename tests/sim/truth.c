@@ -450,6 +450,9 @@ void truth_watch(struct world *world, struct machine *machine)
         if (!partition->log ||
             (!partition->configured && !find_history(world, partition->topic_id, partition->index)))
             continue; /* The node has no metadata for it yet. */
+        if (excused(world->plan.lossy_topic && strcmp(partition->topic, world->plan.lossy_topic) == 0,
+                    "P1: a script destroys records of a topic, and checks it itself (also P2 to P11)"))
+            continue;
         if (unclean_is_at(world, (struct place){partition->topic_id, partition->index})) {
             unclean_watch(machine, partition);
             tier_watch_unclean(machine, partition);

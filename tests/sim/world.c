@@ -8,6 +8,39 @@
 
 #include "common/bugs.h"
 #include "tests/sim/mirror/mirror_groups.h"
+#include "tests/sim/script/script.h"
+
+static void add_machines(struct world *world)
+{
+    world->machine_count = world->plan.nodes + world->plan.clients;
+    verify(world->machine_count <= MACHINES_MAX);
+    for (int i = 1; i <= world->machine_count; i++) {
+        struct machine *machine = &world->machines[i];
+        machine->world = world;
+        machine->number = i;
+        machine->powered = true;
+        machine->born_us = -(int64_t)world_draw(world, 1000000000);
+        machine->skew_ms = world_between(world, -world->plan.skew_ms, world->plan.skew_ms);
+        snprintf(machine->host, sizeof machine->host, "%c%d", i <= world->plan.nodes ? 'n' : 'c',
+                 i <= world->plan.nodes ? i : i - world->plan.nodes);
+        sim_disk_init(&machine->disk, machine);
+        flaw_init(&machine->flaw, &machine->disk.disk);
+    }
+}
+
+void world_init_script(struct world *world, struct world *parent, const struct script *script)
+{
+    *world =
+        (struct world){.prng = {prng_next(&parent->prng)}, .trace = parent->trace, .broken = parent->broken};
+    memcpy(world->name, parent->name, sizeof world->name);
+
+    script_plan(script, parent, &world->plan);
+    add_machines(world);
+
+    /* Only a process that starts with a flaw can meet one later. */
+    for (int i = 1; i <= world->plan.nodes; i++)
+        world->machines[i].flaw.kind = FLAW_SCARCE;
+}
 
 void world_init(struct world *world, const struct trial *trial, bool trace)
 {
@@ -27,20 +60,7 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
     plan_add_producers(&world->plan);
     if (has_bug(BUG_OUTSIDE_CHANCE))
         world->prng.state += (uint64_t)getpid();
-    world->machine_count = world->plan.nodes + world->plan.clients;
-    verify(world->machine_count <= MACHINES_MAX);
-    for (int i = 1; i <= world->machine_count; i++) {
-        struct machine *machine = &world->machines[i];
-        machine->world = world;
-        machine->number = i;
-        machine->powered = true;
-        machine->born_us = -(int64_t)world_draw(world, 1000000000);
-        machine->skew_ms = world_between(world, -world->plan.skew_ms, world->plan.skew_ms);
-        snprintf(machine->host, sizeof machine->host, "%c%d", i <= world->plan.nodes ? 'n' : 'c',
-                 i <= world->plan.nodes ? i : i - world->plan.nodes);
-        sim_disk_init(&machine->disk, machine);
-        flaw_init(&machine->flaw, &machine->disk.disk);
-    }
+    add_machines(world);
     if (trial->scenario < 0)
         return;
     struct flaw *flaw = &world->machines[1].flaw;
@@ -108,13 +128,15 @@ void world_say(const struct world *world, const char *format, ...)
 void world_fail(const struct world *world, const char *invariant, const char *format, ...)
 {
     struct buf text = {0};
+    const struct script *script = world->plan.script;
     char what[4000];
     va_list args;
     va_start(args, format);
     vsnprintf(what, sizeof what, format, args);
     va_end(args);
-    buf_printf(&text, "seed %s broke %s after %.3f s: %s\n    make sim SEED=%s%s\n", world->name, invariant,
-               (double)world->now_us / 1e6, what, world->name, plan_forced());
+    buf_printf(&text, "seed %s broke %s after %.3f s%s%s: %s\n    make sim SEED=%s%s\n", world->name,
+               invariant, (double)world->now_us / 1e6, script ? " of the script " : "",
+               script ? script->name : "", what, world->name, plan_forced());
     snprintf(world->broken, INVARIANT_TEXT, "%s", invariant);
     fflush(stdout);
     /* In one piece, since others may be writing too. */

@@ -158,12 +158,14 @@ struct world {
     bool mended;              /* Nothing goes wrong any more. */
     bool fragile;             /* A machine has lost what only its page cache held, and has not got it back. */
     unsigned targets;         /* What a sniper waits for. */
+    bool isolates_markers;    /* The next node that sends a transaction marker to another is isolated. */
     bool quiet;               /* Clients only finish what they have begun. */
 };
 
 /* ---- world.c ---- */
 
 void world_init(struct world *world, const struct trial *trial, bool trace);
+void world_init_script(struct world *world, struct world *parent, const struct script *script);
 void world_run(struct world *world, int64_t until_us);
 uint64_t world_draw(struct world *world, uint64_t limit); /* 0 <= result < limit */
 bool world_chance(struct world *world, int per_mille);

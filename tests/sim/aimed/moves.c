@@ -260,7 +260,7 @@ void aimed_moves_begin(struct world *world)
     *self = (struct aimed_moves){.world = world, .degrade.fire = on_degrade, .change.fire = on_change};
 
     if (plan_has(&world->plan, WITH_DEGRADED_MOVES))
-        timer_set(&world->events, &self->degrade, POLL_US);
+        timer_set(&world->events, &self->degrade, world->now_us + POLL_US);
     if (plan_has(&world->plan, WITH_UNDONE_CHANGES))
         timer_set(&world->events, &self->change, world_between(world, 1, REST_US / 2));
 }

@@ -116,6 +116,8 @@ void backup_admin_begin(struct world *world);
 
 enum restore_demand {
     RESTORE_ANY,       /* It is as complete as it says. */
+    RESTORE_DAMAGED,   /* The same, and the store has lost objects that the restore point counts on. */
+    RESTORE_REPEATED,  /* As the next, after an attempt in which a disk operation fails. */
     RESTORE_CAUGHT_UP, /* No partition is doubtful or uncovered. */
     RESTORE_SHUT_DOWN, /* All nodes have stopped, and it has all that is committed. */
 };

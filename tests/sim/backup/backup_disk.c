@@ -60,12 +60,28 @@ static struct log_dir *write_offsets_backup(struct restored_disk *self, const st
     return dir;
 }
 
+/* The next attempt keeps what this one has written. */
+static void write_with_error(struct restored_disk *self, const struct restoring *restoring, const char *path)
+{
+    enum { OPERATIONS = 60 };
+    struct flaw *flaw = &self->machine.flaw;
+    flaw_init(flaw, &self->machine.disk.disk);
+    verify(flaw->disk.ops->make_dir(&flaw->disk, path) == OK);
+
+    flaw->kind = FLAW_DEVICE;
+    flaw->at = flaw->seen + world_between(restoring->world, 1, OPERATIONS);
+    if (!restore_logs_write(restoring->restore, &flaw->disk, &path, 1) && !flaw->struck)
+        world_fail(restoring->world, "V1", "a restore fails on a good disk");
+}
+
 struct restored_disk *backup_disk_write(const struct restoring *restoring)
 {
     struct restored_disk *self = mem_zalloc(sizeof *self);
     self->machine = (struct machine){.world = restoring->world, .host = "restore", .process = &self->process};
     sim_disk_init(&self->machine.disk, &self->machine);
 
+    if (restoring->demand == RESTORE_REPEATED)
+        write_with_error(self, restoring, "/logs");
     self->logs = write_dir(self, restoring->restore, "/logs");
     self->offsets = write_offsets_backup(self, restoring);
     return self;

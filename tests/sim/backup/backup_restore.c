@@ -87,7 +87,7 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
     world_say(world, "    %s-%d from %lld to %lld, covered until %lld%s", topic->name, index,
               (long long)known->start, (long long)known->end, (long long)known->covered_ms,
               known->is_doubtful ? ", doubtful" : "");
-    if (self->demand != RESTORE_ANY && !log.is_promised && !cut_reason_to_pass_over(self->cut, topic))
+    if (self->demand > RESTORE_DAMAGED && !log.is_promised && !cut_reason_to_pass_over(self->cut, topic))
         world_fail(world, "V9", "the backup has caught up, and %s-%d cannot be restored to the cut",
                    topic->name, index);
 
@@ -197,7 +197,8 @@ static void check_restore(struct restoring *self)
         for (int32_t i = 0; cut_partition_of(cut, topic->id, i); i++)
             restore_partition(self, topic, i);
     check_topics(self);
-    check_point(self);
+    if (!excused(self->demand == RESTORE_DAMAGED, "V9: a script has taken objects from the store"))
+        check_point(self);
     backup_check_cluster(self);
 
     backup_disk_free(self->disk);

@@ -253,7 +253,8 @@ static void check_partition(struct decisions *decisions, const struct meta_parti
         return;
     }
     check_epochs(&step);
-    if (excused(strcmp(topic->name, UNCLEAN_TOPIC) == 0,
+    if (excused(strcmp(topic->name, UNCLEAN_TOPIC) == 0 ||
+                    str_is(str_of(topic->name), decisions->world->plan.lossy_topic),
                 "P7: the topic has unclean elections (also P6, P12)"))
         return;
     check_asked(&step);

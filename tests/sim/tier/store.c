@@ -11,6 +11,7 @@ enum { CALL_US = 20000, SLOW_US = 15000000, OUTAGE_US = 12000000 };
 struct object {
     char *key;
     struct buf bytes;
+    int64_t put_us;
 };
 
 struct store_change { /* A put or a remove. */
@@ -37,6 +38,8 @@ struct sim_store {
     struct timer tick;
     int64_t spent_us;
     bool dead;
+    enum store_view view;
+    int64_t hidden_since_us;
 };
 
 static int64_t draw(struct sim_store *self, int64_t limit)
@@ -120,7 +123,8 @@ static void submit_change(struct store_client *client, enum err err, const char 
     int64_t fate = err ? draw(self, 4) : 0;
     if (fate > 1 || (err && self->dead))
         return;
-    struct store_change change = {{mem_copy_text(key, strlen(key)), {0}}, !bytes, client->machine->number, 0};
+    struct store_change change = {
+        {mem_copy_text(key, strlen(key)), {0}, self->world->now_us}, !bytes, client->machine->number, 0};
     if (bytes && strstr(key, "/checkpoints/"))
         vec_push(&self->checkpoints, ((struct store_change){.object.key = mem_copy_str(str_of(key)),
                                                             .at_us = self->world->now_us}));
@@ -140,6 +144,16 @@ static void submit_change(struct store_client *client, enum err err, const char 
 static struct store_client *client_of(struct store *store)
 {
     return container_of(store, struct store_client, store);
+}
+
+/* `least`: the first view in which this call of a node finds nothing. */
+static bool is_hidden(const struct store_client *client, const struct object *object, enum store_view least)
+{
+    const struct sim_store *self = client->world->store;
+    if (client->machine && self->view >= least)
+        return true;
+    return self->hidden_since_us && object->put_us >= self->hidden_since_us &&
+           (text_ends_with(object->key, ".log") || text_ends_with(object->key, ".index"));
 }
 
 static enum err begin_call(struct store_client *client, struct buf *why)
@@ -184,7 +198,7 @@ static enum err get(struct store *store, const char *key, int64_t pos, const str
     struct sim_store *self = client->world->store;
     const struct buf *bytes = store_peek(client->world, key);
     enum err err = begin_call(client, why);
-    if (err || !bytes)
+    if (err || !bytes || is_hidden(client, &self->objects.items[object_at(self, key)], STORE_ONLY_LISTS))
         return err ? err : ERR_MISSING;
     bool wrong = client->machine && strikes(self, client->world->plan.tier.wrong_percent);
     bool swapped = wrong && draw(self, 2);
@@ -214,7 +228,7 @@ static enum err list(struct store *store, const char *prefix, const char *after,
         const struct object *object = &self->objects.items[at];
         if (strncmp(object->key, prefix, strlen(prefix)) != 0)
             break;
-        if (strcmp(object->key, after) <= 0)
+        if (strcmp(object->key, after) <= 0 || is_hidden(client_of(store), object, STORE_LOOKS_EMPTY))
             continue;
         left--;
         if (!each(context, &(struct store_object){object->key, (int64_t)object->bytes.size}))
@@ -277,6 +291,17 @@ void store_set_dead(struct world *world, bool dead)
 {
     world_say(world, "--- the store is %s", dead ? "down for all" : "back");
     world->store->dead = dead;
+}
+
+void store_set_view(struct world *world, enum store_view view)
+{
+    world_say(world, "--- the store %s its objects", view ? "hides" : "shows");
+    world->store->view = view;
+}
+
+void store_hide_segments(struct world *world, int64_t since_us)
+{
+    world->store->hidden_since_us = since_us;
 }
 
 bool store_is_settled(const struct world *world)

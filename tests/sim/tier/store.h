@@ -25,6 +25,16 @@ void store_set_dead(struct world *world, bool dead); /* For all nodes, also afte
 bool store_is_settled(const struct world *world);    /* No failed call is still to take effect. */
 void store_settle(struct world *world);              /* Those that are do so now. */
 
+enum store_view {
+    STORE_WHOLE,
+    STORE_ONLY_LISTS,  /* No get finds its object. */
+    STORE_LOOKS_EMPTY, /* Nor does a listing, as in a directory that is not mounted. */
+};
+
+void store_set_view(struct world *world, enum store_view view); /* For all nodes. */
+/* Gets and listings, also direct ones, miss the segments that were put since then. 0 ends that. */
+void store_hide_segments(struct world *world, int64_t since_us);
+
 /* ---- for the checkers, without faults ---- */
 
 struct store *store_direct(const struct world *world);

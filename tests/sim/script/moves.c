@@ -1,0 +1,98 @@
+/* moves.c - commands that meet a move halfway; see script.h. */
+#include "tests/sim/script/script.h"
+
+#include "tests/sim/aimed/aimed.h"
+#include "tests/sim/balancer/balancer.h"
+#include "tests/sim/faults.h"
+
+enum { ABANDONED_MS = 12000 };
+
+static void plan_two_spares(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    plan->features |= FEATURE_BIT(WITH_BALANCER);
+    plan->brokers += 2;
+    plan->nodes += 2;
+    plan->balancer = (struct balancer_plan){.threshold_ms = 60000, .moves_max = 5, .disk_percent = 50};
+}
+
+static const struct alter_balancer_response *command(struct script_run *run, int8_t action)
+{
+    struct alter_balancer_request request = {
+        .action = action, .topic = STR(SCRIPT_TOPIC), .replication_factor = run->world->plan.brokers};
+    return script_ask_leader(run, SCRIPT_TOPIC, (struct script_api){API_ALTER_BALANCER, 0}, &request);
+}
+
+static void insist(struct script_run *run, int8_t action)
+{
+    while (command(run, action)->is_pending)
+        script_retry(run, "the balancer's decision");
+}
+
+/* The controller's plan takes longer than it remembers a command. */
+static void abandon_command(struct script_run *run)
+{
+    command(run, BALANCER_SET_REPLICATION);
+    run->world->machines[SCRIPT_CONTROLLER].slow_us = ABANDONED_MS * (int64_t)1000;
+    script_pause(run, ABANDONED_MS);
+    script_mend(run);
+    script_pause(run, ABANDONED_MS / 4);
+
+    if (script_partition(run, SCRIPT_TOPIC)->replicas.count != run->world->plan.replicas)
+        world_fail(run->world, "B5", "the balancer carries out a command that it has never accepted");
+}
+
+/* Of two new replicas, one cannot reach the leader. */
+static void cancel_halfway(struct script_run *run)
+{
+    struct world *world = run->world;
+    int32_t stalled = world->plan.nodes;
+    while (ids_has(&script_partition(run, SCRIPT_TOPIC)->replicas, stalled))
+        stalled--;
+    world->links[stalled][script_leader(run, SCRIPT_TOPIC)->number].cut = true;
+
+    insist(run, BALANCER_SET_REPLICATION);
+    script_write(run, ABANDONED_MS / 4);
+    insist(run, BALANCER_CANCEL_ALL);
+    insist(run, BALANCER_RESUME);
+}
+
+static void plan_degraded_moves(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    plan->features |= FEATURE_BIT(WITH_DEGRADED_MOVES) | FEATURE_BIT(WITH_REASSIGNMENT);
+    plan->is_mixed = plan->flush = true;
+    plan->pause_ms = 200;
+    plan->brokers += 2;
+    plan->nodes += 2;
+}
+
+/* The admin client of a seed rarely deletes a topic, since a late CreateTopics could bring it back. */
+static void delete_degraded(struct script_run *run)
+{
+    struct world *world = run->world;
+    world->quiet = world->mended = false;
+    world->plan.admin = true;
+    world->plan.fault_ms = ABANDONED_MS;
+    aimed_moves_end(world);
+    aimed_moves_begin(world);
+
+    const struct meta_partition *state = NULL;
+    for (int i = 0; i < 400 && !state; i++) {
+        script_retry(run, "a degraded move");
+        state = aimed_degraded_move(world);
+    }
+    if (state && state->leader > 0 && world_draw(world, 2))
+        faults_crash(&world->machines[state->leader], false);
+
+    world->plan.features |= FEATURE_BIT(WITH_TOPIC_DELETION);
+    script_write(run, ABANDONED_MS / 4);
+    faults_end(world);
+}
+
+const struct script move_scripts[] = {
+    {"balancer-command-abandoned", abandon_command, plan_two_spares, NULL},
+    {"move-cancelled-halfway", cancel_halfway, plan_two_spares, NULL},
+    {"degraded-move-deleted", delete_degraded, plan_degraded_moves, NULL},
+    {0},
+};
