@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -206,6 +207,23 @@ def test_a_replica_does_not_truncate_what_it_cannot_keep(clusters, tmp_path):
     cluster.wait_in_sync("t")
     assert [dumped(entry) for entry in set_aside(first)] == [named("lost", 20)]
     assert metric(first, "cairn_log_set_aside_blocked_replicas") == 0
+
+
+def test_they_stay_while_the_broker_cannot_know_whether_the_retention_was_raised(clusters):
+    retention_s = 12
+    cluster, first, _ = begin(clusters)
+    lose_records(cluster)
+    begun = time.monotonic()
+    rejoin(cluster, first)
+    (entry,) = set_aside(first)
+
+    cluster.cairn("config", "set", "retention.ms=%d" % ((time.monotonic() - begun + retention_s) * 1000), "--topic", "t")
+    cluster.nodes[3].kill()
+    time.sleep(time.monotonic() - begun + 1.5 * retention_s)
+    assert set_aside(first) == [entry]
+
+    cluster.nodes[3].start()
+    wait_for(lambda: not glob.glob(first.disks[0] + "/t-0.*"), "the directory to be deleted")
 
 
 def test_they_are_deleted_when_the_retention_has_passed_but_not_in_a_compacted_topic(clusters):

@@ -206,6 +206,15 @@ static void check_alter_keeps_groups(struct world *world)
             cr_assert_fail("seed %d: new settings took a right on group %s", world->seed, names[i]);
 }
 
+static void end_world(struct world *world)
+{
+    vec_free(&world->source_list);
+    acls_free(&world->source);
+    acls_free(&world->here);
+    map_free(&world->made);
+    selection_free(&world->selection);
+}
+
 Test(acl_plan, no_change_outreaches_the_source_or_touches_a_promoted_topic)
 {
     static void (*const events[])(struct world *) = {
@@ -225,11 +234,25 @@ Test(acl_plan, no_change_outreaches_the_source_or_touches_a_promoted_topic)
         }
 
         copied += world.made.count;
-        vec_free(&world.source_list);
-        acls_free(&world.source);
-        acls_free(&world.here);
-        map_free(&world.made);
-        selection_free(&world.selection);
+        end_world(&world);
     }
     cr_expect_gt(copied, SEEDS);
+}
+
+/* Otherwise the mirror would later remove an equal ACL of the operator's, which may be a DENY. */
+Test(acl_plan, a_copied_acl_that_is_gone_on_both_sides_is_forgotten)
+{
+    struct world world = {0};
+    struct acl_plan plan;
+    alter(&world);
+    add_at_source(&world);
+    apply(&world, &world.source_list.items[0], false);
+    acls_remove(&world.here, &world.source_list.items[0]);
+
+    cr_assert(acl_plan_make(
+        &(struct acl_facts){.here = &world.here, .made = &world.made, .selection = &world.selection}, &plan));
+    cr_expect_eq(plan.forget.count, 1);
+
+    acl_plan_free(&plan);
+    end_world(&world);
 }

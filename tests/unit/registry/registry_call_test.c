@@ -365,6 +365,15 @@ Test(registry_call, an_alias_stands_for_another_subject)
 #define RULE(name, expr) \
     "{'name':'" name "','kind':'CONDITION','mode':'WRITE','type':'CEL','expr':'" expr "','disabled':false}"
 
+Test(registry_call, an_earlier_version_is_found_with_the_metadata_that_it_has_inherited)
+{
+    EXPECT(200, "PUT /config/s {'compatibility':'NONE','overrideMetadata':{'properties':{'k':'v'}}}");
+    REGISTERS(1, 1, "s", BODY("`int`"));
+    REGISTERS(2, 2, "s", BODY("`long`"));
+    REGISTERS(1, 1, "s", BODY("`int`"));
+    cr_expect_eq(driver.steps[REGISTRY_WORK], 0);
+}
+
 Test(registry_call, metadata_and_rules_are_stored_inherited_and_merged)
 {
     REGISTERS(

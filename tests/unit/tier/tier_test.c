@@ -479,6 +479,33 @@ static void check_with_losses(struct model *model)
     tier_access_free(&access);
 }
 
+Test(tier, the_largest_timestamp_is_not_guessed_without_an_index)
+{
+    struct model model;
+    int failures = 0;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct tier_access access;
+        struct plog_time expected, found;
+        begin(&model, seed);
+        while (model.list.count < 2)
+            upload_more(&model, true);
+        open_access(&model, &access);
+        cr_assert_eq(tier_find_time(&access, OFFSET_MAX_TIMESTAMP, &expected), OK);
+        tier_access_free(&access);
+
+        lose_index(&model, &model.list.items[0]);
+        open_access(&model, &access);
+        enum err err = tier_find_time(&access, OFFSET_MAX_TIMESTAMP, &found);
+        cr_assert(err || found.offset == expected.offset, "seed %d", (int)seed);
+        failures += err != OK;
+
+        tier_access_free(&access);
+        put_back(&model);
+        end(&model);
+    }
+    cr_expect_gt(failures, 0);
+}
+
 Test(tier, lost_indexes_stop_nothing_and_all_is_readable_when_they_are_back)
 {
     struct model model;
