@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Reports the mechanical mutations that neither seeds nor unit tests notice: make mutants COUNT=100
+"""Reports the mechanical mutations that no test notices: make mutants COUNT=100
 
-SEED picks the mutants, and ONLY="ID..." names some instead. Each runs SEEDS seeds, and then the unit tests. A failure
-counts only if the same seed or test passes without the mutation. The commands that build come from the Makefile.
+SEED picks the mutants, and ONLY="ID..." names some instead. Each runs SEEDS seeds, the unit tests, and then the
+integration tests of its area; STAGES="seeds unit" leaves out the last. A failure counts only if the same seed or test
+passes without the mutation. The commands that build come from the Makefile.
 
 After its first seeds a mutant shares a program with up to GROUP others, and a failure is traced to one by halving the
 group. A mutant counts as noticed only if it fails alone. One can hide another, which GROUP=1 rules out.
@@ -28,10 +29,12 @@ FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "trans
            "broker/mirror": "mirror", "broker/checkpoint": "backup", "broker/restore": "backup",
            "broker/backup": "backup", "broker/remote": "backup,tiers", "broker/registry": "schemas",
            "broker/balancer": "balancer"}
+AREAS = {"raft": "quorum", "checkpoint": "backup", "restore": "backup", "remote": "tier"}  # Where the name differs.
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
 HANG_S, SEED_S, UNIT_TEST_S, DATA_BYTES = 1800, 15, 60, 6 << 30
 SEEDS_ALONE = 2
+STAGES = ("seeds", "unit", "integration")
 BROKEN = []  # The commands that fail without a mutation.
 
 
@@ -47,6 +50,13 @@ class Mutant:
     def features(self):
         by_name = (features for part, features in FEATURES_BY_NAME.items() if part in self.path.name)
         return FOLDERS[str(self.path.parent)] or next(by_name, "")
+
+    @property
+    def area(self):
+        """Its folder in tests/integration."""
+        folder = self.path.parent.name
+        by_name = (part for part in ("tier", "mirror", "backup") if folder in ("storage", "replica") and part in self.path.name)
+        return next(by_name, AREAS.get(folder, folder))
 
 
 def number(name, default):
@@ -84,7 +94,8 @@ def compile_source(text, directory):
 
 def link(program, mutants):
     """Builds the program with all of these mutants. Their objects come before the library's of the same names."""
-    binary = mutants[0].directory / (program + "-group" * (len(mutants) > 1))
+    binary = mutants[0].directory / ("group" if len(mutants) > 1 else "") / program
+    binary.parent.mkdir(exist_ok=True)
     if len(mutants) > 1 or not binary.exists():
         subprocess.run([*shlex.split(os.environ[f"LINK_{program.upper()}"]), "-s", "-o", binary,
                         *(mutant.directory / "mutant.o" for mutant in mutants), BUILD / "libcairn.a",
@@ -165,6 +176,35 @@ def try_unit_tests(mutants, tests=()):
             report(mutants[0], f"unit test {noticing[0]}")
 
 
+def failed_integration_tests(binary, tests):
+    """It stops after a few failures, since each may wait for its timeout."""
+    _, output = run([sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", "--tb=no", "-rfE", "--maxfail=3",
+                     f"-n{min(len(tests), 3) if '::' in tests[0] else 4}", "--dist=loadgroup", *tests],
+                    CAIRN=str(binary.resolve()), GUARD_S="40", XDG_STATE_HOME=str(binary.resolve().parent / "state"))
+    if not re.search(r"\d+ (passed|failed|error)", output):
+        sys.exit(f"the integration tests did not run with {binary}:\n{output[-2000:]}")
+    return sorted(set(re.findall(r"^(?:FAILED|ERROR) (\S+?::\w+)", output, re.M)))
+
+
+def find_by_integration_tests(mutants, tests):
+    """They have failed with all of these. A test that depends on time has to fail twice with one alone."""
+    for half in halves(mutants) if len(mutants) > 1 else [mutants]:
+        failed = failed_integration_tests(link("cairn", half), tests)
+        if failed and len(mutants) > 1:
+            find_by_integration_tests(half, failed[:1] if len(half) == 1 else failed)
+        elif failed and not failed_integration_tests(BUILD / "cairn", failed[:1]):
+            report(mutants[0], f"integration test {failed[0]}")
+
+
+def try_integration_tests(mutants):
+    """Runs their area again as long as it notices one of them."""
+    while mutants and (failed := failed_integration_tests(link("cairn", mutants), [f"tests/integration/{mutants[0].area}"])):
+        find_by_integration_tests(mutants, failed)
+        if not any(mutant.verdict for mutant in mutants):
+            return
+        mutants = [mutant for mutant in mutants if not mutant.verdict]
+
+
 def prepare(candidates, count, work):
     """Yields so many mutants that compile, and to other code than the original."""
     for name, path, source, mutation in candidates:
@@ -201,10 +241,18 @@ def unnoticed_groups(mutants, key):
 
 def judge(prepared):
     later_seeds = range(SEEDS_ALONE + 1, number("SEEDS", 150) + 1)
+    stages = (os.environ.get("STAGES") or " ".join(STAGES)).split()
+    if set(stages) - set(STAGES):
+        sys.exit(f"STAGES takes some of: {' '.join(STAGES)}")
+
     with concurrent.futures.ThreadPoolExecutor(number("JOBS", os.cpu_count())) as pool:
-        mutants = list(pool.map(try_alone, prepared))
-        list(pool.map(lambda group: try_seeds(group, later_seeds), unnoticed_groups(mutants, lambda one: one.features)))
-        list(pool.map(try_unit_tests, unnoticed_groups(mutants, lambda one: None)))
+        mutants = list(pool.map(try_alone, prepared) if "seeds" in stages else prepared)
+        if "seeds" in stages:
+            list(pool.map(lambda group: try_seeds(group, later_seeds), unnoticed_groups(mutants, lambda one: one.features)))
+        if "unit" in stages:
+            list(pool.map(try_unit_tests, unnoticed_groups(mutants, lambda one: None)))
+        if "integration" in stages:
+            list(pool.map(try_integration_tests, unnoticed_groups(mutants, lambda one: one.area)))
 
     for mutant in mutants:
         if not mutant.verdict:
@@ -224,9 +272,9 @@ def main():
     with tempfile.TemporaryDirectory(dir=BUILD) as work:
         verdicts = judge(prepare(candidates, len(only) or number("COUNT", 10), work))
 
-    by_seeds = sum(verdict.startswith("seed") for verdict in verdicts)
-    print(f"{len(verdicts)} of {len(candidates)} mutants: {by_seeds} noticed by seeds, "
-          f"{len(verdicts) - by_seeds - verdicts.count('')} only by unit tests, {verdicts.count('')} by neither")
+    by_seeds, by_unit, by_integration = (sum(verdict.startswith(word) for verdict in verdicts) for word in ("seed", "unit", "integration"))
+    print(f"{len(verdicts)} of {len(candidates)} mutants: {by_seeds} noticed by seeds, {by_unit} more by unit tests, "
+          f"{by_integration} more by integration tests, {verdicts.count('')} by none")
     if BROKEN:
         sys.exit("These fail without a mutation, and were not counted:\n" + "\n".join(sorted(set(BROKEN))))
 
