@@ -27,6 +27,13 @@
 
 enum { CORES_MAX = 64, SECONDS_MAX = 120 };
 
+/* A seed takes about six times as long with ASan. */
+#ifdef __SANITIZE_ADDRESS__
+enum { CPU_SECONDS_MAX = 6 * SECONDS_MAX };
+#else
+enum { CPU_SECONDS_MAX = SECONDS_MAX };
+#endif
+
 struct pool {               /* Seeds under way, one on each core. */
     struct result *results; /* By slot, shared with the children. */
     pid_t children[CORES_MAX];
@@ -67,7 +74,7 @@ static void pool_start(struct pool *pool, const struct trial *trial, bool trace)
     verify(child >= 0);
     if (child == 0) {
         /* One that goes round in circles ends too, and one that others leave no time to does not. */
-        setrlimit(RLIMIT_CPU, &(struct rlimit){SECONDS_MAX, SECONDS_MAX + 1});
+        setrlimit(RLIMIT_CPU, &(struct rlimit){CPU_SECONDS_MAX, CPU_SECONDS_MAX + 1});
         keep_memory();
         run_trial(trial, trace, &pool->results[slot]);
         fflush(stdout);

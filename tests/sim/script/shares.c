@@ -238,12 +238,21 @@ static void depose_searching_leader(struct script_run *run)
     expect_record(run, 0);
 }
 
-static void await_dead_letters(struct script_run *run, int64_t count)
+/* A new leader loads the share-partition only for a fetch. Returns false if that has taken more records. */
+static bool await_dead_letters(struct script_run *run, int64_t count)
 {
+    int32_t epoch = script_partition(run, SCRIPT_TOPIC)->leader_epoch;
+    bool has_fetched = false;
     script_mend(run);
     script_leader(run, TAKERS_DLQ);
-    while (truth_end(run->world, script_place(run, TAKERS_DLQ)) < count)
+
+    while (truth_end(run->world, script_place(run, TAKERS_DLQ)) < count) {
+        has_fetched = script_partition(run, SCRIPT_TOPIC)->leader_epoch != epoch;
+        if (has_fetched)
+            fetch(run);
         script_retry(run, "a dead-letter record");
+    }
+    return !has_fetched;
 }
 
 static void fail_dead_letters(struct script_run *run)
@@ -261,7 +270,8 @@ static void fail_dead_letters(struct script_run *run)
     expect_record(run, 0);
     run->world->machines[SCRIPT_CONTROLLER].paused_until_us = run->world->now_us + 22000000;
     reject(run, 0);
-    await_dead_letters(run, 1);
+    if (!await_dead_letters(run, 1))
+        return;
     run->get_well(run->world);
 
     /* The slow disk keeps the read of the original waiting. */
@@ -270,6 +280,8 @@ static void fail_dead_letters(struct script_run *run)
         expect_record(run, offset);
         script_leader(run, SCRIPT_TOPIC)->slow_us = FETCH_MS * (int64_t)1000;
         reject(run, offset);
+        script_pause(run, FETCH_MS / 10);
+        script_mend(run);
         if (offset == 1)
             script_fail_reads(run, SCRIPT_TOPIC);
         else
