@@ -9,6 +9,7 @@ After its first seeds a mutant shares a program with up to GROUP others, and a f
 group. A mutant counts as noticed only if it fails alone. One can hide another, which GROUP=1 rules out.
 """
 import concurrent.futures
+import contextlib
 import dataclasses
 import functools
 import os
@@ -81,6 +82,9 @@ def run(command, **variables):
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)
             output = process.communicate()[0]
+
+    with contextlib.suppress(ProcessLookupError):  # Tests that are stopped early leave their nodes running.
+        os.killpg(process.pid, signal.SIGKILL)
     return process.returncode == 0, output
 
 

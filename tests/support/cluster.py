@@ -264,7 +264,7 @@ class Cluster:
         """Closes it; a node that ended by itself is a failure, and any failure shows the logs."""
         crashed = [node.id for node in self.nodes.values() if node.process and node.process.poll() in (-6, -11, 1)]
         if crashed or failed:
-            for node in self.nodes.values():
+            for node in (node for node in self.nodes.values() if os.path.exists(os.path.join(node.directory, "log"))):
                 print("---- the end of node %d's log" % node.id)
                 print("\n".join(node.log().splitlines()[-40:]))
         self.close()
