@@ -45,7 +45,7 @@ static void on_failure(struct partition *partition, enum err err)
         partition->compact_ms = env_now(replicas->env) + AFTER_FULL_MS;
         log_event(replicas->logger, LOG_WARN, "compaction", "log compaction failed; retrying in a minute",
                   "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
-    } else if (err != ERR_CLOSED) { /* That one was cut, or is not to be compacted any more. */
+    } else if (err != ERR_CLOSED) { /* It was cut, lost a replica, or is not compacted any more. */
         partition->compact_ms = env_now(replicas->env) + AFTER_DAMAGE_MS; /* Retention may take it away. */
         if ((err == ERR_CORRUPT || err == ERR_MISSING) && partition->log)
             partition_suspect(partition, 0, partition->log->end_offset);
@@ -95,11 +95,22 @@ static void finish(struct compaction *compaction)
     mem_free(compaction);
 }
 
+static bool lacks_replica(const struct partition *partition)
+{
+    return partition->state.isr.count < partition->state.replicas.count;
+}
+
 static void go_on(struct compaction *compaction)
 {
     struct partition *partition = compaction->partition;
     if (partition_defer_timer(partition, &compaction->timer))
         return;
+
+    /* A replica that begins now may copy a value before this round removes it with its tombstone. */
+    struct cleaner *cleaner = compaction->cleaner;
+    if (partition && !cleaner->err && !cleaner->filter.awaited && lacks_replica(partition))
+        cleaner->err = ERR_CLOSED;
+
     if (!partition || !cleaner_next(compaction->cleaner, partition->log)) {
         finish(compaction);
         return;
@@ -158,7 +169,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
         .horizon_lead_ms = (lead_ms > 0 ? lead_ms : 0) + gaps_ms,
         .only = only,
         .wall_doubted = lead_ms > CLOCK_IGNORED_MS,
-        .awaited = partition->state.isr.count < partition->state.replicas.count,
+        .awaited = lacks_replica(partition),
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
                               : map_bytes < INT32_MAX   ? map_bytes
                                                         : INT32_MAX),

@@ -7,6 +7,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/directories.h"
 #include "broker/replica/aside.h"
 #include "common/bugs.h"
 
@@ -30,17 +31,41 @@ static bool is_taken_for_empty(const struct partition *partition, const struct m
     return ids_has(&state->adding, id) || (is_blank && !has_bug(BUG_OLD_DISK_TRUSTED));
 }
 
+static bool replaces_log(const struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    for (size_t i = 0; i < replicas->asides.list.count; i++) {
+        const struct aside_manifest *old = &replicas->asides.list.items[i]->manifest;
+        if (old->state == ASIDE_REPLACED && old->partition == partition->index &&
+            uuid_eq(old->topic_id, partition->topic_id))
+            return true;
+    }
+    return false;
+}
+
+/* Its log has begun empty, and has not been in sync since. */
+static bool is_first_copy(const struct partition *partition)
+{
+    const struct meta_partition *state = &partition->state;
+    int32_t self = partition->replicas->node_id;
+    return is_taken_for_empty(partition, state) || replica_directory_of(state, self).is_filling ||
+           (!meta_counts_on(state, self) && replaces_log(partition));
+}
+
 /*
  * Records that the metadata does not expect here were moved away and back unseen, or are on a disk that
  * returned after its replacement was in sync. Compaction elsewhere has not waited for them (clean_filter.h).
+ * Nor has it for a first copy, which may have values from one leader whose tombstones the next has removed.
  */
 static void note_outdated(struct partition *partition, const struct meta_partition *before, bool new_epoch)
 {
     int32_t self = partition->replicas->node_id;
     bool became_blank = ids_has(&partition->state.blank, self) && !ids_has(&before->blank, self);
-    if (!is_taken_for_empty(partition, &partition->state))
+    bool is_unexpected = is_taken_for_empty(partition, &partition->state) &&
+                         (became_blank || (new_epoch && !is_taken_for_empty(partition, before)));
+    if (!is_first_copy(partition))
         partition->outdated = false;
-    else if (became_blank || (new_epoch && !is_taken_for_empty(partition, before)))
+    else if (is_unexpected || before->leader != partition->state.leader)
         partition->outdated = partition->log && partition->log->end_offset > 0;
 }
 
@@ -84,13 +109,16 @@ static enum renewal find_renewal(const struct partition *partition, bool new_epo
     bool is_outdated = new_epoch && partition_must_renew(partition);
 
     /* The controller elects no blank replica, even if it is one of the last that were eligible. */
-    if (ids_has(&state->blank, self) && partition_must_renew(partition))
+    if (ids_has(&state->blank, self) && partition_must_renew(partition) &&
+        (new_epoch || is_taken_for_empty(partition, state)))
         return RENEW_OLD_DISK;
     if (meta_counts_on(state, self) && !has_bug(BUG_DAMAGED_COUNTS))
         return RENEW_NOT;
     if (is_given_up(partition, new_epoch))
         return RENEW_CORRUPT;
-    return is_outdated ? RENEW_REASSIGNED : RENEW_NOT;
+    if (!is_outdated)
+        return RENEW_NOT;
+    return ids_has(&state->adding, self) ? RENEW_REASSIGNED : RENEW_CORRUPT;
 }
 
 bool partition_renew(struct partition *partition, const struct meta_partition *before)

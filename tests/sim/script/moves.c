@@ -90,9 +90,60 @@ static void delete_degraded(struct script_run *run)
     faults_end(world);
 }
 
+static void plan_tombstones(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    plan->brokers++;
+    plan->nodes++;
+    plan->compact = true;
+    plan->keys = plan->tombstone_percent = 50;
+    plan->cleaner_ms = plan->delete_retention_ms = 200;
+    plan->segment_bytes = 2000;
+    plan->fetch_bytes = 100;
+}
+
+static int32_t add_replica(struct script_run *run)
+{
+    struct id_list ids = script_partition(run, SCRIPT_TOPIC)->replicas;
+    int32_t added = run->world->plan.nodes;
+    while (ids_has(&ids, added))
+        added--;
+    ids.ids[ids.count - 1] = added;
+
+    struct alter_partition_reassignments_request_partition partition = {0, {ids.ids, ids.count}};
+    struct alter_partition_reassignments_request_topic topic = {STR(SCRIPT_TOPIC), {&partition, 1}};
+    script_send(run, added, (struct script_api){API_ALTER_PARTITION_REASSIGNMENTS, 0},
+                &(struct alter_partition_reassignments_request){.topics = {&topic, 1}});
+    return added;
+}
+
+/* An empty replica gets values from a leader that cannot compact. The next one has removed their tombstones.
+ */
+static void change_leader_during_copy(struct script_run *run)
+{
+    struct world *world = run->world;
+    struct machine *leader = script_leader(run, SCRIPT_TOPIC), *copier = script_follower(run, SCRIPT_TOPIC);
+    script_fill(leader, "/data/" SCRIPT_TOPIC "-0/00000000000000000000.log.cleaned");
+    leader->flaw.kind = FLAW_SCARCE;
+    script_write(run, ABANDONED_MS / 3);
+    run->get_well(world);
+
+    if (world_draw(world, 2))
+        copier = &world->machines[add_replica(run)];
+    else
+        faults_swap_disk(world, copier);
+    world->links[copier->number][leader->number].slow_us = 50000;
+    script_pause(run, world_between(world, 500, 3000));
+
+    if (world_draw(world, 3) == 0)
+        process_kill(copier);
+    process_kill(leader);
+}
+
 const struct script move_scripts[] = {
     {"balancer-command-abandoned", abandon_command, plan_two_spares, NULL},
     {"move-cancelled-halfway", cancel_halfway, plan_two_spares, NULL},
     {"degraded-move-deleted", delete_degraded, plan_degraded_moves, NULL},
+    {"compacted-copy-changes-leader", change_leader_during_copy, plan_tombstones, NULL},
     {0},
 };
