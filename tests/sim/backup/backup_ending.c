@@ -78,6 +78,20 @@ int64_t backup_end_sum(const struct world *world)
     return sum;
 }
 
+/* A new base waits for a running compaction, which takes minutes on the slowest disks. */
+static int64_t swap_sum(const struct world *world)
+{
+    const struct partition *partition;
+    int64_t sum = 0;
+
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+            sum += partition->log && partition->role == PARTITION_LEADER ? partition->log->swaps : 0;
+    }
+    return sum;
+}
+
 void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 {
     int64_t wanted_ms = world_wall_ms(world);
@@ -91,7 +105,7 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     world_say(world, "--- the backup has to catch up");
     for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
         /* Some plans upload 1,000 bytes at a time. A backup that keeps beginning again makes no progress. */
-        int64_t uploaded = backup_end_sum(world);
+        int64_t uploaded = backup_end_sum(world) + swap_sum(world);
         if (uploaded > most_uploaded) {
             most_uploaded = uploaded;
             until_us = world->now_us + PATIENCE_US;
