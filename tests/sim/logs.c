@@ -1,4 +1,5 @@
 /* logs.c - reading the bytes of a log past the node that owns them; see truth.h. */
+#include "tests/sim/broker.h"
 #include "tests/sim/truth.h"
 
 void log_walk_init(struct log_walk *walk, const struct machine *machine, const struct plog *log,
@@ -37,4 +38,17 @@ bool log_walk_next(struct log_walk *walk)
         return true;
     }
     return false;
+}
+
+int64_t truth_start(const struct world *world, struct place place)
+{
+    int64_t start = 0;
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        const struct partition *partition =
+            node ? replicas_find(&node->replicas, place.topic_id, place.index) : NULL;
+        if (partition && partition->log && partition->log->start_offset > start)
+            start = partition->log->start_offset;
+    }
+    return start;
 }

@@ -487,19 +487,6 @@ void truth_restart(struct world *world, struct machine *machine)
 
 /* ---- what clients are told ---- */
 
-int64_t truth_start(const struct world *world, struct place place)
-{
-    int64_t start = 0;
-    for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct node *node = broker_node(&world->machines[i]);
-        const struct partition *partition =
-            node ? replicas_find(&node->replicas, place.topic_id, place.index) : NULL;
-        if (partition && partition->log && partition->log->start_offset > start)
-            start = partition->log->start_offset;
-    }
-    return start;
-}
-
 int64_t truth_end(const struct world *world, struct place place)
 {
     const struct history *history = find_history(world, place.topic_id, place.index);

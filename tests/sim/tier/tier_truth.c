@@ -316,6 +316,10 @@ static void check_local_start(struct world *world, const struct machine *machine
 {
     int64_t partition_start = greater(remote->state.start, remote->given_up);
     if (start > greater(remote->state.head.end, partition_start)) {
+        /* A controller may commit and apply a new state in its last iteration. The check is only put off. */
+        if (!tier_expiry_may_skip_upload(remote->expiry, start) &&
+            excused(world->truth->metadata.unseen, "O1: a controller may have committed an unseen state"))
+            return;
         if (!tier_expiry_may_skip_upload(remote->expiry, start))
             world_fail(world, "O1", "%s: the log of %s starts at %lld, and the remote segments end at %lld",
                        truth_name(world, remote->place), machine->host, (long long)start,
