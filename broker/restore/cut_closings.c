@@ -77,11 +77,31 @@ static void take_tails(struct cut *cut, const struct map *closings, int32_t brok
         cut->closed_ms = closing->stamp.written_ms;
 }
 
+static bool lists_partition(const struct tier_checkpoint *checkpoint, const struct meta_partition *state)
+{
+    for (size_t i = 0; i < checkpoint->topics.count; i++)
+        if (uuid_eq(checkpoint->topics.items[i].id, state->topic_id))
+            return state->index < checkpoint->topics.items[i].partition_count;
+    return false;
+}
+
+/* An eligible replica has all committed records, so there are none if its broker never heard of it. */
+static bool was_unknown_to_eligible(const struct map *closings, const struct meta_partition *state)
+{
+    for (int32_t i = 0; i < state->eligible.count; i++) {
+        const struct tier_checkpoint *closing = map_get_int(closings, state->eligible.ids[i]);
+        if (closing && !lists_partition(closing, state))
+            return true;
+    }
+    return false;
+}
+
 /*
  * A partition that is created while its brokers shut down gets no leader, and so no records. A restored one
  * begins in the same state, so an earlier checkpoint has to show that it is new.
  */
-static bool was_never_written(const struct cut *cut, const struct topic *topic, int32_t index)
+static bool was_never_written(const struct cut *cut, const struct map *closings, const struct topic *topic,
+                              int32_t index)
 {
     const struct image *image = cut->settings.image;
     const struct meta_partition *state = &topic->partitions[index];
@@ -89,7 +109,10 @@ static bool was_never_written(const struct cut *cut, const struct topic *topic, 
     bool is_new = !known || known->was_added ||
                   (known->untiered_ms && !image_joined_cut_ms(image, str_of(topic->name)));
 
-    return is_new && state->leader < 0 && state->partition_epoch == 0;
+    /* The partition epoch also rises without an election, as when a broker reports its directory. */
+    bool is_unled = state->partition_epoch == 0 ||
+                    (state->leader_epoch == image->fresh_epoch && was_unknown_to_eligible(closings, state));
+    return is_new && state->leader < 0 && is_unled;
 }
 
 static const struct checkpoint_tail *empty_tail(struct cut *cut, const struct topic *topic, int32_t index)
@@ -99,7 +122,8 @@ static const struct checkpoint_tail *empty_tail(struct cut *cut, const struct to
     return tail;
 }
 
-static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_tails)
+static bool has_all_tails(struct cut *cut, const struct map *closings,
+                          const struct checkpoint_tail **txn_tails)
 {
     const struct topic *topic;
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);) {
@@ -110,7 +134,7 @@ static bool has_all_tails(struct cut *cut, const struct checkpoint_tail **txn_ta
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct checkpoint_tail **tail =
                 is_of_txns ? &txn_tails[i] : &cut_partition_of(cut, topic->id, i)->tail;
-            if (!*tail && was_never_written(cut, topic, i))
+            if (!*tail && was_never_written(cut, closings, topic, i))
                 *tail = empty_tail(cut, topic, i);
             if (*tail)
                 continue;
@@ -140,7 +164,7 @@ void cut_take_closings(struct cut *cut)
     if (find_closings(cut, &closings)) {
         for (size_t at = 0; map_next(&cut->settings.image->brokers, &at, &broker);)
             take_tails(cut, &closings, broker->info.id, txn_tails);
-        cut->is_shut_down = has_all_tails(cut, txn_tails);
+        cut->is_shut_down = has_all_tails(cut, &closings, txn_tails);
     }
     map_free(&closings);
     if (!cut->is_shut_down)
