@@ -119,7 +119,7 @@ struct apis *api_new(const struct api_parts *parts)
     all->produce.astray = &all->metadata.astray;
     all->produce.id_checks = id_checks_new(parts->runtime, parts->server->loop, parts->registry);
     parts->server->on_open = on_open;
-    parts->quorum->channel.peer.is_wanted = forward_is_wanted;
+    parts->quorum->channel.admin.is_wanted = forward_is_wanted;
     return all;
 }
 

@@ -39,11 +39,19 @@ void channel_init(struct quorum *quorum)
     node_peer_init(quorum->node_peers, &quorum->channel.peer, REMOTE_CONTROLLER, "cairn-broker");
     quorum->channel.peer.owner = quorum;
     quorum->channel.peer.on_lost = on_lost;
+    node_peer_init(quorum->node_peers, &quorum->channel.admin, REMOTE_CONTROLLER, "cairn-broker");
 }
 
 void channel_free(struct quorum *quorum)
 {
+    peer_free(&quorum->channel.admin);
     peer_free(&quorum->channel.peer);
+}
+
+static void move_to(struct channel *channel, const char *host, int port)
+{
+    peer_move(&channel->peer, host, port);
+    peer_move(&channel->admin, channel->peer.host, channel->peer.port);
 }
 
 void channel_follow(struct quorum *quorum)
@@ -54,13 +62,21 @@ void channel_follow(struct quorum *quorum)
         return;
     if (quorum->channel.at_home && may_have_moved(quorum)) {
         const struct listener *own = &quorum->view->listeners.list[quorum->view->listeners.controller];
-        peer_move(&quorum->channel.peer, node_host(quorum->view, own), own->advertised_port);
+        move_to(&quorum->channel, node_host(quorum->view, own), own->advertised_port);
     } else {
-        peer_move(&quorum->channel.peer, server->host, server->port);
+        move_to(&quorum->channel, server->host, server->port);
     }
+}
+
+/* Responses come in order, and the controller answers these only when other nodes have caught up. */
+static bool is_admin_request(int16_t key)
+{
+    return key == API_ENVELOPE || key == API_CREATE_TOPICS || key == API_ALTER_PARTITION_REASSIGNMENTS ||
+           key == API_ADD_RAFT_VOTER || key == API_REMOVE_RAFT_VOTER;
 }
 
 void channel_call(struct quorum *quorum, const struct call *call, const void *request)
 {
-    peer_call(&quorum->channel.peer, call, request);
+    struct channel *channel = &quorum->channel;
+    peer_call(is_admin_request(call->key) ? &channel->admin : &channel->peer, call, request);
 }

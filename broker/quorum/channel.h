@@ -9,6 +9,7 @@ struct quorum;
 /* This node as a client of the active controller, whoever that is. */
 struct channel {
     struct peer peer;
+    struct peer admin; /* Admin requests have their own connection, so that they hold up no heartbeat. */
     bool at_home; /* Should that be this node, it is called by this machine's name, not as the quorum has it.
                    */
     bool told_of_move; /* In the log. */

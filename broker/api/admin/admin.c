@@ -136,14 +136,7 @@ static int32_t pause_of(const struct allowance *allowance)
     return allowance->rate ? (int32_t)rate_wait_ms(allowance->rate, allowance->now_ms) : 0;
 }
 
-/* A validation waits for no broker: it would hold up the heartbeats of the one that has forwarded it. */
-static bool creates_topics(const struct create_topics_request *body)
-{
-    return !body->validate_only;
-}
-
-ADMIN_HANDLER(create_topics, create_topics_response, creates_topics(request->body),
-              set_allowance(api, request, 6);
+ADMIN_HANDLER(create_topics, create_topics_response, true, set_allowance(api, request, 6);
               controller_create_topics(controller, request->body, arena, response);
               response->throttle_time_ms = pause_of(&controller->allowance))
 ADMIN_HANDLER(delete_topics, delete_topics_response, true, set_allowance(api, request, 5);
