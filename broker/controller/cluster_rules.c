@@ -2,6 +2,7 @@
 #include "broker/controller/cluster_rules.h"
 
 #include "broker/controller/config_request.h"
+#include "broker/controller/login_rules.h"
 #include "broker/controller/roster.h"
 #include "broker/metadata/client_auth.h"
 #include "broker/metadata/levels.h"
@@ -124,7 +125,7 @@ static void drop_former_nodes(struct review *review)
         store_report(review, &(struct report){.id = node->id, .is_broker = node->is_broker});
         store_of_node(review, RULES_DIFFERS, node->id, NULL);
         store_of_node(review, REACH_SET, node->id, NULL);
-        store_of_node(review, CLIENT_AUTH_REFUSED, node->id, NULL);
+        login_rules_forget(review->controller, node->id);
     }
 }
 
@@ -347,32 +348,6 @@ static void derive_differences(struct review *review, const char *const *before)
     }
 }
 
-/* ---- login configs ---- */
-
-static void refuse_only_lacking(struct review *review)
-{
-    int32_t id = client_auth_find_only_lacking(review->image, &review->nodes);
-    if (id < 0 || review->missing_brokers > 0 || review->missing_voters > 0)
-        return;
-
-    log_event(review->controller->logger, LOG_WARN, "controller",
-              "a node lacks a login config of the other nodes, and has to shut down; its log names the line",
-              "node=%d", id);
-    store_of_node(review, CLIENT_AUTH_REFUSED, id, "true");
-}
-
-static void admit_corrected(struct review *review)
-{
-    const struct image *image = review->image;
-    for (size_t i = 0; i < review->nodes.count; i++) {
-        int32_t id = review->nodes.items[i].id;
-        if (client_auth_is_refused(image, id) &&
-            client_auth_find_gap(image, &review->nodes, id, client_auth_reported(image, id), true)
-                    .requiring_id < 0)
-            store_of_node(review, CLIENT_AUTH_REFUSED, id, NULL);
-    }
-}
-
 /* ---- the whole ---- */
 
 static void derive(struct review *review, const char *const *before)
@@ -383,7 +358,8 @@ static void derive(struct review *review, const char *const *before)
 
     derive_differences(review, before);
     derive_access(review);
-    admit_corrected(review);
+    login_rules_review(review->controller, &review->nodes,
+                       review->missing_brokers + review->missing_voters == 0);
 }
 
 void cluster_rules_review(struct controller *controller)
@@ -404,6 +380,13 @@ void cluster_rules_tick(struct controller *controller, int64_t now_ms)
 
     controller->rules_ms = now_ms;
     cluster_rules_review(controller);
+    login_rules_tick(controller, now_ms);
+}
+
+int64_t cluster_rules_deadline(const struct controller *controller)
+{
+    bool waits = !image_checks_nodes(controller->image) || login_rules_is_due(controller->image);
+    return waits ? controller->rules_ms + REVIEW_MS : INT64_MAX;
 }
 
 /* The nodes of a new or upgraded cluster report in any order, so the first ones set no standard. */
@@ -434,8 +417,8 @@ static void take_report(struct controller *controller, const struct report *repo
         !node_has_report(review.image, report->id) && !client_auth_reported(review.image, report->id);
     controller->review_due = false;
     store_report(&review, report);
-    if (is_first)
-        refuse_only_lacking(&review);
+    if (is_first && report->client_auth)
+        login_rules_on_first_report(controller);
     derive(&review, before);
     arena_free(&review.arena);
 

@@ -30,6 +30,8 @@ void cluster_rules_on_controller(struct controller *controller,
 void cluster_rules_review(struct controller *controller);
 /* The same once a second, for nodes that have gone and ACLs that have come. */
 void cluster_rules_tick(struct controller *controller, int64_t now_ms);
+/* When the next tick is needed because the rules wait for a node; otherwise INT64_MAX. */
+int64_t cluster_rules_deadline(const struct controller *controller);
 
 /* Whether this deletes the cluster's authorizer.class.name, as a default of all brokers, and nothing else. */
 bool cluster_rules_is_switch_off(const struct controller *controller,

@@ -68,11 +68,14 @@ struct controller {
     int64_t balance_ms;          /* When leaders were last balanced. */
     int64_t tokens_ms;           /* When delegation tokens were last looked through. */
     int64_t rules_ms;            /* When the cluster's rules were last reviewed. */
+    int64_t logins_due_ms;       /* When login configs are compared without the missing reports, or 0. */
+    bool has_seen_older_node;    /* A node was registered with a release before CAIRN_NODE_CHECKS. */
     int64_t report_ms;           /* When any broker reported last. */
     int64_t wall_ms;             /* Stamps the records. */
     int64_t cut_ahead_ms;        /* Added to that for the times that a restore compares. */
     bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
+    struct id_list down_voters;  /* Those that have not fetched for a while. */
     struct allowance {           /* Of whoever asks, in partitions that come or go. */
         struct rate *rate;       /* NULL: there is no limit. */
         int64_t now_ms;

@@ -5,6 +5,8 @@
  * sets it as soon as all nodes support it. An operator lowers it before a rollback. RESOURCE_LEVEL_HOLD then
  * keeps the controller from setting it again, until an older node has registered or the operator raises it.
  *
+ * A cluster can form without one of its voters. That voter does not hold the level back while it is down.
+ *
  * PURE.
  */
 #ifndef BROKER_CONTROLLER_NODE_CHECKS_H
@@ -12,6 +14,8 @@
 
 #include "broker/controller/controller.h"
 
+/* Before any decision, which may replace the last registration that tells an upgrade from a new cluster. */
+void node_checks_note_releases(struct controller *controller);
 /* After a registration, and now and then. `controller->voters` must be up to date. */
 void node_checks_review(struct controller *controller);
 /* An UpdateFeatures request has raised cairn.version to that level, or lowered it from there. */

@@ -97,6 +97,8 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
     const struct config_set *own = image_config_set(image, RESOURCE_BROKER, str_of(id_as_text(id).text));
     const char *dynamic = own ? listener_marked_value(&own->values, CLIENT_AUTH_CONFIG) : NULL;
     const char *last_report = client_auth_reported(image, id);
+    if (image_config(image, RESOURCE_NODE_CONFIGS, STR(CLIENT_AUTH_UPGRADED), id_as_text(id).text))
+        is_new = false;
 
     struct str item, value;
     while (next_listener(&report, &item, &value)) {

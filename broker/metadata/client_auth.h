@@ -13,9 +13,9 @@
  * Instead, the controller rejects a broker that lacks the line. One that states another value is admitted, so
  * that a rolling change works.
  *
- * The node without the line may come first. So whenever a first report completes the reports of all nodes,
- * and just one node lacks a line, the controller lists its id in the set CLIENT_AUTH_REFUSED of
- * RESOURCE_NODE_CONFIGS. That node shuts down, and counts as new until it has the line.
+ * The node without the line may come first. So if just one node lacks a line after a first report, the
+ * controller lists its id in the set CLIENT_AUTH_REFUSED of RESOURCE_NODE_CONFIGS (controller/login_rules.h).
+ * That node shuts down, and counts as new until it has the line. An upgraded node never counts as new.
  *
  * PURE.
  */
@@ -30,6 +30,7 @@
 #define TRUSTSTORE_GIVEN "#given" /* Paths differ between nodes, and are not compared. */
 #define HTTP_LISTENER_MARK "~"
 #define CLIENT_AUTH_REFUSED "refused"
+#define CLIENT_AUTH_UPGRADED "upgraded" /* The set of the nodes that ran before there were reports. */
 
 const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no such configs. */
 

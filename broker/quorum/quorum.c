@@ -190,14 +190,22 @@ static void end_controller(struct quorum *quorum)
     timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
 }
 
+enum { VOTER_DOWN_MS = 2000 };
+
 void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
     clocks_brief_controller(quorum);
     controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
-    controller->voters.count = 0;
-    for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++)
-        ids_add(&controller->voters, quorum->raft.voters.items[i].id);
+    controller->voters.count = controller->down_voters.count = 0;
+    for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++) {
+        const struct raft_voter *voter = &quorum->raft.voters.items[i];
+        ids_add(&controller->voters, voter->id);
+        if (voter->id != quorum->runtime->id &&
+            env_now(quorum->runtime->env) - voter->fetched_ms > VOTER_DOWN_MS)
+            ids_add(&controller->down_voters, voter->id);
+    }
+    node_checks_note_releases(controller);
 }
 
 void quorum_on_controller_timer(struct timer *timer)
@@ -213,7 +221,9 @@ void quorum_on_controller_timer(struct timer *timer)
     cluster_rules_tick(quorum->controller, now);
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
-    int64_t next = controller_deadline(quorum->controller);
+    int64_t next = controller_deadline(quorum->controller),
+            rules = cluster_rules_deadline(quorum->controller);
+    next = rules < next ? rules : next;
     timer_set(&quorum->runtime->timers, timer, next > now ? next : now + 1);
 }
 

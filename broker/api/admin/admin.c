@@ -43,6 +43,15 @@ static void watch_session(struct controller_api *api)
         timer_set(&api->runtime->timers, &api->quorum->controller_timer, end);
 }
 
+/* After a registration the cluster's rules may wait for a node that sends none. */
+static void watch_rules(struct controller_api *api)
+{
+    int64_t due_ms = cluster_rules_deadline(api->quorum->controller), now = env_now(api->runtime->env);
+    due_ms = due_ms > now ? due_ms : now + 1;
+    if (api->quorum->controller_timer.at_ms > due_ms)
+        timer_set(&api->runtime->timers, &api->quorum->controller_timer, due_ms);
+}
+
 /* Not one whose registration is refused: another process may have its id. */
 static int32_t waiting_broker(const struct request *request, const void *response)
 {
@@ -223,6 +232,7 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
         node_checks_review(controller);
         if (!response->error_code)
             cluster_rules_on_broker(controller, asked);
+        watch_rules(api);
     }
     reply_when_committed(api, request, response, false);
 }
@@ -237,6 +247,7 @@ void handle_controller_registration(struct controller_api *api, struct request *
     node_checks_review(controller);
     if (!response->error_code)
         cluster_rules_on_controller(controller, request->body);
+    watch_rules(api);
     reply_when_committed(api, request, response, false);
 }
 

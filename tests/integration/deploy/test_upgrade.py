@@ -10,12 +10,13 @@ import subprocess
 
 import pytest
 from support.backup_tools import lose_and_restore, wait_for_backup
-from support.cluster import CAIRN, GUARD_S, Node, wait_for
+from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, Node, wait_for
 from support.feature_levels import UNSUPPORTED_VERSION, levels
 from support.mirror_tools import Mirror
 from support.restoring import lose, offsets_of, restore, wait_for_cut
 from support.schemas import call
 from support.tiered_tools import EARLIEST, TieredCluster
+from support.tls import Certificates
 
 OTHER = os.environ.get("OTHER")
 HAS_FEATURES = OTHER and "restore" in subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout
@@ -338,6 +339,28 @@ def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(
     node.start()
     cluster.wait_in_sync("alone")
     assert cluster.records("alone") == written
+
+
+def test_an_upgrade_stops_no_node_whose_https_listener_differs(clusters, tmp_path):
+    cluster = clusters(start=False)
+    certificates = Certificates(tmp_path, cluster)
+
+    def start(node):
+        line = {} if node.id == 1 else {"listener.name.admin.ssl.client.auth": "required"}
+        node.start(admin_listeners=f"https://{node.host}:{ADMIN_PORT}", ssl_keystore_location=certificates["server.pem"],
+                   ssl_truststore_location=certificates["ca.crt"], **line)
+
+    for node in cluster.nodes.values():
+        start(node)
+    for node in [*cluster.nodes.values()] * 2:
+        cluster.wait_ready()
+        assert node.stop() == 0
+        node.binary = CAIRN
+        start(node)
+
+    cluster.wait_ready()
+    assert cluster.level() == 8
+    assert not any("has to shut down" in node.log() for node in cluster.nodes.values())
 
 
 def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):

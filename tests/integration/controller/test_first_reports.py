@@ -1,0 +1,74 @@
+"""The nodes' first reports of their configs: in a cluster that lacks a node, and at the end of an upgrade."""
+import pytest
+
+from support.cluster import ADMIN_PORT, GUARD_S, PATIENT, OneController, wait_for
+from support.tls import Certificates, listeners
+
+ONE_CONTROLLER = pytest.mark.parametrize("cluster_class", [OneController])
+REQUIRED = {"ssl_client_auth": "required"}
+
+
+def tls_cluster(clusters, tmp_path, nodes, **settings):
+    cluster = clusters(nodes, start=False, **PATIENT, **settings)
+    certificates = Certificates(tmp_path, cluster)
+    cluster.settings.update({"ssl.keystore.location": certificates["server.pem"],
+                             "ssl.truststore.location": certificates["ca.crt"]})
+    return cluster
+
+
+def broker_listeners(node):
+    return listeners(node).split(",CONTROLLER")[0]
+
+
+def assert_shuts_down(node):
+    assert node.process.wait(GUARD_S) != 0
+    assert "has no ssl.client.auth, and node" in node.log()
+
+
+def test_a_voter_that_never_starts_keeps_no_listener_open(clusters, tmp_path):
+    cluster = tls_cluster(clusters, tmp_path, 3, cluster_id="MkU3OEVBNTcwNTJENDM2Qg")
+    lacking, other, late = cluster.nodes.values()
+    lacking.start(listeners=listeners(lacking))
+    other.start(listeners=listeners(other), **REQUIRED)
+    assert_shuts_down(lacking)
+
+    for node in lacking, late:
+        node.start(listeners=listeners(node), **REQUIRED)
+    cluster.wait_ready()
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to succeed")
+
+
+@ONE_CONTROLLER
+def test_a_broker_that_is_down_before_its_report_keeps_no_listener_open(clusters, tmp_path):
+    cluster = tls_cluster(clusters, tmp_path, 3)
+    lacking, down, voter = cluster.nodes.values()
+    wait_for(voter.start(listeners=listeners(voter), **REQUIRED).answers, "the first node")
+    cluster.allow_rollback()
+    lacking.start(listeners=broker_listeners(lacking))
+    down.start(listeners=broker_listeners(down), **REQUIRED)
+    cluster.wait_ready()
+
+    down.kill()
+    cluster.run("kafka-features", "upgrade", "--feature", "cairn.version=8")
+    assert_shuts_down(lacking)
+    wait_for(lacking.start(listeners=broker_listeners(lacking), **REQUIRED).answers, "the corrected broker")
+
+
+@ONE_CONTROLLER
+def test_an_https_listener_that_differed_before_the_level_may_stay(clusters, tmp_path):
+    cluster = tls_cluster(clusters, tmp_path, 3)
+    different, new, voter = cluster.nodes.values()
+
+    def start(node, **settings):
+        wait_for(node.start(admin_listeners=f"https://{node.host}:{ADMIN_PORT}", **settings).answers, f"node {node.id}")
+
+    start(voter, **REQUIRED)
+    cluster.allow_rollback()
+    start(different)
+    cluster.cairn("kafka-features", "upgrade", "--feature", "cairn.version=8")
+    start(new, **REQUIRED)
+
+    assert different.stop() == 0
+    start(different)
+    cluster.wait_ready()
+    assert "has to shut down" not in voter.log()
