@@ -1,7 +1,8 @@
 """make bench W=backup: what the continuous backup costs. Three brokers, replication factor 3, records of 1 KiB.
 
-cost: a producer writes MEGABYTES with acks=all to a new cluster: without a store, with a backup in a directory, and
-with one in SeaweedFS. CPU time is the three processes' own, from the first record until a restore would have the last.
+cost: a producer writes MEGABYTES with acks=all to a new cluster: without a store, and with a backup in a directory, in
+SeaweedFS, and in the tests' mock of S3, which verifies CRC-32C.
+CPU time is the three processes' own, from the first record until a restore would have the last.
 
 idle: the uploads of a plain and a compacted topic in ten upload intervals without a write.
 
@@ -28,6 +29,7 @@ from support.backup_tools import topic_id, wait_for_backup
 from support.clients import Writer, describe_dirs
 from support.cluster import Cluster, Node, wait_for
 from support.restoring import lose, restore
+from support.s3_mock import S3Mock
 from support.seaweed import Seaweed
 from support.tiered_tools import remote_metrics
 from tiered import settle
@@ -67,6 +69,13 @@ def pairs() -> int:
 def directory_store() -> Iterator[Settings]:
     with tempfile.TemporaryDirectory(prefix="cairn-store-") as path:
         yield {"remote.log.storage.system.enable": "true", "remote.log.storage.url": "file://" + path}
+
+
+@contextlib.contextmanager
+def verifying_store() -> Iterator[Settings]:
+    with S3Mock() as s3:
+        s3.page_size = 1000
+        yield s3.settings()
 
 
 @contextlib.contextmanager
@@ -138,6 +147,7 @@ def measure_cost(store: Store | None, batch_bytes: int) -> dict[str, float]:
 
 def cost() -> None:
     with both_stores() as stores:
+        stores["S3 with CRC-32C"] = verifying_store
         cases: list[tuple[str, Store | None]] = [("none", None), *stores.items()]
         for batch, batch_bytes in BATCHES.items():
             rounds = []

@@ -1,5 +1,6 @@
 """A small S3 server, and the services that give out AWS credentials, on loopback."""
 import base64
+import ctypes
 import email.utils
 import hashlib
 import json
@@ -16,6 +17,7 @@ from support.fault_proxy import Handler, Server
 from support.s3_client import UNSIGNED, signature
 
 BUCKET, KEY_ID, SECRET = "bucket", "TESTKEYID", "test/secret+key"
+ISAL = ctypes.CDLL("libisal.so.2")
 S3 = "remote.log.storage.s3."
 QUICK = {"remote.log.manager.task.interval.ms": 50, "remote.log.manager.task.retry.backoff.ms": 20,
          "log.retention.check.interval.ms": 50, "log.segment.delete.delay.ms": 0, "remote.log.upload.interval.ms": 200}
@@ -41,6 +43,10 @@ def first_probe(node):
         return re.search(r'the remote store (?:works|cannot be used.*error="(.*)")', node.log())
 
     return wait_for(logged, "the check of the store")[1]
+
+
+def crc32c(data):
+    return (~ISAL.crc32_iscsi(data, len(data), -1) & 0xFFFFFFFF).to_bytes(4, "big")
 
 
 def error_body(code, message="", more=""):
@@ -90,11 +96,22 @@ class S3Handler(Handler):
             raise S3Error(403, "SignatureDoesNotMatch")
         if headers["x-amz-security-token"] != token:
             raise S3Error(400, "ExpiredToken", f"The token {headers['x-amz-security-token']} has expired.")
-        if self.command in ("PUT", "POST") and headers["content-md5"] != base64.b64encode(hashlib.md5(body).digest()).decode():
-            raise S3Error(400, "BadDigest")
+        if self.command in ("PUT", "POST"):
+            self.verify_checksum(body)
         if headers["x-amz-content-sha256"] not in (UNSIGNED, hashlib.sha256(body).hexdigest()):
             raise S3Error(400, "XAmzContentSHA256Mismatch")
         mock.used_keys.append(key_id)
+
+    def verify_checksum(self, body):
+        given, use = self.headers["x-amz-checksum-crc32c"], self.server.crc32c
+        if given and use == "rejected":
+            raise S3Error(501, "NotImplemented")
+        if given and use == "ignored":
+            return
+
+        digest = crc32c(body) if given else hashlib.md5(body).digest()
+        if (given or self.headers["content-md5"]) != base64.b64encode(digest).decode():
+            raise S3Error(400, "BadDigest")
 
     def put(self, key, _query, body):
         self.server.objects[key] = body
@@ -139,6 +156,7 @@ class S3Mock(Server):
         self.keys = {KEY_ID: (SECRET, None)}  # Id -> secret and session token.
         self.region, self.skew_s, self.page_size = "us-east-1", 0, 3
         self.responses = {}  # Name of a handler's method -> status, body and headers, in place of its own.
+        self.crc32c = "verified"  # Or "ignored", or "rejected".
         self.on_put = lambda key: None
         self.requests, self.used_keys, self.connections = [], [], set()
         self.url = f"http{'s' if identity else ''}://{self.address}"

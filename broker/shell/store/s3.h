@@ -4,6 +4,7 @@
  *     store_s3.c        put, get, list and remove as S3 requests
  *     s3_call.c         one request: signing, retries, and what an error means
  *     s3_retry.c        when a request to a store or a token service is tried again
+ *     s3_checksum.c     whether the store verifies CRC-32C
  *     s3_shared.c       what every store over HTTP needs: Content-MD5, ranges, the order of lists
  *     s3_settings.c     endpoint, region and addressing, from configs and the environment
  *     s3_credentials.c  the chain of credential sources, and renewal
@@ -171,10 +172,14 @@ const char *s3_source_name(enum s3_source source);
 
 /* ---- s3_call.c ---- */
 
+enum s3_checksum { S3_CHECKSUM_UNKNOWN, S3_CHECKSUM_MD5, S3_CHECKSUM_CRC };
+
 struct s3_client {
     struct s3_settings settings;
     struct s3_http *http;
     struct s3_credentials credentials;
+    _Atomic enum s3_checksum checksum; /* What large uploads carry. */
+    int64_t checksum_ask_ms;           /* When the store may be asked about that again. Atomic. */
 };
 
 struct s3_call {
@@ -183,7 +188,8 @@ struct s3_call {
     const char *key; /* Below the prefix. NULL: the request is for the bucket. */
     const struct s3_pair *query;
     size_t query_count;
-    const char *range, *md5, *storage_class; /* Headers. May be NULL. */
+    const char *range, *md5, *crc32c, *storage_class; /* Headers. May be NULL. */
+    bool is_tried_once;
     const struct store_body *body;
     const struct iovec *parts;
     int part_count;
@@ -196,6 +202,13 @@ struct s3_call {
 
 NODISCARD enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf *why);
 bool s3_code_may_pass(const char *code); /* Is an error with this code worth another try? */
+
+/* ---- s3_checksum.c ---- */
+
+bool s3_upload_uses_crc(struct s3_client *client, const struct s3_call *upload); /* It may ask the store. */
+NODISCARD enum err s3_call_run_with_crc(struct s3_client *client, struct s3_call *call, uint32_t crc,
+                                        struct buf *why);
+bool s3_call_is_rejected(const struct s3_call *call); /* The store does not take such a request. */
 
 /* ---- s3_shared.c ---- */
 

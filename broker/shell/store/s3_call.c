@@ -31,7 +31,8 @@ static bool is_one_of(const char *code, const char *list)
 bool s3_code_may_pass(const char *code)
 {
     return is_one_of(code, "InternalError,SlowDown,ServiceUnavailable,RequestTimeout,OperationAborted,"
-                           "ConditionalRequestConflict,BadDigest,IncompleteBody,XAmzContentSHA256Mismatch");
+                           "ConditionalRequestConflict,BadDigest,IncompleteBody,XAmzContentSHA256Mismatch,"
+                           "XAmzContentChecksumMismatch");
 }
 
 /* ---- sending ---- */
@@ -52,7 +53,7 @@ static void put_path(const struct s3_settings *settings, const char *key, struct
     s3_put_encoded(path, key ? key : "", true);
 }
 
-/* A segment's bytes are covered by the signed Content-MD5, which saves hashing them twice. */
+/* A segment's bytes are covered by a signed checksum, which saves hashing them twice. */
 static enum err send_signed(struct attempt *attempt)
 {
     const struct s3_settings *settings = &attempt->client->settings;
@@ -66,6 +67,7 @@ static enum err send_signed(struct attempt *attempt)
     struct s3_pair headers[] = {{"content-md5", call->md5},
                                 {"host", settings->host},
                                 {"range", call->range},
+                                {"x-amz-checksum-crc32c", call->crc32c},
                                 {"x-amz-content-sha256", hash},
                                 {"x-amz-date", date},
                                 {"x-amz-security-token", *attempt->keys.token ? attempt->keys.token : NULL},
@@ -237,7 +239,7 @@ enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf 
     struct attempt attempt = {.client = client, .call = call};
     struct s3_retry retry = s3_retry_begin(&settings->retry);
     enum err err = try_once(&attempt);
-    while (err && !attempt.exchange.is_final &&
+    while (err && !attempt.exchange.is_final && !call->is_tried_once &&
            s3_retry_wait(&retry, attempt.exchange.retry_after_ms, &attempt.why))
         err = try_once(&attempt);
     if (err)

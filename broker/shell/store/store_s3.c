@@ -53,6 +53,17 @@ static enum err s3_put(struct store *store, const char *key, const struct store_
                            .body = body,
                            .accept = accept_put};
     store_before_upload(&s3->base);
+    if (!s3_upload_uses_crc(&s3->client, &call))
+        return run_with_md5(s3, &call, why);
+
+    size_t before = why->size;
+    enum err err = s3_call_run_with_crc(&s3->client, &call, body->crc, why);
+    if (!err || !s3_call_is_rejected(&call))
+        return err;
+
+    /* Another server may have taken over the endpoint. */
+    why->size = before;
+    s3->client.checksum = S3_CHECKSUM_UNKNOWN;
     return run_with_md5(s3, &call, why);
 }
 
@@ -253,10 +264,8 @@ static enum err remove_together(struct s3_store *s3, const char *const *keys, si
                                          .body = &body,
                                          .accept = accept_deletion}};
     enum err err = run_with_md5(s3, &deletion.call, why);
-    int status = deletion.call.status;
     buf_free(&xml);
-    bool rejected = status == 400 || status == 405 || status == 501;
-    return err && rejected && !s3_code_may_pass(deletion.call.error.code) ? ERR_UNSUPPORTED : err;
+    return err && s3_call_is_rejected(&deletion.call) ? ERR_UNSUPPORTED : err;
 }
 
 static enum err s3_remove(struct store *store, const char *const *keys, size_t count, struct buf *why)

@@ -47,6 +47,23 @@ def test_records_survive_each_fault_and_are_deleted_with_the_topic(start_isolate
         wait_for(lambda: not any(key.endswith((".log", ".index")) for key in list(s3.objects)), "the objects to be deleted")
 
 
+def checksums_of_large_uploads(s3):
+    return [name for operation, _, headers in s3.requests if operation == "put" and int(headers["content-length"]) >= 256 << 10
+            for name in ("content-md5", "x-amz-checksum-crc32c") if headers[name]]
+
+
+@pytest.mark.parametrize("use, header", [("verified", "x-amz-checksum-crc32c"), ("ignored", "content-md5"), ("rejected", "content-md5")])
+def test_an_upload_goes_without_an_md5_only_if_the_store_verifies_its_crc(start_isolated, s3, use, header):
+    s3.crc32c = use
+    cluster = start_isolated({**s3.settings(), **QUICK}).cluster
+    check_complete(cluster, "t", write_tiered(cluster))
+    assert set(checksums_of_large_uploads(s3)) == {header}
+    assert not any(key.endswith("crc32c") for key in list(s3.objects))
+
+    s3.crc32c = "rejected"
+    check_complete(cluster, "later", write_tiered(cluster, "later"))
+
+
 def test_a_stalled_request_is_cut_and_does_not_delay_a_stop(start_isolated, s3):
     with FaultProxy(s3.address) as proxy:
         proxy.plan("GET", "probe", "stall")
