@@ -315,20 +315,76 @@ static enum err sync_starts(const struct log_dir *dir)
     return err;
 }
 
-enum err log_dir_prepare_checkpoint(const struct log_dir *dir, enum checkpoint which, const struct buf *text)
+static bool has_text(const struct log_dir *dir, enum checkpoint which, const struct buf *text)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct buf old = {0};
+    path_in(dir, checkpoint_names[which], path);
+
+    bool is_same = !plog_read_file(dir->disk, path, &old) && old.size == text->size &&
+                   memcmp(old.data, text->data, old.size) == 0;
+    buf_free(&old);
+    return is_same;
+}
+
+static enum err remove_prepared(const struct log_dir *dir, enum checkpoint which)
 {
     char path[SEGMENT_PATH_MAX];
     prepared_path(dir, which, path);
-    enum err err = sync_starts(dir);
-    return err ? err : plog_write_safely(dir->disk, path, text->data, text->size);
+    enum err err = dir->disk->ops->remove(dir->disk, path);
+    return err == ERR_MISSING ? OK : err;
 }
 
-enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint which)
+enum err log_dir_prepare_checkpoint(const struct log_dir *dir, enum checkpoint which, const struct buf *text,
+                                    bool *is_prepared)
 {
-    char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
-    prepared_path(dir, which, from);
-    path_in(dir, checkpoint_names[which], to);
-    return dir->disk->ops->rename(dir->disk, from, to);
+    *is_prepared = false;
+    if (has_text(dir, which, text))
+        return OK;
+
+    char path[SEGMENT_PATH_MAX];
+    struct file *file = NULL;
+    prepared_path(dir, which, path);
+    enum err err = remove_prepared(dir, which);
+    if (!err)
+        err = dir->disk->ops->open(dir->disk, path, FILE_CREATE, &file);
+    if (err)
+        return err;
+
+    err = file->ops->write(file, 0, text->data, text->size);
+    if (!err)
+        err = file->ops->sync(file);
+    file_unref(file);
+    *is_prepared = !err;
+    return err;
+}
+
+enum err log_dir_adopt_checkpoints(const struct log_dir *dir, unsigned files)
+{
+    _Static_assert(CHECKPOINT_RECOVERY == 0, "the countdown ends with the recovery points");
+    for (int which = CHECKPOINT_COUNT - 1; which >= 0; which--) {
+        char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
+        prepared_path(dir, (enum checkpoint)which, from);
+        path_in(dir, checkpoint_names[which], to);
+
+        enum err err = files >> which & 1 ? dir->disk->ops->rename(dir->disk, from, to) : OK;
+        if (err && err != ERR_MISSING) /* A missing one is superseded. */
+            return err;
+    }
+
+    /* The name of a file of log start offsets must not become durable before its bytes. */
+    enum err err = sync_starts(dir);
+    return err ? err : dir->disk->ops->sync_dir(dir->disk, dir->path);
+}
+
+/*
+ * A prepared file is older than what is about to be written. Another thread may be renaming it: once it is
+ * removed, that rename has either happened or will fail.
+ */
+static enum err supersede(struct log_dir *dir, enum checkpoint which)
+{
+    dir->superseded |= 1U << which;
+    return dir->adopting >> which & 1 ? remove_prepared(dir, which) : OK;
 }
 
 enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
@@ -336,10 +392,13 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
 {
     char path[SEGMENT_PATH_MAX];
     path_in(dir, checkpoint_names[which], path);
+    enum err err = supersede(dir, which);
+    if (err)
+        return err;
     struct buf text = {0};
     checkpoint_text_put(entries, count, &text);
-    enum err err = sync ? plog_write_safely(dir->disk, path, text.data, text.size)
-                        : plog_write_file(dir->disk, path, text.data, text.size, NULL);
+    err = sync ? plog_write_safely(dir->disk, path, text.data, text.size)
+               : plog_write_file(dir->disk, path, text.data, text.size, NULL);
     buf_free(&text);
     return err;
 }

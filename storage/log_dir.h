@@ -46,7 +46,7 @@ struct log_dir {
     _Atomic bool failing;   /* A data loop has seen it fail, and is telling the control loop. */
     bool cordoned;          /* It is to get no new replicas. */
     bool saving;            /* It is on its way to an orderly end. */
-    bool preparing;         /* Its recovery points are on their way to the platter. */
+    bool preparing;         /* A round of checkpoints is under way: see replica/offset_checkpoints.h. */
     bool starts_unsaved;    /* The last checkpoints could not be written, */
     bool points_unsaved;    /* or the last with recovery points: those on disk may be too high. */
     _Atomic bool full;      /* No records are taken in until there is room again... */
@@ -57,6 +57,9 @@ struct log_dir {
     struct dir_stamp stamp; /* The last durable one. */
     bool is_stamped;        /* This process has written it. */
     bool stamping;          /* A job is writing the next one. */
+    bool is_final;          /* The last checkpoints of this process are written, or being written. */
+    unsigned superseded;    /* A bit for each file that log_dir_checkpoint() has written during the round. */
+    unsigned adopting;      /* A bit for each file that another thread may be renaming. */
     enum ballast ballast;
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */
@@ -81,12 +84,13 @@ void log_dir_forget(struct log_dir *dir,
 NODISCARD enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
                                       const struct checkpoint_entry *entries, size_t count, bool sync);
 /*
- * The same with sync in two steps: the first one takes long and can be done by any thread. Until the second
- * one the last checkpoint holds, on the platter as well. `text` is by checkpoint_text_put().
+ * The same with sync in two steps, for any thread. The first leaves alone a file that has this `text`, which
+ * is by checkpoint_text_put(). Until the second the last checkpoints hold; `files` has a bit for each
+ * prepared one.
  */
 NODISCARD enum err log_dir_prepare_checkpoint(const struct log_dir *dir, enum checkpoint which,
-                                              const struct buf *text);
-NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint which);
+                                              const struct buf *text, bool *is_prepared);
+NODISCARD enum err log_dir_adopt_checkpoints(const struct log_dir *dir, unsigned files);
 /*
  * Records leave some room on the disk for what is small and matters more: the cluster's metadata, indexes,
  * checkpoints. log_dir_measure() looks how much there is, and log_dir_take_room() counts in between.

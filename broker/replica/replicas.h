@@ -59,10 +59,9 @@ struct asides { /* Records that are kept instead of being erased: see aside.h. *
 struct regular_pass { /* Over all partitions, once a second and in slices. */
     size_t at;        /* For map_next(); 0: none is in progress. */
     int64_t start_ms;
-    size_t producers;     /* Of the partitions visited so far. */
-    int checkpoints_left; /* Files that are still to be written after the last partition. */
-    bool slept;           /* The process was paused, so followers only seem to lag. */
-    bool cut_off;         /* No controller has answered for a session timeout. */
+    size_t producers; /* Of the partitions visited so far. */
+    bool slept;       /* The process was paused, so followers only seem to lag. */
+    bool cut_off;     /* No controller has answered for a session timeout. */
 };
 
 struct replicas {
@@ -104,11 +103,10 @@ struct replicas {
     VEC(struct freed_replica) freed; /* See moving.h. */
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
-    uint64_t checkpoints; /* How often recovery points were written here and now. */
-    int64_t complain_ms;  /* Not before is it told again that records cannot be written... */
-    int64_t slow_ms;      /* ...and that a disk does not answer. */
-    struct map gone;      /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
-    struct map missing;   /* "NAME-N" -> the directory that had it before this start; until `settled`. */
+    int64_t complain_ms; /* Not before is it told again that records cannot be written... */
+    int64_t slow_ms;     /* ...and that a disk does not answer. */
+    struct map gone;     /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
+    struct map missing;  /* "NAME-N" -> the directory that had it before this start; until `settled`. */
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
@@ -214,8 +212,8 @@ void partition_retain(
 void replicas_take_garbage(struct replicas *replicas, struct partition *partition);
 /*
  * ERR_FULL and others that may pass: some of it is as old as it was. A directory that fails is given up.
- * Without `sync` all but the recovery points: a file that the power took away would say of each log that
- * nothing in it can be trusted. They are written on the side.
+ * Without `sync` only the log start offsets are written, and the next round of offset_checkpoints.h syncs
+ * them.
  */
 enum err replicas_checkpoint(struct replicas *replicas, bool sync);
 void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum err err); /* Of one, or OK. */

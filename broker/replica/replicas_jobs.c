@@ -1,6 +1,7 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
 #include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
+#include "broker/replica/offset_checkpoints.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
@@ -131,6 +132,14 @@ static int64_t checkpoint_value(struct partition *partition, enum checkpoint whi
     }
 }
 
+int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which)
+{
+    int64_t value = checkpoint_value(partition, which);
+    if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
+        partition->noted_point = value;
+    return value;
+}
+
 typedef VEC(struct checkpoint_entry) entry_list;
 
 static void take_entries(const struct replicas *replicas, const struct log_dir *dir, enum checkpoint which,
@@ -139,9 +148,7 @@ static void take_entries(const struct replicas *replicas, const struct log_dir *
     struct partition *partition;
     entries->count = 0;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        int64_t value = partition->dir == dir ? checkpoint_value(partition, which) : -1;
-        if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
-            partition->noted_point = value;
+        int64_t value = partition->dir == dir ? partition_checkpoint_value(partition, which) : -1;
         if (value >= 0)
             vec_push(entries, ((struct checkpoint_entry){partition->topic, partition->index, value}));
     }
@@ -168,8 +175,9 @@ enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir
 {
     enum err worst = OK;
     entry_list entries = {0};
-    for (int which = sync ? CHECKPOINT_RECOVERY : CHECKPOINT_START;
-         which < CHECKPOINT_COUNT && worst != ERR_IO; which++) {
+    for (int which = 0; which < CHECKPOINT_COUNT && worst != ERR_IO; which++) {
+        if (!sync && which != CHECKPOINT_START)
+            continue;
         take_entries(replicas, dir, (enum checkpoint)which, &entries);
         worst = err_worse(
             worst, log_dir_checkpoint(dir, (enum checkpoint)which, entries.items, entries.count, sync));
@@ -181,7 +189,6 @@ enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir
 enum err replicas_checkpoint(struct replicas *replicas, bool sync)
 {
     enum err first = OK;
-    replicas->checkpoints += sync;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
         enum err err = dir->failed ? OK : replicas_checkpoint_dir(replicas, dir, sync);
@@ -191,24 +198,8 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync)
         if (err != ERR_IO && !first)
             first = err;
     }
-    replicas->checkpoint_due |= first != OK;
+    replicas->checkpoint_due |= first != OK || !sync;
     return first;
-}
-
-/* One file of replicas_checkpoint(replicas, false) in each directory. */
-static void write_checkpoint(struct replicas *replicas, enum checkpoint which)
-{
-    entry_list entries = {0};
-    for (size_t i = 0; i < replicas->dirs.count; i++) {
-        struct log_dir *dir = replicas->dirs.items[i];
-        take_entries(replicas, dir, which, &entries);
-        enum err err = dir->failed ? OK : log_dir_checkpoint(dir, which, entries.items, entries.count, false);
-        if (which == CHECKPOINT_START)
-            dir->starts_unsaved = err || dir->failed;
-        replicas_note_failure(replicas, dir, err);
-        replicas->checkpoint_due |= err && err != ERR_IO;
-    }
-    vec_free(&entries);
 }
 
 void replicas_note_gone(struct replicas *replicas, const char *name)
@@ -229,54 +220,6 @@ enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, co
     if (!err)
         map_free(&replicas->gone);
     return dir->failed ? ERR_IO : dir->points_unsaved ? err : OK;
-}
-
-struct preparing {  /* Recovery points of a directory. */
-    struct job job; /* First. */
-    struct replicas *replicas;
-    struct log_dir *dir;
-    uint64_t checkpoints; /* When it began: later ones may be lower, and count. */
-    struct buf text;
-    enum err err;
-};
-
-static void prepare_work(struct job *job)
-{
-    struct preparing *preparing = (struct preparing *)(void *)job;
-    preparing->err = log_dir_prepare_checkpoint(preparing->dir, CHECKPOINT_RECOVERY, &preparing->text);
-}
-
-static void prepare_done(struct job *job)
-{
-    struct preparing *done = (struct preparing *)(void *)job;
-    struct replicas *replicas = done->replicas;
-    done->dir->preparing = false;
-    if (!done->err && !done->dir->failed && done->checkpoints == replicas->checkpoints)
-        done->err = log_dir_adopt_checkpoint(done->dir, CHECKPOINT_RECOVERY);
-    replicas_note_failure(replicas, done->dir, done->err);
-    buf_free(&done->text);
-    mem_free(done);
-}
-
-static void prepare_recovery_points(struct replicas *replicas)
-{
-    entry_list entries = {0};
-    for (size_t d = 0; d < replicas->dirs.count; d++) {
-        struct log_dir *dir = replicas->dirs.items[d];
-        /* gcc would read both flags as one word, together with one that data loops write. */
-        if (__atomic_load_n(&dir->failed, __ATOMIC_RELAXED) || dir->preparing)
-            continue;
-        struct preparing *preparing = mem_zalloc(sizeof *preparing);
-        preparing->job = (struct job){.work = prepare_work, .done = prepare_done, .lane = dir};
-        preparing->replicas = replicas;
-        preparing->dir = dir;
-        preparing->checkpoints = replicas->checkpoints;
-        take_entries(replicas, dir, CHECKPOINT_RECOVERY, &entries);
-        checkpoint_text_put(entries.items, entries.count, &preparing->text);
-        dir->preparing = true;
-        replicas->env->ops->submit(replicas->env, &preparing->job);
-    }
-    vec_free(&entries);
 }
 
 /* ---- the clock ---- */
@@ -321,14 +264,11 @@ static bool visit_slice(struct replicas *replicas, int64_t now)
     return true;
 }
 
-/* While the backlog's job works in a log directory, writing a file there can block for as long as it does. */
 static bool is_checkpoint_due(const struct replicas *replicas, int64_t now)
 {
-    enum { POSTPONE_MS_MAX = 30000 };
-    int64_t late_ms =
-        now - replicas->checkpoint_ms -
+    int64_t interval_ms =
         span_of(config_int(replicas->settings->config, "replica.high.watermark.checkpoint.interval.ms"));
-    return replicas->checkpoint_due && late_ms >= (replicas->backlog.job ? POSTPONE_MS_MAX : 0);
+    return replicas->checkpoint_due && now - replicas->checkpoint_ms >= interval_ms;
 }
 
 /* false: some partitions are left for the next iteration. */
@@ -350,25 +290,9 @@ static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now
     if (is_checkpoint_due(replicas, now)) {
         replicas->checkpoint_due = false;
         replicas->checkpoint_ms = now;
-        pass->checkpoints_left = CHECKPOINT_COUNT;
+        offset_checkpoints_begin(replicas);
     }
     return true;
-}
-
-/* As many as fit into a slice. The recovery points come last, since their job syncs the log start offsets. */
-static void continue_checkpoints(struct replicas *replicas)
-{
-    struct regular_pass *pass = &replicas->pass;
-    _Static_assert(CHECKPOINT_RECOVERY == 0, "the countdown ends with the recovery points");
-    while (pass->checkpoints_left > 0) {
-        enum checkpoint which = (enum checkpoint)(--pass->checkpoints_left);
-        if (which == CHECKPOINT_RECOVERY)
-            prepare_recovery_points(replicas);
-        else
-            write_checkpoint(replicas, which);
-        if (replicas->partitions.count > (size_t)replicas->backlog.slice_max)
-            return;
-    }
 }
 
 static void each_second(struct timer *timer)
@@ -376,10 +300,8 @@ static void each_second(struct timer *timer)
     struct replicas *replicas = container_of(timer, struct replicas, regular);
     const struct regular_pass *pass = &replicas->pass;
     int64_t now = env_now(replicas->env);
-    if (pass->checkpoints_left || continue_pass(replicas, timer->at_ms, now))
-        continue_checkpoints(replicas);
+    bool is_complete = continue_pass(replicas, timer->at_ms, now);
     int64_t next_ms = pass->start_ms + REGULAR_MS;
-    bool is_complete = pass->at == 0 && pass->checkpoints_left == 0;
     timer_set(replicas->timers, timer, !is_complete ? now + 1 : next_ms > now ? next_ms : now + REGULAR_MS);
 }
 

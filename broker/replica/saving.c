@@ -112,7 +112,6 @@ void replicas_save(struct replicas *replicas, int64_t ms)
     VEC(struct job *) jobs = {0};
     backlog_finish_deletions(replicas);
     bool known = !backlog_is_creating(replicas);
-    replicas->checkpoints++; /* What is being prepared is older. */
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
         if (dir->failing) /* Its message will not arrive any more. */
@@ -121,7 +120,7 @@ void replicas_save(struct replicas *replicas, int64_t ms)
             continue;
         struct saving saving = {{.work = save_work, .done = save_done}, replicas, dir, known, OK};
         vec_push(&jobs, mem_copy(&saving, sizeof saving));
-        dir->saving = true;
+        dir->saving = dir->is_final = true;
     }
     env_finish(replicas->env, jobs.items, jobs.count, ms);
     vec_free(&jobs);

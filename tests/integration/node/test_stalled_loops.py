@@ -75,6 +75,27 @@ def hanging(node, topic, write):
         future.result()
 
 
+@pytest.mark.parametrize("loops", [1, 4])
+def test_a_checkpoint_that_hangs_stops_no_broker(clusters, tmp_path, loops):
+    cluster = clusters(nodes=1, environment=failing_disks(str(tmp_path)), num_io_threads=loops, **BUSY_TIMERS, **PATIENT)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    draft = os.path.join(node.disks[0], "replication-offset-checkpoint.next")
+    break_disk(draft, "write")
+    append(node, "t")
+    wait_for(lambda: os.path.exists(draft + ".fault.waits"), "the checkpoint to hang")
+
+    cluster.create("other")
+    append(node, "t")
+    assert delete_records(node, "t", 1)[0] == 0
+
+    mend_disk(draft)
+    wait_checkpointed(node, "t", 2)
+    node.kill()
+    cluster.start()
+    assert list_offset(node, "t", EARLIEST) == 1
+
+
 def test_routine_work_pauses_no_loop(begin):
     cluster = begin(nodes=1, **BUSY_TIMERS, **PATIENT)
     node = cluster.nodes[1]

@@ -1,4 +1,5 @@
 /* checkpoints_test.c - what is flushed on one disk is noted there, whatever the other disks do. */
+#include "broker/replica/offset_checkpoints.h"
 #include "broker/replica/replicas.h"
 #include "tests/unit/disk.h"
 
@@ -76,6 +77,8 @@ static void begin(struct replicas *replicas, uint64_t seed)
 
 static void end(struct replicas *replicas)
 {
+    while (world.jobs)
+        run_jobs();
     replicas_free(replicas);
     for (size_t i = 0; i < countof(paths); i++)
         log_dir_close(replicas->dirs.items[i]);
@@ -91,15 +94,15 @@ Test(checkpoints, a_disk_that_does_not_answer_holds_up_its_own)
     struct replicas replicas;
     begin(&replicas, 1);
     struct disk *disk = world.env.disk;
-    world.stuck = replicas.dirs.items[0];
+    world.stuck = &replicas.dirs.items[0]->preparing;
     pass(&replicas);
     cr_assert_not_null(disk_file(noted));
     cr_assert_eq(disk->ops->remove(disk, noted), OK);
     pass(&replicas);
     cr_expect_not_null(disk_file(noted), "nothing is noted any more");
 
+    cr_expect_null(disk_file("/a/replication-offset-checkpoint"), "the event loop has written it");
     world.stuck = NULL;
-    run_jobs();
     end(&replicas);
 }
 
@@ -115,4 +118,44 @@ Test(checkpoints, the_power_does_not_take_the_starts_of_logs)
         cr_assert(text && text->size, "seed %llu", (unsigned long long)seed);
         end(&replicas);
     }
+}
+
+Test(checkpoints, an_unchanged_file_is_not_written)
+{
+    struct replicas replicas;
+    begin(&replicas, 1);
+    pass(&replicas);
+    const struct buf *before = disk_file(noted);
+
+    pass(&replicas);
+    cr_expect_not_null(before);
+    cr_expect_eq(disk_file(noted), before, "another file has taken its name");
+    end(&replicas);
+}
+
+Test(checkpoints, a_round_never_replaces_a_newer_file)
+{
+    const struct checkpoint_entry newer = {"t", 0, 30};
+    struct buf text = {0};
+    checkpoint_text_put(&newer, 1, &text);
+
+    for (int steps = 0; steps <= 2; steps++) {
+        struct replicas replicas;
+        begin(&replicas, 1);
+        offset_checkpoints_begin(&replicas);
+        for (int step = 0; step < steps; step++)
+            run_jobs();
+
+        cr_assert_eq(log_dir_checkpoint(replicas.dirs.items[1], CHECKPOINT_RECOVERY, &newer, 1, true), OK);
+        while (world.jobs)
+            run_jobs();
+
+        const struct buf *file = disk_file(noted);
+        cr_expect(file->size == text.size && !memcmp(file->data, text.data, text.size), "after %d jobs",
+                  steps);
+        cr_expect_not_null(disk_file(starts));
+        cr_expect_not(replicas.dirs.items[1]->failed);
+        end(&replicas);
+    }
+    buf_free(&text);
 }

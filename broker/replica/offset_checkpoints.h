@@ -1,0 +1,27 @@
+/*
+ * offset_checkpoints.h - the regular writing of each log directory's four checkpoint files.
+ *
+ * WHY. On a busy disk, replacing a file takes up to seconds. So the control loop only copies the offsets, and
+ * two background jobs do the rest, for one round of a directory at a time:
+ *
+ *   idle --a checkpoint is due--> PREPARING: each file that would change is written as NAME.next, and synced
+ *   PREPARING --> ADOPTING: those that are not superseded get their names, and the directory is synced
+ *   ADOPTING --> idle
+ *
+ * An offset that must not wait, such as a recovery point that comes down, is written by
+ * replicas_checkpoint(). That supersedes the round's older copy of the file: see log_dir_checkpoint().
+ *
+ * THREAD: the control loop.
+ */
+#ifndef BROKER_REPLICA_OFFSET_CHECKPOINTS_H
+#define BROKER_REPLICA_OFFSET_CHECKPOINTS_H
+
+#include "broker/replica/replicas.h"
+
+/* Begins a round in each directory. One whose last round has not ended leaves the checkpoint due. */
+void offset_checkpoints_begin(struct replicas *replicas);
+
+/* The value for a checkpoint that is about to be written. -1: there is none. */
+int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which);
+
+#endif
