@@ -218,6 +218,32 @@ def test_a_failover_during_the_second_reading_has_all_keys(case, target):
     assert "offset 0: this cluster has a key that the source has deleted" in case.verify()[1]
 
 
+@pytest.mark.parametrize("reason", ["OFFSET_NOT_AVAILABLE", "STORAGE_ERROR"])
+def test_the_second_reading_waits_for_a_source_that_serves_only_its_first_records(case, target, reason):
+    """Neither a high watermark that lags nor an error is a final gap, in which the deleted key would stay."""
+    first, last = plain(0, b"a"), plain(2, b"b")
+    case.copy([first, plain(1, b"deleted"), last], BRIEF)
+    read = case.log.read
+
+    def read_partly(offset, size):
+        if offset > 1:  # The copy goes on.
+            return read(offset, size)
+        if reason == "OFFSET_NOT_AVAILABLE":
+            return Log([first]).read(offset, size)
+        return {**Log([first], end=case.log.end).read(offset, size), "error_code": 56 if offset else 0}
+
+    def has_retried():
+        return any(re.search(f"cannot remove the keys.*topic={case.topic} .*{reason}", node.log()) for node in target.nodes.values())
+
+    case.log.read = read_partly
+    case.becomes([first, last, plain(4, b"new")])
+    case.mirror.wait_for(case.topic, "a retry or the end of the reading", lambda row: has_retried() or "recopied" in row["notes"])
+
+    case.log.read = read
+    case.mirror.run("promote")
+    assert case.read() == [b"a", b"b", b"new"] and counts(target, case.topic) == [3, 3, 3]
+
+
 # ---- missed markers ----
 
 @pytest.mark.parametrize("kept, later, visible", [
@@ -237,6 +263,18 @@ def test_outcome_is_the_sources(case, target, kept, later, visible):
     change_leader(target, case.topic)
     case.wait_stable()
     assert case.read() == visible
+
+
+@pytest.mark.parametrize("later, visible", [
+    ([marker(1, 7, True)], [b"first"]),
+    ([in_txn(1, b"second", sequence=1), marker(2, 7, True)], [b"first", b"second"]),
+], ids=["marker", "record"])
+def test_a_later_gap_does_not_end_an_open_transaction(case, later, visible):
+    first = in_txn(0, b"first")
+    case.copy([first], COMPACTED)
+    case.becomes([first, *later, plain(5, b"plain")])
+    case.wait_stable()
+    assert case.read() == [*visible, b"plain"]
 
 
 def test_outcomes_of_several_producers_outlast_a_restart(case, target):
