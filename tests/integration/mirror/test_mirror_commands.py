@@ -12,8 +12,10 @@ import pytest
 from support.clients import delete_records
 from support.cluster import CAIRN, GUARD_S, PATIENT, OneController, own_address, wait_for
 from support.mirror_commands import describe, lines, wait_copied
+from support.schemas import call
 from support.wire_numbers import crc32c
 
+RESOURCE_NOT_FOUND = 91
 QUICK = ("--config", "metadata.max.age.ms=100")
 
 
@@ -103,6 +105,7 @@ def test_alter_sets_and_removes_settings(pair):
     ]:
         assert complaint in target.cairn("mirror", *words, status=status)
     assert describe(target)["configs"] == configs
+    assert call(target.nodes[1], "describe_mirrors", 0, name="n")["error_code"] == RESOURCE_NOT_FOUND
 
 
 def test_verify_names_the_first_difference(pair):

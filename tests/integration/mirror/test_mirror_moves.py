@@ -245,6 +245,15 @@ def test_a_dead_letter_topic_is_created_only_if_the_source_has_none(clusters, fo
     assert topics_of(target) == {"t", "dlq.ours"}
 
 
+def test_a_promotion_shows_why_the_source_refuses_the_deny_acl(clusters):
+    source, target = clusters(1, **SMALL), clusters(1, **SMALL)
+    source.create("t")
+    mirror(target, source, "t")
+    wait_for(lambda: status(target)["synced"], "the first sync")
+    target.cairn("mirror", "promote", "m", "--deny-writes", "--timeout", 0, status=1)
+    problem(target, "cannot add the DENY ACL for topic t", "it needs an authorizer")
+
+
 @pytest.mark.parametrize("topics", [["t"], []])
 def test_a_promotion_that_cannot_deny_writes_shows_and_goes_on_without(clusters, foreign, topics):
     target = clusters(1, **SMALL)

@@ -152,6 +152,20 @@ Test(balancer, leaves_a_partition_without_a_leader_and_a_manual_reassignment_alo
     cr_assert(world_has_stall("manual_reassignment"));
 }
 
+Test(balancer, reports_a_manual_reassignment_whose_target_dies)
+{
+    world_begin(5, NULL);
+    world_config(THRESHOLD, "5000");
+    world_create(1, 1, (int32_t[]){1}, GIB);
+    cr_assert_eq(cluster_reassign(0, first_three, 3), KE_NONE);
+    world.bytes_per_step = 0;
+
+    world_stop(3);
+    world_run(MINUTES(1));
+    cr_assert_eq(world.started_count, 0);
+    cr_assert(world_has_stall("manual_reassignment"));
+}
+
 Test(balancer, redirects_a_move_whose_target_dies)
 {
     begin_slow_repair(6);

@@ -98,6 +98,20 @@ Test(registry_state, more_spellings_than_a_batch_holds_are_all_removed)
     driver_check_compaction(&driver, driver.log.count);
 }
 
+Test(registry_state, a_config_goes_with_the_last_version_although_the_batch_is_full)
+{
+    for (int i = 0; i < REGISTRY_BATCH_RECORDS_MAX; i++)
+        WRITE(driver_format(&driver, "{'keytype':'SCHEMA','subject':'s','version':1,'seq':%d}", i).data,
+              VALUE(1, "`int`"));
+    EXPECT(200, "PUT /config/s {'compatibility':'NONE'}");
+    GIVES("1", "DELETE /subjects/s/versions/1");
+
+    GIVES("1", "DELETE /subjects/s/versions/1?permanent=true");
+    cr_assert_gt(driver.steps[REGISTRY_APPEND_PART], 0);
+    EXPECT(40408, "GET /config/s");
+    driver_check_compaction(&driver, driver.log.count);
+}
+
 Test(registry_state, what_another_registry_left_open_is_closed_before_a_change)
 {
     WRITE("{'version':1,'subject':'s','keytype':'SCHEMA'}", VALUE(1, "`int`"));

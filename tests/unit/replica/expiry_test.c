@@ -71,6 +71,15 @@ Test(expiry, takes_nobody_who_may_still_repeat_a_batch, .init = begin, .fini = e
     cr_assert_eq(producers->by_id.count, 0);
 }
 
+Test(expiry, remembers_for_the_full_time_again_when_few_are_left, .init = begin, .fini = end)
+{
+    int64_t now = DAY_MS;
+    expiry_measure(&replicas, MANY + 1, now);
+    write_one(1, now);
+    pass(&now, DAY_MS - MINUTE_MS);
+    cr_assert_not_null(producers_find(&log_of_t.producers, 1));
+}
+
 Test(expiry, lets_new_ones_come_slowly_when_there_are_too_many, .init = begin, .fini = end)
 {
     int64_t now = DAY_MS;

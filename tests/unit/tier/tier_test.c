@@ -4,6 +4,7 @@
 #include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 #include "storage/tier.h"
+#include "storage/tier_survey.h"
 #include "tests/unit/storage/log_world.h"
 
 #include <criterion/criterion.h>
@@ -504,6 +505,31 @@ Test(tier, the_largest_timestamp_is_not_guessed_without_an_index)
         end(&model);
     }
     cr_expect_gt(failures, 0);
+}
+
+Test(tier, a_survey_takes_the_uploads_after_the_checkpoint_up_to_a_truncated_index)
+{
+    struct model model;
+    struct tier_access access;
+    struct tier_survey survey = {.generations = (uint64_t[]){GENERATION}, .generation_count = 1};
+    char key[STORE_KEY_MAX];
+    begin(&model, 1);
+    upload_more(&model, true);
+    open_access(&model, &access);
+    upload_more(&model, true);
+    upload_more(&model, true);
+
+    tier_key(&model.place, &model.state.head, ".index", key);
+    struct buf *index = map_get_str(&model.objects, str_of(key));
+    index->size = (size_t)model.state.head.index_size / 2;
+    cr_assert_eq(tier_survey(&access, &survey), OK);
+    cr_expect_eq(survey.segments.count, 2);
+    cr_expect_eq(survey.unreachable, 1);
+    cr_expect_eq(access.state.head.end, model.state.head.base);
+
+    vec_free(&survey.segments);
+    tier_access_free(&access);
+    end(&model);
 }
 
 Test(tier, lost_indexes_stop_nothing_and_all_is_readable_when_they_are_back)
