@@ -67,14 +67,19 @@ static struct script_call *send_fetch(struct script_run *run)
 }
 
 /* Returns the offset of the one record that it acquires, or -1. */
-static int64_t fetch(struct script_run *run)
+static int64_t await_fetch(struct script_call *call)
 {
-    const struct share_fetch_response *response = script_await(send_fetch(run));
+    const struct share_fetch_response *response = script_await(call);
     if (!response || response->responses.count < 1)
         return -1;
 
     const struct share_fetch_response_partition *got = &response->responses.items[0].partitions.items[0];
     return got->acquired_records.count > 0 ? got->acquired_records.items[0].first_offset : -1;
+}
+
+static int64_t fetch(struct script_run *run)
+{
+    return await_fetch(send_fetch(run));
 }
 
 static void expect_record(struct script_run *run, int64_t expected)
@@ -217,6 +222,7 @@ static void plan_tiers(struct plan *plan, struct prng *prng)
 static void depose_searching_leader(struct script_run *run)
 {
     enum { ELECTIONS = 6, FETCHES = 20 };
+    struct script_call *calls[FETCHES] = {0};
     script_write(run, LOCK_MS);
     begin(run);
     script_pause(run, LOCK_MS);
@@ -228,13 +234,18 @@ static void depose_searching_leader(struct script_run *run)
 
         aimed_elect_another(run->world, script_place(run, SCRIPT_TOPIC));
         for (int sent = 0; sent < FETCHES; sent++) {
-            send_fetch(run);
+            calls[sent] = send_fetch(run);
             script_pause(run, 2 * FETCH_MS / FETCHES);
         }
     }
 
     store_set_dead(run->world, false);
     run->world->plan.turn_max_us = run->world->plan.turn_min_us;
+
+    /* A fetch that still waits may be the one that gets the first record. */
+    for (int i = 0; i < FETCHES && calls[i]; i++)
+        if (await_fetch(calls[i]) == 0)
+            return;
     expect_record(run, 0);
 }
 
