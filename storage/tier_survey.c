@@ -61,7 +61,8 @@ static enum err unless_lost(struct surveying *self, enum err err)
 }
 
 /* The segment as its own index describes it, or all zero if that is lost. */
-static enum err describe(struct surveying *self, const struct listed *listed, struct remote_segment *segment)
+static enum err describe(struct surveying *self, const struct listed *listed, bool has_checksum,
+                         struct remote_segment *segment)
 {
     struct tier_access *access = self->access;
     struct tier_index *index = NULL;
@@ -75,6 +76,8 @@ static enum err describe(struct surveying *self, const struct listed *listed, st
     enum err err = access->store->ops->get(access->store, key, 0, &part, 1, &access->why);
     if (!err)
         err = tier_index_decode_object(part.iov_base, part.iov_len, &index);
+    if (!err && has_checksum && !tier_index_matches_id(index))
+        err = ERR_CORRUPT;
     if (!err && tier_index_segment(index)->id == listed->name.id &&
         tier_index_segment(index)->base == listed->name.base)
         *segment = *tier_index_segment(index);
@@ -90,7 +93,7 @@ static enum err try_as_head(struct surveying *self, const struct listed *listed)
 {
     struct tier_state *state = &self->access->state;
     struct remote_segment head = state->head, newer, reached = {0};
-    enum err err = describe(self, listed, &newer);
+    enum err err = describe(self, listed, self->survey->has_checksums, &newer);
     if (err || newer.sequence <= head.sequence || newer.bytes_before < head.bytes_before + head.size)
         return err;
 
@@ -143,7 +146,7 @@ static enum err find_before(struct surveying *self, struct remote_segment lost, 
             if (name->generation != generation || name->base >= lost.base ||
                 name->base < self->access->state.first_base)
                 continue;
-            err = describe(self, self->listed.items[i], found);
+            err = describe(self, self->listed.items[i], false, found);
             if (!err && precedes(found, &lost))
                 return OK;
         }

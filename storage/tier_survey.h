@@ -22,6 +22,7 @@ struct surveyed_segment {
 struct tier_survey {
     const uint64_t *generations; /* Of the cluster that has uploaded, its own first. */
     int generation_count;
+    bool has_checksums; /* Its brokers put an index's checksum into the segment's id, which 1.0.0 does not. */
 
     /* The result: */
     VEC(struct surveyed_segment) segments; /* Oldest first. Those that no index names are left out. */

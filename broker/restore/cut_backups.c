@@ -57,8 +57,9 @@ static enum err plan_list(struct choosing *self, struct tier_state list, bool fi
     tier_cut_free(out);
 
     /* All of it is copied, so there is no need to look for late commits. */
-    *out = (struct tier_cut){.cut_ms = INT64_MAX,
-                             .survey = {.generations = generations->ids, .generation_count = finds_newer}};
+    *out = (struct tier_cut){
+        .cut_ms = INT64_MAX,
+        .survey = {.generations = generations->ids, .generation_count = finds_newer, .has_checksums = true}};
     self->access->state = list;
     return tier_plan_cut(self->access, out);
 }

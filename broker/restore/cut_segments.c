@@ -1,6 +1,7 @@
 /* cut_segments.c - each partition's segments, by what the store has; see cut.h. */
 #include "broker/restore/cut.h"
 
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/remote_deletions.h"
 #include "common/marks.h"
@@ -84,11 +85,12 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
     struct tier_cut *segments = &known->segments;
 
     tier_cut_free(segments);
-    *segments =
-        (struct tier_cut){.cut_ms = cut->cut_ms,
-                          .after_gaps = cut->after_gaps,
-                          .survey = {.generations = cut->generations.ids,
-                                     .generation_count = cut_takes_newer(cut) ? cut->generations.count : 0}};
+    *segments = (struct tier_cut){
+        .cut_ms = cut->cut_ms,
+        .after_gaps = cut->after_gaps,
+        .survey = {.generations = cut->generations.ids,
+                   .generation_count = cut_takes_newer(cut) ? cut->generations.count : 0,
+                   .has_checksums = brokers_support_level(cut->settings.image, CAIRN_BACKUP)}};
     if (!image_mirrored_topic(image, str_of(topic->name)).set) /* A promotion forgets producers. */
         segments->producers_kept_ms = broker_setting_int(&cut->settings, "producer.id.expiration.ms");
 

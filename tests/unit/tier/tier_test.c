@@ -511,7 +511,8 @@ Test(tier, a_survey_takes_the_uploads_after_the_checkpoint_up_to_a_truncated_ind
 {
     struct model model;
     struct tier_access access;
-    struct tier_survey survey = {.generations = (uint64_t[]){GENERATION}, .generation_count = 1};
+    struct tier_survey survey = {
+        .generations = (uint64_t[]){GENERATION}, .generation_count = 1, .has_checksums = true};
     char key[STORE_KEY_MAX];
     begin(&model, 1);
     upload_more(&model, true);
@@ -529,6 +530,34 @@ Test(tier, a_survey_takes_the_uploads_after_the_checkpoint_up_to_a_truncated_ind
 
     vec_free(&survey.segments);
     tier_access_free(&access);
+    end(&model);
+}
+
+Test(tier, a_survey_takes_no_later_upload_with_a_damaged_index)
+{
+    struct model model;
+    char key[STORE_KEY_MAX];
+    begin(&model, 1);
+    upload_more(&model, true);
+    const struct tier_state checkpoint = model.state;
+    upload_more(&model, true);
+    tier_key(&model.place, &model.state.head, ".index", key);
+    struct buf *index = map_get_str(&model.objects, str_of(key));
+
+    int accepted = 0;
+    for (int64_t at = 0; at < model.state.head.index_size; at++) {
+        struct tier_access access;
+        struct tier_survey survey = {
+            .generations = (uint64_t[]){GENERATION}, .generation_count = 1, .has_checksums = true};
+        open_access(&model, &access);
+        access.state = checkpoint;
+        index->data[at] ^= 1;
+        accepted += !tier_survey(&access, &survey) && survey.unreachable == 0;
+        index->data[at] ^= 1;
+        vec_free(&survey.segments);
+        tier_access_free(&access);
+    }
+    cr_expect_eq(accepted, 8, "only the places of its own size and CRC are not read");
     end(&model);
 }
 
