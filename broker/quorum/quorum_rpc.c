@@ -243,8 +243,10 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
                                  .epoch = from->replica_epoch,
                                  .last_epoch = from->last_offset_epoch,
                                  .last_offset = from->last_offset};
-        bool granted;
-        enum raft_verdict verdict = raft_on_vote(raft, env_now(quorum->runtime->env), &vote, &granted);
+        /* A candidate without records would form a new cluster. */
+        bool granted = false, is_ignored = quorum->founding.is_forbidden && vote.last_offset == 0;
+        enum raft_verdict verdict =
+            is_ignored ? RAFT_OK : raft_on_vote(raft, env_now(quorum->runtime->env), &vote, &granted);
         wire_array(&request->arena, &response->topics, vote_response_topic, 1);
         response->topics.items[0].topic_name = STR(METADATA_TOPIC);
         wire_array(&request->arena, &response->topics.items[0].partitions, vote_response_partition, 1);

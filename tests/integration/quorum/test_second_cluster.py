@@ -281,6 +281,34 @@ def test_the_marker_keeps_empty_volumes_from_forming_a_cluster(clusters, nodes):
     check_member(cluster, cluster.nodes[1])
 
 
+def test_a_node_with_a_marker_gives_no_vote_to_an_empty_node_without_one(clusters):
+    cluster = clusters(start=False, cluster_id=CLUSTER_ID)
+    other, hidden, new = cluster.nodes.values()
+
+    def start(*nodes):
+        for node in nodes:
+            node.start(controller_quorum_formation_marker_file=node.directory + "/marker")
+
+    start(other, hidden)
+    wait_for(lambda: other.answers() and hidden.answers(), "a majority to form the cluster")
+    cluster.create("t", replicas=2)
+    cluster.cairn("produce", "t", text="kept\n")
+    other.kill()
+    hidden.kill()
+    os.rename(hidden.disks[0], hidden.disks[0] + ".volume")
+
+    start(hidden, new)
+    wait_for(lambda: "role=leader" in new.log() or new.log().count("has no known leader") > 1, "the new node to try for seconds")
+    assert "role=leader" not in new.log()
+
+    hidden.kill()
+    shutil.rmtree(hidden.disks[0])
+    os.rename(hidden.disks[0] + ".volume", hidden.disks[0])
+    start(other, hidden)
+    cluster.wait_ready()
+    assert cluster.cairn("consume", "t", "--until-end") == "kept\n"
+
+
 def test_with_formation_off_an_empty_controller_only_joins(clusters):
     cluster = clusters(controller_quorum_auto_join_enable="true")
     node = cluster.nodes[3]
