@@ -3,6 +3,7 @@
 
 #include "broker/controller/config_request.h"
 #include "broker/controller/login_rules.h"
+#include "broker/controller/node_checks.h"
 #include "broker/controller/roster.h"
 #include "broker/metadata/client_auth.h"
 #include "broker/metadata/levels.h"
@@ -65,8 +66,9 @@ static void list_nodes(struct review *review)
     for (size_t at = 0; map_next(&review->image->brokers, &at, &broker);)
         review->missing_brokers += !node_has_report(review->image, broker->info.id);
     for (int32_t i = 0; i < voters->count; i++)
-        review->missing_voters +=
-            !node_has_report(review->image, voters->ids[i]) && !image_broker(review->image, voters->ids[i]);
+        review->missing_voters += !node_has_report(review->image, voters->ids[i]) &&
+                                  !image_broker(review->image, voters->ids[i]) &&
+                                  !node_checks_leave_out(review->controller, voters->ids[i]);
 }
 
 static struct review begin_review(struct controller *controller)
@@ -417,8 +419,8 @@ static void take_report(struct controller *controller, const struct report *repo
         !node_has_report(review.image, report->id) && !client_auth_reported(review.image, report->id);
     controller->review_due = false;
     store_report(&review, report);
-    if (is_first && report->client_auth)
-        login_rules_on_first_report(controller);
+    if (is_first)
+        login_rules_make_due(controller);
     derive(&review, before);
     arena_free(&review.arena);
 

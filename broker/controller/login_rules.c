@@ -23,7 +23,12 @@ bool login_rules_is_due(const struct image *image)
     return has_flag(image, CLIENT_AUTH_REFUSED, DUE_KEY);
 }
 
-void login_rules_on_first_report(struct controller *controller)
+bool login_rules_admit(const struct image *image, int32_t id)
+{
+    return node_has_report(image, id) && !login_rules_is_due(image) && !client_auth_is_refused(image, id);
+}
+
+void login_rules_make_due(struct controller *controller)
 {
     set_flag(controller, CLIENT_AUTH_REFUSED, DUE_KEY, true);
 }

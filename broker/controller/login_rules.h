@@ -3,7 +3,7 @@
  *
  * A node's first report makes a comparison due. It takes place when all nodes have reported, or after
  * LOGIN_REPORTS_WAIT_MS without the rest, since a node that is down must not keep a listener open. The
- * metadata says that it is due, so the next active controller takes it over.
+ * metadata says that it is due, so the next active controller takes it over. No broker starts meanwhile.
  *
  * PURE.
  */
@@ -15,8 +15,9 @@
 
 enum { LOGIN_REPORTS_WAIT_MS = 3000 };
 
-void login_rules_on_first_report(struct controller *controller);
+void login_rules_make_due(struct controller *controller);
 bool login_rules_is_due(const struct image *image);
+bool login_rules_admit(const struct image *image, int32_t id); /* Its configs are compared, and accepted. */
 
 /* Compares the nodes if that is due, and admits those that were corrected. */
 void login_rules_review(struct controller *controller, const struct rule_nodes *nodes, bool has_all_reports);

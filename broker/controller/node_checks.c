@@ -18,22 +18,41 @@ static void set_hold(struct controller *controller, bool holds)
                               holds ? STR("true") : STR_NULL);
 }
 
-/* A voter that has never registered has no release to wait for, unless it is about to tell one. */
 static bool has_never_joined(const struct controller *controller, int32_t id)
 {
-    return ids_has(&controller->down_voters, id) && !node_is_registered(controller->image, id) &&
+    return !node_is_registered(controller->image, id) &&
            !image_config_set(controller->image, RESOURCE_UNREGISTERED, str_of(id_as_text(id).text));
 }
 
-static bool is_supported(const struct controller *controller)
+bool node_checks_leave_out(const struct controller *controller, int32_t id)
 {
+    return ids_has(&controller->down_voters, id) && has_never_joined(controller, id);
+}
+
+enum support { SUPPORTED, AWAITS_FIRST_REGISTRATION, UNSUPPORTED };
+
+static enum support find_support(const struct controller *controller)
+{
+    enum support support = SUPPORTED;
     for (int32_t i = 0; i < controller->voters.count; i++) {
         int32_t id = controller->voters.ids[i];
-        if (id != controller->settings.node_id && !has_never_joined(controller, id) &&
-            !node_supports_level(controller->image, id, CAIRN_NODE_CHECKS))
-            return false;
+        if (id == controller->settings.node_id || node_checks_leave_out(controller, id) ||
+            node_supports_level(controller->image, id, CAIRN_NODE_CHECKS))
+            continue;
+
+        if (!has_never_joined(controller, id))
+            return UNSUPPORTED;
+        support = AWAITS_FIRST_REGISTRATION;
     }
-    return brokers_support_level(controller->image, CAIRN_NODE_CHECKS);
+    return brokers_support_level(controller->image, CAIRN_NODE_CHECKS) ? support : UNSUPPORTED;
+}
+
+bool node_checks_keep_waiting(const struct controller *controller, int32_t id)
+{
+    if (image_checks_nodes(controller->image))
+        return !login_rules_admit(controller->image, id);
+    return !controller->has_seen_older_node && !is_held(controller) &&
+           find_support(controller) != UNSUPPORTED;
 }
 
 static bool has_older_node(const struct controller *controller)
@@ -61,8 +80,9 @@ void node_checks_review(struct controller *controller)
     if (has_older_node(controller))
         set_hold(controller, false);
 
-    if (is_supported(controller) && !is_held(controller)) {
+    if (find_support(controller) == SUPPORTED && !is_held(controller)) {
         controller_raise_level(controller, CAIRN_NODE_CHECKS);
+        login_rules_make_due(controller);
         if (controller->has_seen_older_node)
             login_rules_on_upgrade(controller);
     }

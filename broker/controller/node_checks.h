@@ -6,6 +6,7 @@
  * keeps the controller from setting it again, until an older node has registered or the operator raises it.
  *
  * A cluster can form without one of its voters. That voter does not hold the level back while it is down.
+ * The brokers of a new cluster wait until it has the level, and the nodes' configs are compared.
  *
  * PURE.
  */
@@ -20,5 +21,10 @@ void node_checks_note_releases(struct controller *controller);
 void node_checks_review(struct controller *controller);
 /* An UpdateFeatures request has raised cairn.version to that level, or lowered it from there. */
 void node_checks_on_request(struct controller *controller);
+
+/* Whether nothing waits for this voter, because it has never registered and is not about to. */
+bool node_checks_leave_out(const struct controller *controller, int32_t id);
+/* Whether a starting broker is told that it has not caught up, so that it opens no listener and no log. */
+bool node_checks_keep_waiting(const struct controller *controller, int32_t id);
 
 #endif

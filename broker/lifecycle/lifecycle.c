@@ -16,6 +16,7 @@
 #include "broker/cluster/login_report.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
+#include "broker/controller/login_rules.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/rules.h"
@@ -320,6 +321,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
         again_in(registration, SOON_MS);
         return;
     }
+    registration->is_caught_up = response->is_caught_up;
     if (registration->runtime->state == NODE_LEAVING) {
         if (response->should_shut_down && registration->may_leave(registration->owner, true))
             finish(registration);
@@ -440,6 +442,16 @@ static void publish(struct registration *registration)
     replicas_drop_strays(registration->replicas);
 }
 
+/* Below the level of the cluster's rules, only the controller knows whether they are about to begin. */
+static bool may_publish(const struct registration *registration)
+{
+    const struct image *image = registration->view->image;
+    if (image->next_offset <= registration->replicas->broker_epoch)
+        return false;
+    return image_checks_nodes(image) ? login_rules_admit(image, registration->runtime->id)
+                                     : registration->is_caught_up;
+}
+
 static void on_timer(struct timer *timer)
 {
     struct registration *registration = container_of(timer, struct registration, heartbeat);
@@ -464,8 +476,7 @@ static void on_timer(struct timer *timer)
             again_in(registration, SOON_MS);
         return;
     }
-    if (!registration->runtime->published &&
-        registration->view->image->next_offset > registration->replicas->broker_epoch)
+    if (!registration->runtime->published && may_publish(registration))
         publish(registration);
     if (registration->replicas->offline_changed ||
         registration->dirs_untold) /* Before the controller might count on them. */

@@ -31,6 +31,7 @@ struct registration {
 
     int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */
     bool registering, amending, reporting, telling_dirs;
+    bool is_caught_up;   /* The last heartbeat response has said so. */
     bool cordons_untold; /* The heartbeat under way tells what was so before. */
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     struct stalls stalls;

@@ -12,6 +12,7 @@
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/second_cluster.h"
+#include "broker/quorum/voter_presence.h"
 #include "broker/quorum/watchman.h"
 #include "broker/replica/replicas.h"
 #include "common/bugs.h"
@@ -190,22 +191,12 @@ static void end_controller(struct quorum *quorum)
     timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
 }
 
-enum { VOTER_DOWN_MS = 2000 };
-
 void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
     clocks_brief_controller(quorum);
     controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
-    controller->voters.count = controller->down_voters.count = 0;
-    for (size_t i = 0; i < quorum->raft.voters.count && i < REPLICAS_MAX; i++) {
-        const struct raft_voter *voter = &quorum->raft.voters.items[i];
-        ids_add(&controller->voters, voter->id);
-        if (voter->id != quorum->runtime->id &&
-            env_now(quorum->runtime->env) - voter->fetched_ms > VOTER_DOWN_MS)
-            ids_add(&controller->down_voters, voter->id);
-    }
-    node_checks_note_releases(controller);
+    voter_presence_brief_controller(quorum);
 }
 
 void quorum_on_controller_timer(struct timer *timer)

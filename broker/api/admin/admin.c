@@ -258,6 +258,8 @@ void handle_broker_heartbeat(struct controller_api *api, struct request *request
     struct controller *controller = controller_now(api);
     REFUSE_WITHOUT_CONTROLLER()
     response->error_code = controller_heartbeat(controller, asked, env_now(api->runtime->env), response);
+    if (asked->want_fence && node_checks_keep_waiting(controller, asked->broker_id))
+        response->is_caught_up = false;
     if (!response->error_code) {
         watch_session(api);
         request->conn->broker_id = asked->broker_id;

@@ -1,10 +1,13 @@
 """The nodes' first reports of their configs: in a cluster that lacks a node, and at the end of an upgrade."""
+import socket
+
 import pytest
 
 from support.cluster import ADMIN_PORT, GUARD_S, PATIENT, OneController, wait_for
 from support.tls import Certificates, listeners
 
 ONE_CONTROLLER = pytest.mark.parametrize("cluster_class", [OneController])
+CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 REQUIRED = {"ssl_client_auth": "required"}
 
 
@@ -20,22 +23,38 @@ def broker_listeners(node):
     return listeners(node).split(",CONTROLLER")[0]
 
 
+def is_listening(node):
+    with socket.socket() as connection:
+        return connection.connect_ex((node.host, node.port)) == 0
+
+
 def assert_shuts_down(node):
     assert node.process.wait(GUARD_S) != 0
     assert "has no ssl.client.auth, and node" in node.log()
 
 
 def test_a_voter_that_never_starts_keeps_no_listener_open(clusters, tmp_path):
-    cluster = tls_cluster(clusters, tmp_path, 3, cluster_id="MkU3OEVBNTcwNTJENDM2Qg")
+    cluster = tls_cluster(clusters, tmp_path, 3, cluster_id=CLUSTER_ID)
     lacking, other, late = cluster.nodes.values()
     lacking.start(listeners=listeners(lacking))
     other.start(listeners=listeners(other), **REQUIRED)
+    wait_for(lambda: lacking.process.poll() is not None or is_listening(lacking), "it to end or to listen")
+    assert lacking.process.poll() is not None
     assert_shuts_down(lacking)
 
     for node in lacking, late:
         node.start(listeners=listeners(node), **REQUIRED)
     cluster.wait_ready()
     wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to succeed")
+
+
+def test_no_broker_of_a_new_cluster_serves_before_the_authorizer_holds_for_all(clusters):
+    cluster = clusters(start=False, cluster_id=CLUSTER_ID, **PATIENT)
+    lacking, other, _ = cluster.nodes.values()
+    lacking.start()
+    other.start(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:ANONYMOUS")
+    wait_for(lacking.answers, "the broker without the line")
+    assert "the cluster has an authorizer" in lacking.log() + other.log()
 
 
 @ONE_CONTROLLER

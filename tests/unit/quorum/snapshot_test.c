@@ -244,7 +244,7 @@ Test(snapshot, is_not_followed_by_records_of_an_earlier_epoch, .timeout = 30)
     char old[100], later[100];
     struct metadata_snapshot id = begin_behind(settings);
     cr_assert_eq(create_late(), KE_NONE); /* The observer keeps the next snapshot from being made. */
-    lab_stop(1);
+    lab_kill(1);                          /* A leader that resigns would make it. */
     static const char name[] = "/data/__cluster_metadata-0/%020lld-%010d.checkpoint";
     snprintf(old, sizeof old, name, (long long)id.offset, id.epoch);
     snprintf(later, sizeof later, name, (long long)id.offset, id.epoch + 1);
