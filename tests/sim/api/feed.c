@@ -91,8 +91,13 @@ static void pass_over(struct feed *feed, struct lane *lane)
 {
     const struct world *world = feed->client->process.world;
     int64_t start = tier_start(world, lane->known->place, truth_start(world, lane->known->place));
-    if (start > lane->next)
+    if (start > lane->next) {
+        /* ListOffsets gives an epoch too. A member commits it, which keeps the next one from a deposed
+         * leader. */
+        const struct committed *before = truth_batch(world, lane->known->place, start - 1);
+        lane->epoch = before ? before->epoch : lane->epoch;
         lane->next = lane->passed_to = start;
+    }
     lane->retry_ms = client_now(feed->client) + RETRY_MS;
 }
 
