@@ -327,6 +327,12 @@ INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/
 build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
+LARGE_O := $(patsubst %.c,build/release/%.o,$(wildcard tests/bench/large*.c))
+build/release/large: $(LARGE_O) $(filter-out %/instructions.o,$(INSTRUCTIONS_O)) build/release/libcairn.a
+	$(CC) $(LDFLAGS) -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free -o $@ $^ $(LIBS)
+
+-include $(LARGE_O:.o=.d)
+
 .PHONY: instructions
 instructions: ## Count CPU instructions per request type and compare with the baseline (KEEP=1 updates the baseline)
 	@deploy/deps.sh gates
@@ -343,11 +349,12 @@ BENCH_TOOLS_latency := build/release/clients build/release/baseline
 BENCH_TOOLS_append := build/release/generator build/release/baseline
 BENCH_TOOLS_backup := build/release/load
 BENCH_TOOLS_heal := build/release/load build/release/planning
+BENCH_TOOLS_large := build/release/large
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/connect-moved.jar))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append, heal or backup; ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append, heal, large or backup; ROWS=help)
 	@deploy/deps.sh bench
 	@deploy/progress.sh $(MAKE) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py

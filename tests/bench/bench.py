@@ -14,6 +14,7 @@ and the report says where the time went.
     W=search    a search through 1 GB beside `kcat | grep`, and a producer's p99 meanwhile (search.py)
     W=registry  the schema registry's look-ups, loading, validation and memory (registry.py)
     W=heal      the bytes that a repair copies, a producer's p99 meanwhile, and the CPU time of planning (heal.py)
+    W=large     the metadata of 100 brokers with 100,000 and 1,000,000 partitions, without a network (large.py)
     W=backup    the CPU time, memory and room in the store that the backup takes, and the time of a restore (backup.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
@@ -37,6 +38,7 @@ import backup  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
 import importing  # noqa: E402
+import large  # noqa: E402
 import latency  # noqa: E402
 import limits  # noqa: E402
 import machine  # noqa: E402
@@ -151,7 +153,7 @@ def main():
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
-    tables.update(tiered.TABLES)
+    tables.update(tiered.TABLES, large=large.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return

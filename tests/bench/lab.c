@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { NODES_MAX = 3, CLIENT = 0, PORT = 9092, CONTROLLER_PORT = 9093, DEADLINE_MS = 60000, START_MS = 3000 };
+enum { NODES_MAX = 4, CLIENT = 0, PORT = 9092, CONTROLLER_PORT = 9093, DEADLINE_MS = 60000, START_MS = 3000 };
 
 static struct {
     struct place places[1 + NODES_MAX];
@@ -27,6 +27,7 @@ static struct {
 } lab;
 struct store *lab_store;
 bool lab_punctual;
+struct lab_hooks lab_hooks;
 
 static struct place *place_of(struct env *env)
 {
@@ -166,7 +167,8 @@ static struct socket *tube_connect(struct env *env, const char *host, int port, 
         far->wanted = SOCKET_READ;
         return &near->socket;
     }
-    server_accept(&place->node->server, &far->socket, port == PORT ? 0 : 1, port != PORT, "lab", host);
+    int listener = port != PORT && place->node->runtime.roles.broker;
+    server_accept(&place->node->server, &far->socket, listener, port != PORT, "lab", host);
     if (lab.user && far->socket.owner) /* One that was not admitted has none. */
         conn_set_user(far->socket.owner, str_of(near->asks ? lab.user : "node"));
     return &near->socket;
@@ -191,13 +193,6 @@ static void random_bytes(struct env *env, void *data, size_t size)
         ((uint8_t *)data)[i] = (uint8_t)prng_next(&place_of(env)->prng);
 }
 
-static void submit(struct env *env, struct job *job)
-{
-    struct lab_loop *loop = container_of(env, struct lab_loop, env);
-    job->next = loop->jobs;
-    loop->jobs = job;
-}
-
 static void log_line(struct env *env, const char *line, size_t size)
 {
     (void)env;
@@ -213,7 +208,7 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .wall_ms = wall_ms,
                                        .random = random_bytes,
                                        .connect = tube_connect,
-                                       .submit = submit,
+                                       .submit = lab_submit,
                                        .log = log_line,
                                        .host_name = host_name,
                                        .start_loop = lab_start_loop,
@@ -291,7 +286,7 @@ static void step_until(int64_t until_ms)
 {
     bool any = false;
     for (int i = 0; i <= lab.nodes; i++)
-        any |= turn(&lab.places[i]);
+        any |= lab_hooks.run ? lab_hooks.run(i, turn, &lab.places[i]) : turn(&lab.places[i]);
     if (any)
         return;
     for (int i = 0; i <= lab.nodes && until_ms > lab.now_ms + 1; i++)
@@ -483,6 +478,8 @@ static void start_node(int number)
     for (int i = 1; i <= lab.nodes; i++)
         buf_printf(&text, "%s%d@n%d:%d", i > 1 ? "," : "", i, i, CONTROLLER_PORT);
     buf_printf(&text, "\n%s", lab.settings ? lab.settings : "");
+    if (lab_hooks.configure)
+        lab_hooks.configure(number, &text);
     enum err err = config_parse(&place->config, (struct str){(char *)text.data, (int32_t)text.size}, &why);
     if (!err)
         err = node_create(&place->env, &place->config, &place->node, &why);

@@ -53,6 +53,15 @@ extern bool lab_punctual;
 extern bool lab_is_in_job;           /* The code that is running would run on a worker thread. */
 void lab_hang(int node, bool hangs); /* It does nothing, and hears later what was said to it. */
 
+struct place;
+extern struct lab_hooks { /* Each may be NULL. */
+    /* Appends lines to the server.properties of a node that is about to start. */
+    void (*configure)(int node, struct buf *properties);
+    /* Has to return iterate(place), which is one loop iteration of that node. Node 0 is the client. */
+    bool (*run)(int node, bool (*iterate)(struct place *place), struct place *place);
+    void (*work)(struct job *job); /* Has to call job->work(). */
+} lab_hooks;
+
 /* ---- for those who do not behave: tests/fuzz/node.c ---- */
 
 /* The nodes will find this file. To be said before they begin. */

@@ -1,5 +1,6 @@
 /* lab_loops.c - data loops in the lab. They run one after the other, and a message arrives in the next turn.
  */
+#include "tests/bench/lab.h"
 #include "tests/bench/lab_parts.h"
 
 static struct lab_loop *loop_of(struct env *env)
@@ -15,6 +16,13 @@ struct env *lab_start_loop(struct env *control, int number, struct loop_body *bo
     verify(number == ++place->loop_count);
     place->loops[number] = (struct lab_loop){.env = *control, .place = place, .number = number, .body = body};
     return &place->loops[number].env;
+}
+
+void lab_submit(struct env *env, struct job *job)
+{
+    struct lab_loop *loop = loop_of(env);
+    job->next = loop->jobs;
+    loop->jobs = job;
 }
 
 void lab_post(struct env *from, struct env *to, struct job *job)
@@ -60,7 +68,7 @@ bool lab_run_jobs(struct lab_loop *loop)
     for (struct job *job = jobs; job; job = next) {
         next = job->next;
         lab_is_in_job = true;
-        job->work(job);
+        (lab_hooks.work ? lab_hooks.work : job->work)(job);
         lab_is_in_job = false;
         job->done(job);
     }

@@ -46,8 +46,9 @@ struct place { /* Where a node runs; the first one is the client's. */
     int64_t most_reads; /* In one turn. */
 };
 
-/* lab_loops.c. The first five are for struct env_ops. */
+/* lab_loops.c. The first seven are for struct env_ops. */
 struct env *lab_start_loop(struct env *control, int number, struct loop_body *body);
+void lab_submit(struct env *env, struct job *job);
 void lab_post(struct env *from, struct env *to, struct job *job);
 void lab_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms);
 int64_t lab_busy_since_ms(struct env *env);
