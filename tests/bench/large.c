@@ -113,8 +113,7 @@ static void fetch_snapshot(void)
            lab_node(cluster_controller())->quorum.snapshot.offset);
 }
 
-/* A log holds up to 20 MB after the snapshot by default. Each fenced broker of 1,000,000 partitions adds 2.
- */
+/* The node starts from a snapshot, and from a log in which some brokers have failed and come back. */
 static void restart(int node, int32_t first_fenced)
 {
     enum { FENCED = 5 };
@@ -130,6 +129,7 @@ static void restart(int node, int32_t first_fenced)
     meter_begin_row();
     lab_start(node);
     cluster_settle();
+    lab_wait_ms(QUIET_MS);
 }
 
 static void start_controller(void)
@@ -168,6 +168,11 @@ static void on_all_topics(const void *body)
 
 static void describe_all_topics(void)
 {
+    describe_one_topic();
+    list_each(&lab_node(REAL_BROKER)->server.conns, link)
+        meter_watch_socket(container_of(link, struct conn, link)->stream.socket);
+
+    meter_begin_row();
     lab_ask(REAL_BROKER, API_METADATA, METADATA_VERSION, &(struct metadata_request){.topics = {NULL, -1}},
             on_all_topics);
 }

@@ -20,6 +20,7 @@ void meter_end_iteration(void);   /* All since meter_switch() was one iteration 
 void meter_work(struct job *job); /* Its time counts for the node, but not for the control loop. */
 /* The node starts with an empty heap. The content of its simulated disk does not count as memory. */
 void meter_on_start(int node);
+void meter_watch_socket(struct socket *socket); /* Writes to it count as CPU time only. */
 
 /* ---- large_cluster.c ---- */
 

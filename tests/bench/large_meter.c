@@ -133,6 +133,31 @@ void meter_on_start(int node)
     meter_switch(node);
 }
 
+/* ---- a client's socket ---- */
+
+static struct socket_ops plain_socket, metered_socket;
+
+/* A real socket takes a large response in pieces, over many iterations, and keeps them in the kernel. */
+static int64_t write_socket(struct socket *socket, const struct iovec *parts, int count)
+{
+    struct meter before = *current;
+    double begin_ms = cpu_ms();
+    int64_t size = plain_socket.write(socket, parts, count);
+
+    background_ms += cpu_ms() - begin_ms;
+    *current = before;
+    return size;
+}
+
+void meter_watch_socket(struct socket *socket)
+{
+    if (!plain_socket.write) {
+        metered_socket = plain_socket = *socket->ops;
+        metered_socket.write = write_socket;
+    }
+    socket->ops = &metered_socket;
+}
+
 /* ---- rows ---- */
 
 void meter_begin_row(void)
