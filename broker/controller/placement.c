@@ -12,6 +12,7 @@
 struct ring {
     const struct meta_broker **brokers;
     int32_t *loads; /* Replicas that each has got of the topic in hand. */
+    int32_t *racks; /* For each, the first position with its rack; its own if it has no rack. */
     int32_t count;
 };
 
@@ -23,30 +24,34 @@ static bool same_rack(const struct meta_broker *a, const struct meta_broker *b)
 /* Racks take turns: each place goes to the broker whose rack was seen least so far. */
 static void order_by_rack(struct ring *ring)
 {
+    int32_t *seen = mem_zalloc((size_t)ring->count * sizeof *seen); /* By position, as the brokers are. */
+
     for (int32_t place = 1; place < ring->count; place++) {
-        int32_t best = place, least = INT32_MAX;
+        int32_t best = place;
         for (int32_t i = place; i < ring->count; i++) {
-            int32_t seen = 0;
-            for (int32_t before = 0; before < place; before++)
-                seen += same_rack(ring->brokers[before], ring->brokers[i]);
-            if (seen < least) {
-                least = seen;
+            seen[i] += same_rack(ring->brokers[place - 1], ring->brokers[i]);
+            if (seen[i] < seen[best])
                 best = i;
-            }
         }
+
         const struct meta_broker *broker = ring->brokers[best];
-        for (int32_t i = best; i > place; i--)
+        for (int32_t i = best; i > place; i--) {
             ring->brokers[i] = ring->brokers[i - 1];
+            seen[i] = seen[i - 1];
+        }
         ring->brokers[place] = broker;
     }
+    mem_free(seen);
 }
 
-static bool has_rack(const struct ring *ring, const struct id_list *placed, const struct meta_broker *broker)
+static void number_racks(struct ring *ring)
 {
-    bool found = false;
-    for (int32_t i = 0; i < ring->count && !found; i++)
-        found = ids_has(placed, ring->brokers[i]->id) && same_rack(ring->brokers[i], broker);
-    return found;
+    for (int32_t i = 0; i < ring->count; i++) {
+        int32_t first = 0;
+        while (first < i && !same_rack(ring->brokers[first], ring->brokers[i]))
+            first++;
+        ring->racks[i] = first;
+    }
 }
 
 static bool is_away(const struct meta_broker *broker)
@@ -64,21 +69,26 @@ static void place_one(const struct ring *ring, int32_t start, int32_t step, int3
 {
     *placed = (struct id_list){0};
     ids_add(placed, ring->brokers[start]->id);
+    struct id_list racks = {.count = 1, .ids = {ring->racks[start]}};
+
     while (placed->count < replicas) {
         int32_t best = -1;
         int best_flaws = 0;
-        for (int32_t i = 0; i < ring->count - 1; i++) {
-            int32_t at = (start + 1 + (i + step) % (ring->count - 1)) % ring->count;
+        int32_t at = (start + step % (ring->count - 1)) % ring->count;
+        for (int32_t i = 0; i < ring->count; i++) {
+            at = at + 1 < ring->count ? at + 1 : 0;
             if (ids_has(placed, ring->brokers[at]->id))
                 continue;
-            int flaws = 2 * is_away(ring->brokers[at]) + has_rack(ring, placed, ring->brokers[at]);
+            int flaws = 2 * is_away(ring->brokers[at]) + ids_has(&racks, ring->racks[at]);
             if (best < 0 || flaws < best_flaws ||
                 (flaws == best_flaws && ring->loads[at] < ring->loads[best])) {
                 best = at;
                 best_flaws = flaws;
             }
         }
+
         ids_add(placed, ring->brokers[best]->id);
+        ids_add(&racks, ring->racks[best]);
         ring->loads[best]++;
     }
 }
@@ -86,14 +96,21 @@ static void place_one(const struct ring *ring, int32_t start, int32_t step, int3
 void place_partitions(const struct meta_broker **brokers, int32_t count, const struct placement *how,
                       struct id_list *placed)
 {
-    struct ring ring = {brokers, mem_zalloc((size_t)count * sizeof *ring.loads), count};
+    struct ring ring = {.brokers = brokers,
+                        .loads = mem_zalloc((size_t)count * sizeof *ring.loads),
+                        .racks = mem_alloc((size_t)count * sizeof *ring.racks),
+                        .count = count};
     order_by_rack(&ring);
+    number_racks(&ring);
+
     for (int32_t i = 0; i < how->partitions; i++) /* Followers make up for what leaders leave uneven. */
         ring.loads[(how->start + how->first + i) % count]++;
     for (int32_t i = 0; i < how->partitions; i++)
         place_one(&ring, (how->start + how->first + i) % count, (how->first + i) / count, how->replicas,
                   &placed[i]);
+
     mem_free(ring.loads);
+    mem_free(ring.racks);
 }
 
 static bool is_avoided(const struct image *image, const struct meta_broker *broker)
