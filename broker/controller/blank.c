@@ -1,5 +1,6 @@
 /* blank.c - which directory holds each replica, and which replicas are blank; see directories.h. */
 #include "broker/controller/directories.h"
+#include "broker/metadata/large.h"
 
 #include "common/bugs.h"
 
@@ -54,7 +55,7 @@ void directories_review_replicas(struct controller *controller, int32_t broker_i
 
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
-            if (!ids_has(&topic->partitions[i].replicas, broker_id))
+            if (!ids_has(&topic_scan(topic, i)->replicas, broker_id))
                 continue;
             struct meta_partition next = topic->partitions[i];
             if (!review_replica(controller, &next, broker, change))

@@ -11,6 +11,7 @@
 #include "broker/controller/directories.h"
 #include "broker/controller/restored.h"
 #include "broker/controller/signers.h"
+#include "broker/metadata/large.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -29,19 +30,33 @@ static struct live_broker *live_broker(struct controller *controller, int32_t id
     return live;
 }
 
+/* Returns whether any partition with a replica on this broker has no leader afterwards. */
+static bool change_replicas(struct controller *controller, int32_t id,
+                            bool (*change)(struct controller *controller, struct meta_partition *next,
+                                           int32_t id))
+{
+    bool has_leaderless = false;
+    struct topic *topic;
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            if (!ids_has(&topic_scan(topic, i)->replicas, id))
+                continue;
+
+            struct meta_partition next = topic->partitions[i];
+            if (change(controller, &next, id)) {
+                controller_settle(controller, topic, &next, ELECT_NEEDED);
+                topic = image_topic_by_id(controller->image, next.topic_id);
+            }
+            has_leaderless |= topic->partitions[i].leader < 0;
+        }
+    return has_leaderless;
+}
+
 void controller_each_replica(struct controller *controller, int32_t id,
                              bool (*change)(struct controller *controller, struct meta_partition *next,
                                             int32_t id))
 {
-    struct topic *topic;
-    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            struct meta_partition next = topic->partitions[i];
-            if (!ids_has(&next.replicas, id) || !change(controller, &next, id))
-                continue;
-            controller_settle(controller, topic, &next, ELECT_NEEDED);
-            topic = image_topic_by_id(controller->image, next.topic_id);
-        }
+    change_replicas(controller, id, change);
 }
 
 static bool leave_isr(struct controller *controller, struct meta_partition *next, int32_t id)
@@ -162,10 +177,10 @@ void controller_fence(struct controller *controller, int32_t id, const char *why
               "broker=%d reason=\"%s%s\"", id, broker->in_shutdown ? "controlled shutdown: " : "", why);
     live_broker(controller, id)->fenced_offset = controller->image->next_offset;
     set_state(controller, broker, true, false);
-    if (!has_bug(BUG_FENCED_LEAD))
-        controller_each_replica(controller, id, leave_isr);
+    bool has_leaderless = has_bug(BUG_FENCED_LEAD) || change_replicas(controller, id, leave_isr);
     directories_record_stamps(controller, id);
-    tell_leaderless(controller, id);
+    if (has_leaderless)
+        tell_leaderless(controller, id);
 }
 
 void controller_cut_off(struct controller *controller, int32_t id)

@@ -2,6 +2,8 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/data_loss.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/metadata/large.h"
+#include "common/vec.h"
 
 static int16_t elect_one(struct controller *controller, struct str name, int32_t index, bool unclean,
                          struct arena *arena, const char **why)
@@ -100,39 +102,57 @@ struct balance {
     int32_t wanted, missing;
 };
 
-static void count_leaders(const struct controller *controller, struct map *balances, struct arena *arena)
+/* A partition that is not led by its preferred replica. */
+struct candidate {
+    struct uuid topic_id;
+    int32_t index;
+    const struct balance *balance; /* That of the preferred replica's broker. */
+};
+
+struct leader_counts {
+    struct map balances; /* Broker id -> struct balance, in the arena. */
+    struct arena arena;
+    VEC(struct candidate) candidates;
+};
+
+static void count_leaders(const struct topic *topic, struct leader_counts *counts)
 {
-    struct topic *topic;
-    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            const struct meta_partition *partition = &topic->partitions[i];
-            struct balance *balance = map_get_int(balances, partition->replicas.ids[0]);
-            if (!balance) {
-                balance = arena_zalloc(arena, sizeof *balance);
-                map_put_int(balances, partition->replicas.ids[0], balance);
-            }
-            balance->wanted++;
-            balance->missing += partition->leader != partition->replicas.ids[0];
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct meta_partition *partition = topic_scan_leaders(topic, i);
+        int32_t preferred = partition->replicas.ids[0];
+        struct balance *balance = map_get_int(&counts->balances, preferred);
+        if (!balance) {
+            balance = arena_zalloc(&counts->arena, sizeof *balance);
+            map_put_int(&counts->balances, preferred, balance);
         }
+
+        balance->wanted++;
+        if (partition->leader != preferred) {
+            balance->missing++;
+            vec_push(&counts->candidates, ((struct candidate){topic->id, i, balance}));
+        }
+    }
 }
 
 void controller_balance(struct controller *controller)
 {
-    struct topic *topic;
-    struct map balances = {0};
-    struct arena arena = {0};
-    int64_t percent = config_int(controller->settings.config, "leader.imbalance.per.broker.percentage");
-    count_leaders(controller, &balances, &arena);
+    const struct topic *topic;
+    struct leader_counts counts = {0};
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            struct meta_partition next = topic->partitions[i];
-            const struct balance *balance = map_get_int(&balances, next.replicas.ids[0]);
-            if (next.leader == next.replicas.ids[0] ||
-                (int64_t)balance->missing * 100 <= percent * balance->wanted)
-                continue;
-            controller_settle(controller, topic, &next, ELECT_PREFERRED);
-            topic = image_topic_by_id(controller->image, next.topic_id);
-        }
-    map_free(&balances);
-    arena_free(&arena);
+        count_leaders(topic, &counts);
+
+    int64_t percent = config_int(controller->settings.config, "leader.imbalance.per.broker.percentage");
+    for (size_t i = 0; i < counts.candidates.count; i++) {
+        const struct candidate *candidate = &counts.candidates.items[i];
+        if ((int64_t)candidate->balance->missing * 100 <= percent * candidate->balance->wanted)
+            continue;
+
+        topic = image_topic_by_id(controller->image, candidate->topic_id);
+        struct meta_partition next = topic->partitions[candidate->index];
+        controller_settle(controller, topic, &next, ELECT_PREFERRED);
+    }
+
+    map_free(&counts.balances);
+    arena_free(&counts.arena);
+    vec_free(&counts.candidates);
 }

@@ -65,8 +65,16 @@ static void lead_alone(struct meta_partition *next, int32_t leader, bool recover
     next->last_eligible.count = 0;
 }
 
+static bool allows_unclean(const struct controller *controller, struct str topic)
+{
+    if (has_bug(BUG_UNCLEAN_IF_SET))
+        return image_config(controller->image, RESOURCE_TOPIC, topic, "unclean.leader.election.enable");
+    return topic_setting_bool(&controller->settings, topic, "unclean.leader.election.enable") &&
+           !topic_is_registry_managed(controller->image, topic);
+}
+
 static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
-                  bool unclean_ok)
+                  struct str topic)
 {
     int32_t preferred = next->replicas.ids[0];
     if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) &&
@@ -104,7 +112,8 @@ static void elect(const struct controller *controller, struct meta_partition *ne
         /* Its broker goes on with what stands in front of the damage. */
         next->eligible.count = 0;
         lead_alone(next, meta_damaged(next), true);
-    } else if ((unclean_ok || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) && any >= 0) {
+    } else if ((allows_unclean(controller, topic) || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) &&
+               any >= 0) {
         next->eligible.count = 0;
         lead_alone(next, any, true);
     }
@@ -215,23 +224,19 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     struct str name = str_of(topic->name);
     const struct meta_partition old = topic->partitions[next->index];
     int32_t min_isr = (int32_t)topic_setting_int(&controller->settings, name, "min.insync.replicas");
-    bool unclean_ok = topic_setting_bool(&controller->settings, name, "unclean.leader.election.enable") &&
-                      !topic_is_registry_managed(controller->image, name);
-    if (has_bug(BUG_UNCLEAN_IF_SET))
-        unclean_ok = image_config(controller->image, RESOURCE_TOPIC, name, "unclean.leader.election.enable");
     end_move(next, min_isr);
     if (ids_has(&next->blank, next->leader))
         next->leader = -1;
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
-        elect(controller, next, how, unclean_ok);
+        elect(controller, next, how, name);
         end_move(next, min_isr); /* Who leads alone may be the only one that was wanted. */
         const struct meta_partition elected =
             *next; /* Who leads alone may suffice to commit without the others. */
         note_eligible(&elected, next, min_isr);
     } else {
         keep_last_in_sync(&old, next);
-        elect(controller, next, how, unclean_ok);
+        elect(controller, next, how, name);
         if (next->leader >= 0)
             next->last_eligible.count = 0;
         if (old.leader < 0)
@@ -269,10 +274,12 @@ void controller_review_leaders(struct controller *controller)
     struct topic *topic;
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
-            struct meta_partition next = topic->partitions[i];
-            if (next.leader >= 0 && next.eligible.count == 0 && next.last_eligible.count == 0 &&
-                next.adding.count == 0 && next.removing.count == 0)
+            const struct meta_partition *now = &topic->partitions[i];
+            if (now->leader >= 0 && now->eligible.count == 0 && now->last_eligible.count == 0 &&
+                now->adding.count == 0 && now->removing.count == 0)
                 continue;
+
+            struct meta_partition next = *now;
             controller_settle(controller, topic, &next, ELECT_NEEDED);
             topic = image_topic_by_id(controller->image, next.topic_id);
         }

@@ -18,6 +18,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/login_rules.h"
 #include "broker/metadata/backups.h"
+#include "broker/metadata/large.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/rules.h"
 #include "broker/quorum/id_claim.h"
@@ -438,7 +439,7 @@ static void publish(struct registration *registration)
     strays_sort_out(registration->replicas);
     for (size_t at = 0; map_next(&registration->view->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
-            replicas_update(registration->replicas, &topic->partitions[i]);
+            replicas_update(registration->replicas, topic_scan(topic, i));
     replicas_drop_strays(registration->replicas);
 }
 

@@ -8,6 +8,7 @@
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/large.h"
 #include "broker/metadata/rules.h"
 #include "broker/node/data_loop.h"
 #include "broker/node/node_remote.h"
@@ -210,7 +211,7 @@ void node_adopt(struct node *node, struct image *image)
             }
         for (size_t at = 0; map_next(&image->topics, &at, &topic);)
             for (int32_t i = 0; i < topic->partition_count && !has_bug(BUG_SNAPSHOT_UNTOLD); i++)
-                replicas_update(&node->replicas, &topic->partitions[i]);
+                replicas_update(&node->replicas, topic_scan_leaders(topic, i));
         configure(node);
         node->telemetry.subscriptions.stale = true;
         fetchers_readdress(&node->replication);

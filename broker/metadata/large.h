@@ -1,0 +1,38 @@
+/* large.h - what code needs whose work grows with all partitions of the cluster. */
+#ifndef BROKER_METADATA_LARGE_H
+#define BROKER_METADATA_LARGE_H
+
+#include "broker/metadata/image.h"
+
+/* With fewer partitions, one loop iteration has the time to copy or encode all of them. */
+enum { LARGE_IMAGE_PARTITIONS = 20000 };
+
+static inline bool image_is_large(const struct image *image)
+{
+    return image->partition_count >= LARGE_IMAGE_PARTITIONS;
+}
+
+/*
+ * Returns a partition to a loop over all of them, and prefetches the replicas of a later one. Partitions lie
+ * too far apart for the CPU to do that, so such a loop would mostly wait for memory.
+ */
+static inline const struct meta_partition *topic_scan(const struct topic *topic, int32_t index)
+{
+    enum { AHEAD = 16 };
+    for (int32_t i = 1; index == 0 && i < AHEAD && i < topic->partition_count; i++)
+        __builtin_prefetch(&topic->partitions[i].replicas.ids[1]);
+    if (index < topic->partition_count - AHEAD)
+        __builtin_prefetch(&topic->partitions[index + AHEAD].replicas.ids[1]);
+    return &topic->partitions[index];
+}
+
+/* The same for a loop that also reads each leader. */
+static inline const struct meta_partition *topic_scan_leaders(const struct topic *topic, int32_t index)
+{
+    enum { AHEAD = 12 };
+    if (index < topic->partition_count - AHEAD)
+        __builtin_prefetch(&topic->partitions[index + AHEAD].leader);
+    return topic_scan(topic, index);
+}
+
+#endif
