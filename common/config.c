@@ -65,8 +65,8 @@ bool option_is_key(struct str name)
 
 const struct topic_option *topic_option(struct str name)
 {
-    for (size_t i = 0; i < topic_option_count; i++)
-        if (str_is(name, topic_options[i].name))
+    for (size_t i = 0; name.size > 0 && i < topic_option_count; i++)
+        if (name.data[0] == topic_options[i].name[0] && str_is(name, topic_options[i].name))
             return &topic_options[i];
     return NULL;
 }

@@ -17,7 +17,8 @@ const char *event_type_name(enum event_type type)
     return names[type];
 }
 
-void events_note(struct events *events, const struct happening *event)
+/* Returns the new entry, or NULL if the event was added to a recent one. */
+static struct happening *add(struct events *events, const struct happening *event)
 {
     for (uint32_t i = 1; event->count > 0 && i <= LOOK_BACK && i <= events->count; i++) {
         struct happening *last = &events->list[(events->count - i) % EVENTS_KEPT];
@@ -25,27 +26,45 @@ void events_note(struct events *events, const struct happening *event)
             event->wall_ms - last->wall_ms <= TOGETHER_MS) {
             last->wall_ms = event->wall_ms;
             last->count += event->count;
-            return;
+            return NULL;
         }
     }
-    events->list[events->count++ % EVENTS_KEPT] = *event;
+
+    struct happening *added = &events->list[events->count++ % EVENTS_KEPT];
+    *added = *event;
+    return added;
 }
 
-static void note_isr(struct events *events, struct happening event, const struct id_list *before,
-                     const struct id_list *after)
+void events_note(struct events *events, const struct happening *event)
 {
+    add(events, event);
+}
+
+/* Most changes are added to a recent event, and so need no subject. */
+static void note_partition(struct events *events, const struct happening *event, const struct topic *topic,
+                           int32_t index)
+{
+    struct happening *added = add(events, event);
+    if (added)
+        snprintf(added->subject, sizeof added->subject, "%s-%d", topic->name, index);
+}
+
+static void note_isr(struct events *events, struct happening event, const struct topic *topic,
+                     const struct meta_partition *next)
+{
+    const struct id_list *before = &topic->partitions[next->index].isr, *after = &next->isr;
     event.from = -1;
     for (int32_t i = 0; i < before->count; i++)
         if (!ids_has(after, before->ids[i])) {
             event.type = EVENT_ISR_LEFT;
             event.to = before->ids[i];
-            events_note(events, &event);
+            note_partition(events, &event, topic, next->index);
         }
     for (int32_t i = 0; i < after->count; i++)
         if (!ids_has(before, after->ids[i])) {
             event.type = EVENT_ISR_JOINED;
             event.to = after->ids[i];
-            events_note(events, &event);
+            note_partition(events, &event, topic, next->index);
         }
 }
 
@@ -57,13 +76,12 @@ static void on_partition(struct events *events, const struct image *image, int32
     if (!old)
         return;
     struct happening event = {.wall_ms = wall_ms, .count = 1, .from = old->leader, .to = next->leader};
-    snprintf(event.subject, sizeof event.subject, "%s-%d", topic->name, next->index);
     if (old->leader != next->leader) {
         bool unclean =
             next->leader >= 0 && !ids_has(&old->isr, next->leader) && !ids_has(&old->eligible, next->leader);
         event.type = unclean ? EVENT_UNCLEAN : EVENT_LEADER;
         events->unclean_elections += unclean;
-        events_note(events, &event);
+        note_partition(events, &event, topic, next->index);
     }
     if (ids_eq(&old->isr, &next->isr))
         return;
@@ -71,7 +89,7 @@ static void on_partition(struct events *events, const struct image *image, int32
         events->isr_shrinks += next->isr.count < old->isr.count;
         events->isr_expands += next->isr.count > old->isr.count;
     }
-    note_isr(events, event, &old->isr, &next->isr);
+    note_isr(events, event, topic, next);
 }
 
 static void on_broker(struct events *events, const struct image *image, const struct meta_broker *next,

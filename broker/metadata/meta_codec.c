@@ -123,7 +123,10 @@ static void encode_partition(const struct meta_partition *from, Cairn__Record *r
     partition.directories = directories;
     record->kind_case = CAIRN__RECORD__KIND_PARTITION;
     record->partition = &partition;
-    pack(record, out);
+
+    /* Computing the size would take as long as packing. No field packs to three times its size in memory. */
+    uint8_t packed[3 * sizeof *from];
+    buf_put(out, packed, cairn__record__pack(record, packed));
 }
 
 static void encode_config(const struct meta_record *from, struct arena *arena, Cairn__Record *record,
@@ -463,38 +466,40 @@ static enum err decode(const Cairn__Record *from, struct arena *arena, struct me
     return good ? OK : ERR_CORRUPT;
 }
 
-static void *take(void *context, size_t size)
+static void *take(void *arena, size_t size)
 {
-    (void)context;
-    return mem_alloc(size);
+    return arena_alloc(arena, size);
 }
 
-static void give_back(void *context, void *memory)
+static void keep(void *arena, void *memory)
 {
-    (void)context;
-    mem_free(memory);
+    (void)arena;
+    (void)memory;
+}
+
+/* With its own allocator, protobuf-c would report a lack of memory as a corrupt record. */
+static const Cairn__Record *unpack(const void *data, size_t size, struct arena *arena)
+{
+    return cairn__record__unpack(&(ProtobufCAllocator){take, keep, arena}, size, data);
 }
 
 enum err meta_decode(const void *data, size_t size, struct arena *arena, struct meta_record *record)
 {
-    /* By itself it would take a lack of memory for damage. */
-    ProtobufCAllocator allocator = {take, give_back, NULL};
-    Cairn__Record *from = cairn__record__unpack(&allocator, size, data);
-    if (!from)
-        return ERR_CORRUPT;
+    struct arena unpacked = {0};
+    const Cairn__Record *from = unpack(data, size, &unpacked);
     memset(record, 0, sizeof *record);
-    enum err err = decode(from, arena, record);
-    cairn__record__free_unpacked(from, &allocator);
+    enum err err = from ? decode(from, arena, record) : ERR_CORRUPT;
+    arena_free(&unpacked);
     return err;
 }
 
 bool meta_print(const void *data, size_t size, struct buf *out)
 {
-    ProtobufCAllocator allocator = {take, give_back, NULL};
-    Cairn__Record *record = cairn__record__unpack(&allocator, size, data);
+    struct arena unpacked = {0};
+    const Cairn__Record *record = unpack(data, size, &unpacked);
     bool known = record && record->base.n_unknown_fields == 0;
     if (known)
         meta_print_message(&record->base, out);
-    cairn__record__free_unpacked(record, &allocator);
+    arena_free(&unpacked);
     return known;
 }

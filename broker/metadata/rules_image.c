@@ -7,10 +7,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* It runs for each config of each partition, for which snprintf() is too slow. */
 struct id_text id_as_text(int32_t id)
 {
-    struct id_text out;
-    snprintf(out.text, sizeof out.text, "%d", id);
+    struct id_text out = {"-"};
+    uint32_t value = id < 0 ? -(uint32_t)id : (uint32_t)id;
+    size_t first = id < 0, end = first + 1;
+    for (uint32_t rest = value; rest >= 10; rest /= 10)
+        end++;
+
+    for (; end > first; value /= 10)
+        out.text[--end] = (char)('0' + value % 10);
     return out;
 }
 
