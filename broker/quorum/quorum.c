@@ -1,12 +1,10 @@
 /* quorum.c - the turn of the metadata quorum on this node; see quorum.h. */
 #include "broker/quorum/quorum.h"
 
-#include "broker/cluster/access_rules.h"
-#include "broker/cluster/controller_tls.h"
 #include "broker/cluster/identity.h"
-#include "broker/cluster/replay.h"
 #include "broker/controller/cluster_rules.h"
 #include "broker/controller/node_checks.h"
+#include "broker/quorum/applying.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
 #include "broker/quorum/committed_batch.h"
@@ -22,7 +20,7 @@
 
 const struct uuid METADATA_TOPIC_ID = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
 
-enum { LOST_MS = 5000, LOST_AGAIN_MS = 10000, FLUSH_AGAIN_MS = 1000, REPLAY_BYTES = 1024 * 1024 };
+enum { LOST_MS = 5000, LOST_AGAIN_MS = 10000, FLUSH_AGAIN_MS = 1000 };
 enum { BATCH_MOST = 200 * 1024 * 1024 }; /* Less than FRAME_MAX of net/peer.c. */
 
 /* ---- writing ---- */
@@ -274,68 +272,6 @@ static void begin_epoch(struct quorum *quorum)
     append_leader_change(quorum);
 }
 
-/* Records are applied with all data loops paused. Raft goes on while they wait for a late one. */
-static bool may_apply(struct quorum *quorum)
-{
-    bool paused = loops_try_pause(quorum->replicas->loops, ALL_LOOPS);
-    if (paused)
-        quorum->unapplied_ms = 0;
-    else if (!quorum->unapplied_ms)
-        quorum->unapplied_ms = env_now(quorum->runtime->env) + 1;
-    return paused;
-}
-
-static void apply_committed(struct quorum *quorum)
-{
-    struct buf bytes = {0};
-    bool any = false;
-    while ((!quorum->unapplied_ms || may_apply(quorum)) &&
-           quorum->view->image->next_offset < quorum->raft.high_watermark && !quorum->runtime->failed) {
-        struct plog_want want = {quorum->view->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
-                                 .whole_batch = true};
-        bytes.size = 0;
-        enum err err = plog_read_into(quorum->log, &want, &bytes);
-        struct record_batch batch;
-        for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
-            err = batch_view(bytes.data + at, bytes.size - at, &batch);
-            if (err == ERR_RANGE && at > 0) {
-                err = OK;
-                break;
-            }
-            if (!err && !batch_crc_ok(&batch))
-                err = ERR_CORRUPT;
-            if (!err && !(batch.attributes & BATCH_CONTROL) && !may_apply(quorum))
-                break;
-            if (!err) {
-                quorum->view->decided_ms = batch.max_timestamp;
-                err = quorum_replay(quorum->view->image, &batch, quorum->hooks.apply, quorum->hooks.owner);
-            }
-            if (!err)
-                committed_batch_on_applied(quorum, &batch);
-        }
-        if (err_may_pass(err))
-            break; /* Turns come often enough. */
-        if (!err && bytes.size == 0)
-            break; /* A peer has put the watermark amid a batch. */
-        if (err)
-            dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
-        any = true;
-    }
-    buf_free(&bytes);
-    if (any)
-        committed_batch_save(quorum);
-    quorum->hooks.take_settings(quorum->hooks.owner);
-    if (!quorum->view->acl_rules.known && quorum->raft.high_watermark >= 0 &&
-        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&
-        may_apply(quorum)) {
-        quorum->view->acl_rules.known = true;
-        access_rules_refresh(quorum->view);
-        controller_tls_check_image(quorum->view);
-    }
-    if (any)
-        quorum->hooks.on_applied(quorum->hooks.owner);
-}
-
 /* Brokers need one in common, and whoever knows it sees which users there are: see cluster/security.c. */
 static void make_secret(struct quorum *quorum)
 {
@@ -392,9 +328,10 @@ static void start_controller(struct quorum *quorum)
     quorum->controller_due = false;
     if (has_lost_cluster(quorum))
         return;
-    quorum->controller = controller_new(quorum->view->image, quorum->runtime->config, quorum->runtime->id,
-                                        &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
-                                        env_now(quorum->runtime->env));
+    quorum->controller = controller_new(spare_image_or_committed(quorum), quorum->runtime->config,
+                                        quorum->runtime->id, &quorum->runtime->logger,
+                                        prng_next(&quorum->runtime->prng), env_now(quorum->runtime->env));
+    spare_image_drop(quorum);
     clocks_on_controller_start(quorum);
     controller_expects(quorum->controller, quorum->raft.silent_id,
                        leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
@@ -556,7 +493,7 @@ void quorum_settle(struct quorum *quorum)
     enrol_settle(quorum);
     clocks_settle(quorum);
     quorum_flush(quorum);
-    apply_committed(quorum);
+    quorum_apply_committed(quorum);
     start_controller(quorum);
     quorum_send_all(quorum);
     /* To look at a voter's request again can commit more. Whoever is told of that finds it here, too. */
@@ -566,7 +503,7 @@ void quorum_settle(struct quorum *quorum)
         quorum_stats_on_commit(&quorum->stats, raft->durable.epoch, raft->high_watermark,
                                env_now_ns(quorum->runtime->env));
         quorum_answer_fetches(quorum);
-        apply_committed(quorum);
+        quorum_apply_committed(quorum);
     }
     if (quorum->runtime->timers.listened)
         quorum_answer_overdue(quorum);
@@ -578,6 +515,7 @@ void quorum_settle(struct quorum *quorum)
     quorum_seek(quorum);
     founding_settle(quorum);
     snapshot_make_if_due(quorum);
+    spare_image_settle(quorum);
     tell_if_lost(quorum);
     arm(quorum);
 }

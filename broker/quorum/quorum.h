@@ -10,6 +10,7 @@
  *   committed_batch.c  no node follows a leader that lacks committed metadata
  *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
+ *   applying.c      committed records reach the image; spare_image.c keeps a second one on a standby
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
  *   leader_probe.c  a follower detects a leader that hangs
@@ -29,6 +30,7 @@
 #include "broker/quorum/founding.h"
 #include "broker/quorum/leader_probe.h"
 #include "broker/quorum/quorum_stats.h"
+#include "broker/quorum/spare_image.h"
 #include "raft/raft.h"
 #include "storage/plog.h"
 
@@ -153,6 +155,8 @@ struct quorum {
     struct quorum_stats stats;
     struct controller *controller; /* NULL: this node is not the active one. */
     struct timer controller_timer;
+    struct spare_image spare;
+    struct timer replay_timer; /* It is set between two slices of the log that a starting follower applies. */
     struct balancer *balancer; /* It exists while `controller` does. */
     struct timer balancer_timer;
     struct channel channel;
@@ -293,11 +297,24 @@ void snapshot_path(const struct quorum *quorum, struct metadata_snapshot id, cha
 void snapshot_make_now(struct quorum *quorum); /* Waits for the disk. Not while another one is under way. */
 /* An empty file for one that is to come, which the caller owns. NULL: the log says why not. */
 struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot id);
-/* All of it is in that file, and takes the place of this node's log and image. */
-NODISCARD enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file);
+struct snapshot_content {
+    struct image *image;    /* NULL: it has not been decoded. */
+    struct buf first_batch; /* It names the voters. */
+};
+/* Any thread may call it. After an error `content` is empty. */
+NODISCARD enum err snapshot_decode(const struct buf *bytes, struct metadata_snapshot id,
+                                   struct snapshot_content *content);
+void snapshot_content_free(struct snapshot_content *content);
+/*
+ * All of it is in that file, and takes the place of this node's log and image. The file is read unless
+ * `content` has an image. The caller frees `content`.
+ */
+NODISCARD enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file,
+                                    struct snapshot_content *content);
 enum { SNAPSHOT_PART_MS = 10000 }; /* So long a piece may take. */
 void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
 void snapshot_fetch_settle(struct quorum *quorum); /* Installs a complete one, if all loops can be paused. */
+bool snapshot_fetch_is_decoding(const struct quorum *quorum); /* This node fetches nothing meanwhile. */
 void snapshot_fetch_forget(struct quorum *quorum);
 void quorum_scrub_start(struct quorum *quorum);
 void quorum_scrub_stop(struct quorum *quorum);

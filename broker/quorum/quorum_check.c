@@ -38,6 +38,7 @@ void quorum_check(const struct quorum *quorum)
 {
     check_log(quorum);
     check_controller(quorum);
+    spare_image_check(quorum);
     founding_check(quorum);
     verify(quorum->seen_epoch <= quorum->raft.durable.epoch);
     verify(!quorum->fetching || !quorum->incoming);

@@ -35,7 +35,9 @@ static void on_raft_timer(struct timer *timer)
         raft_resign(raft, now);
     } else if (raft->role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
         const struct quorum_peer *leader = quorum_peer_of(quorum, raft->durable.leader_id);
-        if (leader && leader->peer.arriving_ms)
+        if (snapshot_fetch_is_decoding(quorum))
+            raft_excuse_leader(raft, now);
+        else if (leader && leader->peer.arriving_ms)
             raft_excuse_leader(raft, leader->peer.arriving_ms);
     } else if (quorum->flushing && !hangs) {
         raft_excuse_leader(raft, now);
@@ -515,6 +517,8 @@ void quorum_close(struct quorum *quorum)
         list_unlink(link);
         ((struct quorum_wait *)(void *)link)->done((struct quorum_wait *)(void *)link, false);
     }
+    spare_image_drop(quorum);
+    timer_cancel(&quorum->runtime->timers, &quorum->replay_timer);
     quorum_drop_fetches(quorum);
     voter_removal_free(quorum);
     clocks_free(&quorum->clocks);

@@ -56,16 +56,14 @@ static bool begins_with(const struct record_batch *batch, enum control_type type
     return does;
 }
 
-static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, struct image **out)
+enum err snapshot_decode(const struct buf *bytes, struct metadata_snapshot id,
+                         struct snapshot_content *content)
 {
-    char path[SEGMENT_PATH_MAX];
-    path_of(quorum, id, "", path);
-    struct buf bytes = {0};
     struct image *image = image_new();
-    enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
+    enum err err = OK;
     struct record_batch batch = {0}, first = {0};
-    for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
-        err = batch_view(bytes.data + at, bytes.size - at, &batch);
+    for (size_t at = 0; !err && at < bytes->size; at += (size_t)batch.size) {
+        err = batch_view(bytes->data + at, bytes->size - at, &batch);
         if (!err && !batch_crc_ok(&batch))
             err = ERR_CORRUPT;
         if (at == 0)
@@ -75,21 +73,54 @@ static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, s
             err = quorum_replay(image, &batch, apply_to_image, image);
     }
     if (!err &&
-        (!bytes.size || (begins_with(&first, CONTROL_HEADER) && !begins_with(&batch, CONTROL_FOOTER))))
+        (!bytes->size || (begins_with(&first, CONTROL_HEADER) && !begins_with(&batch, CONTROL_FOOTER))))
         err = ERR_CORRUPT;
-    if (!err) /* Only now: they take the place of all that the log has said of them. */
-        voters_note(quorum, &first, -1);
-    buf_free(&bytes);
     if (err) {
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot read a metadata snapshot",
-                  "file=%s error=\"%s\"", path, err_text(err));
         image_free(image);
         return err;
     }
+
     image->next_offset = id.offset;
     image->epoch = id.epoch;
-    *out = image;
+    content->image = image;
+    buf_put(&content->first_batch, bytes->data, (size_t)first.size);
     return OK;
+}
+
+void snapshot_content_free(struct snapshot_content *content)
+{
+    image_free(content->image);
+    buf_free(&content->first_batch);
+}
+
+/* Takes the image out of `content`, and puts the snapshot's voters in the place of those in the log. */
+static struct image *take_content(struct quorum *quorum, struct snapshot_content *content)
+{
+    struct record_batch first;
+    if (!batch_view(content->first_batch.data, content->first_batch.size, &first))
+        voters_note(quorum, &first, -1);
+
+    struct image *image = content->image;
+    content->image = NULL;
+    return image;
+}
+
+static enum err read_content(struct quorum *quorum, struct metadata_snapshot id,
+                             struct snapshot_content *content)
+{
+    char path[SEGMENT_PATH_MAX];
+    path_of(quorum, id, "", path);
+
+    struct buf bytes = {0};
+    enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
+    if (!err)
+        err = snapshot_decode(&bytes, id, content);
+    buf_free(&bytes);
+
+    if (err)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot read a metadata snapshot",
+                  "file=%s error=\"%s\"", path, err_text(err));
+    return err;
 }
 
 struct listing {
@@ -125,9 +156,13 @@ enum err snapshot_load(struct quorum *quorum)
     if (!err)
         err = disk->ops->list(disk, quorum->dir, note, &listing);
     for (size_t i = listing.found.count; i > 0 && !image && err != ERR_IO && !err_may_pass(err); i--) {
-        err = read_image(quorum, listing.found.items[i - 1], &image);
-        if (!err)
+        struct snapshot_content content = {0};
+        err = read_content(quorum, listing.found.items[i - 1], &content);
+        if (!err) {
+            image = take_content(quorum, &content);
             quorum->snapshot = listing.found.items[i - 1];
+        }
+        snapshot_content_free(&content);
     }
     vec_free(&listing.found);
     if (image)
@@ -227,7 +262,8 @@ struct making {
     struct quorum *quorum;
     struct metadata_snapshot id;
     struct buf bytes;
-    struct batch_writer writer;
+    struct image *image; /* A clone, which the job encodes. Only the control loop may free it. */
+    struct batch_writer writer, footer;
     int64_t next, wall_ms;
     char path[SEGMENT_PATH_MAX];
     char dir[SEGMENT_PATH_MAX];
@@ -263,12 +299,25 @@ static void put_record(void *context, const struct meta_record *record)
         finish_batch(making, 0);
 }
 
+static void encode_image(struct making *making)
+{
+    image_each_record(making->image, put_record, making);
+    finish_batch(making, 0);
+    buf_free(&making->writer.records);
+
+    making->writer = making->footer;
+    making->footer = (struct batch_writer){0};
+    finish_batch(making, BATCH_CONTROL);
+}
+
 static void write_work(struct job *job)
 {
     struct making *making = (struct making *)(void *)job;
     struct disk *disk = making->quorum->runtime->env->disk;
     char part[SEGMENT_PATH_MAX + 8];
     struct file *file;
+    encode_image(making);
+
     snprintf(part, sizeof part, "%s.part", making->path);
     making->err = disk->ops->open(disk, part, FILE_CREATE, &file);
     if (making->err)
@@ -304,6 +353,9 @@ static void write_done(struct job *job)
                   "offset=%lld bytes=%zu", (long long)making->id.offset, making->bytes.size);
         cut_log(quorum);
     }
+    image_free(making->image);
+    buf_free(&making->writer.records);
+    buf_free(&making->footer.records);
     buf_free(&making->bytes);
     mem_free(making);
 }
@@ -323,13 +375,10 @@ static struct job *begin_making(struct quorum *quorum)
         &(struct snapshot_header_record){.last_contained_log_timestamp = quorum->view->decided_ms});
     voters_add_record(quorum, &making->writer, making->id.offset);
     finish_batch(making, BATCH_CONTROL);
-    image_each_record(has_bug(BUG_SNAPSHOT_AHEAD) && quorum->controller ? quorum->controller->image : image,
-                      put_record, making);
-    finish_batch(making, 0);
-    quorum_add_control(quorum, &making->writer, CONTROL_FOOTER, &snapshot_footer_record_message,
+    making->image =
+        image_clone(has_bug(BUG_SNAPSHOT_AHEAD) && quorum->controller ? quorum->controller->image : image);
+    quorum_add_control(quorum, &making->footer, CONTROL_FOOTER, &snapshot_footer_record_message,
                        &(struct snapshot_footer_record){0});
-    finish_batch(making, BATCH_CONTROL);
-    buf_free(&making->writer.records);
     quorum->making_snapshot = true;
     /* The next segment starts here, so that this one can go as a whole. */
     if (plog_roll(quorum->log))
@@ -456,7 +505,8 @@ struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot 
     return err ? NULL : file;
 }
 
-enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file)
+enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file,
+                          struct snapshot_content *content)
 {
     struct disk *disk = quorum->runtime->env->disk;
     char part[SEGMENT_PATH_MAX], path[SEGMENT_PATH_MAX];
@@ -469,11 +519,12 @@ enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, st
         err = disk->ops->rename(disk, part, path);
     if (!err)
         err = disk->ops->sync_dir(disk, quorum->dir);
-    struct image *image;
-    if (!err)
-        err = read_image(quorum, id, &image);
+    if (!err && !content->image)
+        err = read_content(quorum, id, content);
     if (err)
         return err;
+
+    struct image *image = take_content(quorum, content);
     /* Only now, with the state safe, does the old log go. */
     err = plog_restart(quorum->log, id.offset);
     if (err) {
@@ -482,6 +533,7 @@ enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, st
     }
     quorum->snapshot = id;
     quorum->scrubber.snapshot_rotten = false;
+    spare_image_drop(quorum);
     quorum->hooks.adopt(quorum->hooks.owner, image);
     raft_on_flushed(&quorum->raft, quorum->log->recovery_point);
     if (quorum->raft.high_watermark < id.offset)

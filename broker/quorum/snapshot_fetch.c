@@ -5,6 +5,9 @@
 #include "messages.h"
 #include "protocol/kafka_error.h"
 
+/* A snapshot of this size is synced and decoded by a background job. */
+enum { BACKGROUND_BYTES_MIN = 1024 * 1024 };
+
 struct incoming {
     struct quorum *quorum;
     struct file *file;
@@ -12,6 +15,11 @@ struct incoming {
     int64_t size; /* So much of it is here. */
     int64_t asked_ms;
     bool complete; /* No request is in flight: it waits for late loops. */
+
+    struct job job;
+    bool is_decoding; /* The job is running, and owns the file and the two fields below. */
+    struct snapshot_content content;
+    enum err err;
 };
 
 static void fetch_part(struct incoming *incoming);
@@ -19,6 +27,7 @@ static void fetch_part(struct incoming *incoming);
 static void drop(struct incoming *incoming)
 {
     file_unref(incoming->file);
+    snapshot_content_free(&incoming->content);
     mem_free(incoming);
 }
 
@@ -58,14 +67,60 @@ void snapshot_fetch_settle(struct quorum *quorum)
     struct incoming *incoming = quorum->incoming;
     if (incoming && incoming->complete && !role_has_changed(quorum) &&
         loops_try_pause(quorum->replicas->loops, ALL_LOOPS))
-        finish(quorum, snapshot_install(quorum, incoming->id, incoming->file));
+        finish(quorum, snapshot_install(quorum, incoming->id, incoming->file, &incoming->content));
 }
 
 void snapshot_fetch_forget(struct quorum *quorum)
 {
-    if (quorum->incoming && quorum->incoming->complete) /* Otherwise its response frees it. */
+    if (quorum->incoming && quorum->incoming->complete) /* Otherwise its response or its job frees it. */
         drop(quorum->incoming);
     quorum->incoming = NULL;
+}
+
+bool snapshot_fetch_is_decoding(const struct quorum *quorum)
+{
+    return quorum->incoming && quorum->incoming->is_decoding;
+}
+
+static void decode_work(struct job *job)
+{
+    struct incoming *incoming = container_of(job, struct incoming, job);
+    struct file *file = incoming->file;
+    struct buf bytes = {0};
+    buf_reserve(&bytes, (size_t)incoming->size);
+
+    incoming->err = file->ops->sync(file);
+    if (!incoming->err)
+        incoming->err = file->ops->read(file, 0, bytes.data, (size_t)incoming->size, &bytes.size);
+    if (!incoming->err)
+        incoming->err = snapshot_decode(&bytes, incoming->id, &incoming->content);
+    buf_free(&bytes);
+}
+
+static void decode_done(struct job *job)
+{
+    struct incoming *incoming = container_of(job, struct incoming, job);
+    struct quorum *quorum = incoming->quorum;
+    if (quorum->incoming != incoming) {
+        drop(incoming);
+        return;
+    }
+
+    incoming->is_decoding = false;
+    incoming->complete = !incoming->err;
+    raft_excuse_leader(&quorum->raft, env_now(quorum->runtime->env));
+    if (incoming->err)
+        finish(quorum, incoming->err);
+}
+
+/* The lane is not that of the log's flushes, which the next leader may need before this job has ended. */
+static void begin_decoding(struct incoming *incoming)
+{
+    struct env *env = incoming->quorum->runtime->env;
+    incoming->job =
+        (struct job){.work = decode_work, .done = decode_done, .lane = &incoming->quorum->snapshot};
+    incoming->is_decoding = true;
+    env->ops->submit(env, &incoming->job);
 }
 
 static int16_t error_in(const struct fetch_snapshot_response *response)
@@ -113,6 +168,10 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
     incoming->size += (int64_t)size;
     if (!err && incoming->size < part->size && size > 0) {
         fetch_part(incoming);
+        return;
+    }
+    if (!err && incoming->size >= BACKGROUND_BYTES_MIN) {
+        begin_decoding(incoming);
         return;
     }
     incoming->complete = !err;
