@@ -3,7 +3,7 @@
 #include "broker/api/common/auto_topics.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/seekers.h"
-#include "broker/api/data/metadata_api.h"
+#include "broker/api/data/metadata_all.h"
 #include "broker/cluster/identity.h"
 #include "broker/controller/roster.h"
 #include "broker/net/migration.h"
@@ -249,6 +249,10 @@ static void answer(struct request *request)
     response->cluster_id = str_of(api->view->image->cluster_id);
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
+    if (asks_for_all(request) && metadata_all_applies(api, request)) {
+        metadata_all_reply(api, request, response);
+        return;
+    }
     if (asks_for_all(request)) {
         struct topic *topic;
         int32_t count = 0;
