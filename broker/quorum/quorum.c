@@ -370,7 +370,7 @@ static bool is_spread(struct quorum *quorum, int64_t offset)
             return false;
     }
 
-    /* A stalled loop is not waited for: the responses to heartbeats may be queued behind this one. */
+    /* A stalled loop is not waited for: other admin requests may be queued behind this one. */
     return !quorum->unapplied_ms || quorum->view->image->next_offset >= offset ||
            loops_most_stalled(quorum->replicas->loops);
 }

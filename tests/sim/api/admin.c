@@ -252,7 +252,8 @@ static bool was_just_blocked(const struct machine *machine)
 
 /*
  * Clients look for a new topic at once, and wherever they are: the controller waits for all living brokers.
- * One with slow links may have been out of service for that moment, and hears of it later.
+ * One with slow links may have been out of service for that moment, and hears of it later. A fenced one
+ * is not waited for, and may be unfenced while the response is on its way.
  */
 static void check_spread(const struct admin *admin)
 {
@@ -268,6 +269,8 @@ static void check_spread(const struct admin *admin)
         if (node && image_broker_alive(latest, node->runtime.id) && node->runtime.state == NODE_RUNNING &&
             !image_topic(node->view.image, str_of(admin->subject->name)) &&
             !excused(is_slow(world, i), "A1: a broker had slow links") &&
+            !excused(!image_broker_alive(node->view.image, node->runtime.id),
+                     "A1: a broker has not heard that it is unfenced") &&
             !excused(was_just_blocked(&world->machines[i]) && is_blocked(node),
                      "A1: a broker had a blocked loop"))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",
