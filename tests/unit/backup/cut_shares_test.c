@@ -174,3 +174,20 @@ Test(cut_shares, start_offsets_are_as_close_to_the_cut_as_the_checkpoints_allow)
         checkpoint_set_free(&model.set);
     }
 }
+
+/* A coordinator that is cut off from the controller still writes checkpoints. */
+Test(cut_shares, a_higher_leader_epoch_outranks_a_later_checkpoint)
+{
+    struct model model = {.metadata_step = STEPS, .cut_step = STEPS, .end = 9, .uploaded = 9};
+    int64_t late_ms;
+    vec_push(&model.set.writers, 0);
+
+    model.start = 7;
+    write_checkpoint(&model, 1);
+    model.set.checkpoints.items[0].content.shares.items[0].leader_epoch = 1;
+    model.start = 3;
+    write_checkpoint(&model, 2);
+
+    cr_expect_eq(restore(&model, &late_ms).offset, 7);
+    checkpoint_set_free(&model.set);
+}

@@ -1,4 +1,5 @@
 /* replica_test.c - what becomes of records when disks, clocks and elections are not what they should be. */
+#include "broker/node/node.h"
 #include "broker/replica/partition.h"
 #include "common/crc32c.h"
 #include "tests/bench/lab.h"
@@ -38,23 +39,27 @@ static void take_produced(const void *body)
     cr_assert_eq(response->topics.items[0].partitions.items[0].error_code, KE_NONE);
 }
 
+static void produce_as(int node, const struct batch_meta *meta, int64_t timestamp)
+{
+    struct batch_writer writer = {0};
+    struct buf batch = {0};
+    batch_add(&writer, &(struct record_data){
+                           .timestamp = timestamp, .key = {NULL, -1}, .value = {(uint8_t *)"value", 5}});
+    batch_finish(&writer, meta, &batch);
+    struct produce_request_partition partition = {0, {.data = batch.data, .size = (int32_t)batch.size}};
+    struct produce_request_topic topic = {.name = STR("t"), .partitions = {&partition, 1}};
+    struct produce_request request = {
+        .transactional_id = STR_NULL, .acks = -1, .timeout_ms = 5000, .topics = {&topic, 1}};
+    lab_ask(node, API_PRODUCE, 9, &request, take_produced);
+    buf_free(&writer.records);
+    buf_free(&batch);
+}
+
 /* One record in each batch. */
 static void produce(int node, int records, int64_t timestamp)
 {
-    for (int i = 0; i < records; i++) {
-        struct batch_writer writer = {0};
-        struct buf batch = {0};
-        batch_add(&writer, &(struct record_data){
-                               .timestamp = timestamp, .key = {NULL, -1}, .value = {(uint8_t *)"value", 5}});
-        batch_finish(&writer, &(struct batch_meta)BATCH_META_NONE, &batch);
-        struct produce_request_partition partition = {0, {.data = batch.data, .size = (int32_t)batch.size}};
-        struct produce_request_topic topic = {.name = STR("t"), .partitions = {&partition, 1}};
-        struct produce_request request = {
-            .transactional_id = STR_NULL, .acks = -1, .timeout_ms = 5000, .topics = {&topic, 1}};
-        lab_ask(node, API_PRODUCE, 9, &request, take_produced);
-        buf_free(&writer.records);
-        buf_free(&batch);
-    }
+    for (int i = 0; i < records; i++)
+        produce_as(node, &(struct batch_meta)BATCH_META_NONE, timestamp);
 }
 
 static void take_offset(const void *body)
@@ -72,6 +77,50 @@ static int64_t offset_of(int node, int64_t timestamp)
     lab_ask(node, API_LIST_OFFSETS, 5,
             &(struct list_offsets_request){.replica_id = -1, .topics = {&topic, 1}}, take_offset);
     return told;
+}
+
+/* ---- regular visits ---- */
+
+/* A count that grew with each pass would soon expire producers early, and delay new ones. */
+Test(replica, each_pass_of_a_data_loop_counts_its_producers_anew)
+{
+    lab_begin_with(1, "num.io.threads=2\n");
+    create((int32_t[]){1}, 1);
+    produce_as(1, &(struct batch_meta){.producer_id = 7}, NOW_MS);
+
+    lab_wait_ms(5000);
+    cr_expect_eq(lab_node(1)->replicas.producers, 1);
+    lab_end();
+}
+
+/* ---- damage in fresh records ---- */
+
+static void take_fetched_size(const void *body)
+{
+    const struct fetch_response *response = body;
+    told = response->topics.items[0].partitions.items[0].records.size;
+}
+
+static bool gets_records(int node)
+{
+    struct fetch_request_partition partition = {.partition_max_bytes = 1000};
+    struct fetch_request_topic topic = {.topic = STR("t"), .partitions = {&partition, 1}};
+    struct fetch_request request = {.replica_id = -1, .max_bytes = 1000, .topics = {&topic, 1}};
+    lab_ask(node, API_FETCH, 4, &request, take_fetched_size);
+    return told > 0;
+}
+
+Test(replica, scrub_on_read_all_checks_what_was_just_written)
+{
+    lab_begin_with(1, "log.scrub.on.read=all\nlog.scrub.interval.ms=-1\n");
+    create((int32_t[]){1}, 1);
+    produce(1, 1, NOW_MS);
+    cr_assert(gets_records(1));
+
+    struct buf *bytes = lab_file(1, log_path);
+    bytes->data[bytes->size - 2] ^= 1;
+    cr_expect_not(gets_records(1));
+    lab_end();
 }
 
 /* ---- damage below what was flushed ---- */

@@ -299,6 +299,33 @@ Test(scrub, what_has_rotted_in_front_of_the_start_holds_nobody_up)
     end_world(&world);
 }
 
+/* A gap makes a read check the batch before it, but nothing would repair one that is deleted. */
+Test(scrub, a_corrupt_deleted_batch_does_not_stop_a_consumer_in_the_gap_after_it)
+{
+    struct world world;
+    struct batch_writer writer = {0};
+    struct buf bytes = {0};
+    begin_world(&world, 1);
+    world.log->config.segment_bytes = ALL_BYTES;
+
+    for (struct batch_meta meta = BATCH_META_NONE; meta.base_offset <= 5; meta.base_offset += 5) {
+        bytes.size = 0;
+        batch_add(&writer, &(struct record_data){.timestamp = world.wall_ms});
+        batch_finish(&writer, &meta, &bytes);
+        cr_assert_eq(plog_append(world.log, bytes.data, bytes.size, 0), OK);
+        cr_assert_eq(plog_append(world.twin, bytes.data, bytes.size, 0), OK);
+    }
+
+    write_byte(&world, plog_active(world.log)->path, BATCH_HEADER, 0xff);
+    cr_expect_eq(consume(&world, 2, ALL_BYTES), 2);
+    plog_cut_start(world.log, 1);
+    cr_expect_eq(consume(&world, 2, ALL_BYTES), 6);
+
+    buf_free(&writer.records);
+    buf_free(&bytes);
+    end_world(&world);
+}
+
 Test(scrub, what_has_rotted_at_the_start_is_known_until_it_is_deleted)
 {
     struct world world;
