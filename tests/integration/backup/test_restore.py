@@ -327,7 +327,8 @@ def test_a_file_that_protects_less_is_refused_until_it_has_the_named_lines(clust
     said = refusal(node)
     assert all(f"{key}={value}\n" in said for key, value in guards.items()) and WEAKER in said
     other = clusters(nodes=2, start=False, **settings(tmp_path)).nodes[2]
-    assert "broker 1 is not restored" in refusal(other, "--brokers", "2")
+    dropped = [line.split()[-1] for line in refusal(other, "--brokers", "2").splitlines() if "broker 1 is not restored" in line]
+    assert "ssl.client.auth=required" in dropped and set(dropped) <= {f"{key}={value}" for key, value in guards.items()}
     assert set(tmp_path.rglob("*")) == objects and not os.path.exists(node.disks[0])
 
     generation = restore(node, WEAKER)["generation"]

@@ -348,6 +348,44 @@ def test_of_two_logs_the_one_that_knows_more_stays(clusters):
         assert partitions_on(old_one, "t") == set()
 
 
+def test_an_old_duplicate_does_not_replace_a_log_that_was_found_after_a_renamed_copy(clusters):
+    cluster = clusters(nodes=1, disks=3)
+    node = cluster.nodes[1]
+    first, home, last = map(Path, node.disks)
+    cluster.create("t", partitions=3)
+    cluster.cairn("topic", "offsets", "t")
+    log, = home.glob("t-?")
+    index = log.name[-1]
+    cluster.cairn("produce", "t", "--partition", index, text="one\n")
+    old = shutil.copytree(log, Path(node.directory, "old"))
+    cluster.cairn("produce", "t", "--partition", index, text="two\n")
+    assert node.stop() == 0
+
+    shutil.copytree(old, first / f"copy-{index}")
+    shutil.copytree(old, last / log.name)
+    node.start()
+    cluster.wait_ready()
+
+    assert log.exists() and not (last / log.name).exists()
+    assert cluster.cairn("consume", "t", "--until-end").split() == ["one", "two"]
+
+
+def test_a_replica_that_is_gone_after_a_clean_shutdown_is_named_in_the_log(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    for topic in "gone", "kept":
+        cluster.create(topic)
+        cluster.cairn("produce", topic, text="one\n")
+    assert node.stop() == 0
+
+    shutil.rmtree(Path(node.disks[0], "gone-0"))
+    node.start()
+    cluster.wait_ready()
+
+    line, = (line for line in node.log().splitlines() if "had records at the last shutdown is missing" in line)
+    assert "level=error" in line and "replica=gone-0" in line
+
+
 @pytest.mark.parametrize("lost", [True, False])
 def test_a_new_disk_takes_nothing_from_the_others(clusters, lost):
     """Its broker was the last one in sync. If it led, the others would cut their logs to nothing."""

@@ -116,6 +116,12 @@ def test_empty_markers_are_found_after_a_restart(clusters, checked):
     assert [int(line.split()[-1]) for line in sent] == [400 * len(RECORD)]
 
 
+def test_an_empty_data_batch_at_the_end_is_sent_as_it_is_stored(clusters):
+    cluster = clusters(nodes=1, **SETTINGS)
+    _, end = plant(cluster, [[RECORD, EMPTY]])
+    assert fetch(cluster.nodes[1], end - 1)["records"] == stored(cluster.nodes[1], "t")[-1]
+
+
 def test_remote_segments(clusters):
     cluster = clusters(nodes=1, **SETTINGS)
     offsets, end = plant(cluster, random_segments(3))

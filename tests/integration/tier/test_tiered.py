@@ -176,6 +176,22 @@ def test_list_offsets_finds_offsets_and_leader_epochs_in_both_tiers(cluster):
     assert found(0) == (305, new, first_ms + 5) and found(first_ms + 295) == (595, new, first_ms + 295)
 
 
+def test_offset_0_keeps_a_leader_epoch_above_0_in_the_store(cluster):
+    cluster.tiered("late")
+    cluster.restart()
+    cluster.fill("late")
+    epoch = header(cluster.fetch("late", 0)["records"]).epoch
+    assert epoch > 0
+
+    cluster.restart()  # With a second epoch, the local log forgets the first.
+    cluster.fill("late")
+    cluster.wait_offloaded("late", 500)
+
+    cluster.restart()
+    wait_for(lambda: cluster.list_offset("late", EARLIEST)["leader_epoch"] >= 0, "the epoch from the store")
+    assert cluster.list_offset("late", EARLIEST)["leader_epoch"] == epoch
+
+
 def test_deleting_a_topic_deletes_its_objects(cluster):
     cluster.tiered("doomed")
     cluster.fill("doomed")

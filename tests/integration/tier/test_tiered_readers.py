@@ -80,6 +80,13 @@ def test_a_slow_consumer_of_more_partitions_than_fit_downloads_each_byte_once(cl
     assert downloaded(cluster) <= 1.15 * reader.bytes
 
 
+@pytest.mark.parametrize(("limit", "batches"), [(1, 1), (20000, 2)])
+def test_a_remote_fetch_keeps_to_partition_max_bytes(cluster, limit, batches):
+    reader = Reader(cluster, [0], partition_max_bytes=limit, max_wait_ms=500)
+    reader.read_until(1)
+    assert reader.positions == {0: batches}
+
+
 def test_one_fetch_brings_a_chunk_that_stays_beside_a_fast_consumer(cluster):
     slow = Reader(cluster, [0], max_wait_ms=0)
     slow.poll()
