@@ -204,6 +204,23 @@ static bool note_voter_call(struct quorum *quorum, const struct request *request
     return is_for_old_disk;
 }
 
+/* If this node has another's id, it would lead a quorum whose followers look for it at the other's address.
+ */
+static void note_other_id(struct quorum *quorum, const struct request *request, int32_t voter_id)
+{
+    struct raft *raft = &quorum->raft;
+    if (raft->role != RAFT_FORMING || !raft->config.consent || voter_id == quorum->runtime->id ||
+        !raft_voter_of(raft, voter_id))
+        return;
+
+    raft->config.consent = false;
+    log_event(
+        &quorum->runtime->logger, LOG_WARN, "raft",
+        "another controller expects a different node.id at this address, so this one waits for all voters. "
+        "Check node.id here, and controller.quorum.voters there",
+        "expected_id=%d peer=%s", voter_id, sender_of(request));
+}
+
 void founding_on_vote(struct quorum *quorum, const struct request *request)
 {
     const struct vote_request *asked = request->body;
@@ -211,6 +228,7 @@ void founding_on_vote(struct quorum *quorum, const struct request *request)
         return;
 
     const struct vote_request_partition *from = &asked->topics.items[0].partitions.items[0];
+    note_other_id(quorum, request, asked->voter_id);
     if (from->last_offset > 0)
         note_voter_call(quorum, request, asked->voter_id, from->voter_directory_id);
 }

@@ -309,6 +309,22 @@ def test_a_node_with_a_marker_gives_no_vote_to_an_empty_node_without_one(cluster
     assert cluster.cairn("consume", "t", "--until-end") == "kept\n"
 
 
+def test_a_node_with_anothers_id_does_not_lead_a_new_cluster(clusters):
+    cluster = clusters(start=False, cluster_id=CLUSTER_ID)
+    wrong, *others = cluster.nodes.values()
+    wrong.start(node_id=2)
+    wait_for(lambda: "has no known leader" in wrong.log(), "it to be content with a majority")
+    for node in others:
+        node.start()
+    wait_for(lambda: all(node.answers() for node in others), "the others to form the cluster")
+    assert "expects a different node.id at this address" in wrong.log()
+
+    wrong.kill()
+    shutil.rmtree(wrong.disks[0])
+    wrong.start()
+    cluster.wait_ready()
+
+
 def test_with_formation_off_an_empty_controller_only_joins(clusters):
     cluster = clusters(controller_quorum_auto_join_enable="true")
     node = cluster.nodes[3]
