@@ -447,10 +447,9 @@ static void publish(struct registration *registration)
 static bool may_publish(const struct registration *registration)
 {
     const struct image *image = registration->view->image;
-    if (image->next_offset <= registration->replicas->broker_epoch)
-        return false;
-    return image_checks_nodes(image) ? login_rules_admit(image, registration->runtime->id)
-                                     : registration->is_caught_up;
+    bool is_admitted = image_checks_nodes(image) ? login_rules_admit(image, registration->runtime->id)
+                                                 : registration->is_caught_up;
+    return is_admitted && image->next_offset > registration->replicas->broker_epoch;
 }
 
 static void on_timer(struct timer *timer)
