@@ -3,6 +3,7 @@
 
 #include "broker/cluster/peers.h"
 #include "broker/quorum/quorum.h"
+#include "messages.h"
 
 /* This node leads, and has its own address from the log: its settings name none. */
 static bool may_have_moved(const struct quorum *quorum)
