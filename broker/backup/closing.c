@@ -55,10 +55,15 @@ static void add_parts(struct backups *backups)
     }
 }
 
+static bool needs_tails(const struct backups *backups, const struct topic *topic)
+{
+    return image_is_uploaded(backups->view->image, topic) || strcmp(topic->name, CLOSING_TXN_TOPIC) == 0;
+}
+
 /* A shutdown leaves replicas uncreated (replica/backlog.h). A restore has to know that they are empty. */
 static void add_empty_parts(struct backups *backups, const struct topic *topic)
 {
-    if (!image_is_uploaded(backups->view->image, topic) && strcmp(topic->name, CLOSING_TXN_TOPIC) != 0)
+    if (!needs_tails(backups, topic))
         return;
 
     for (int32_t i = 0; i < topic->partition_count; i++) {
@@ -233,6 +238,27 @@ bool closing_go_on(struct backups *backups)
 
 /* ---- the whole ---- */
 
+static bool is_empty_here(const struct backups *backups, struct partition_key key)
+{
+    const struct partition *partition = replicas_peek(backups->replicas, key.id, key.index);
+    if (partition && closing_part_is_wanted(partition))
+        return partition->log->end_offset == 0;
+    return backlog_has_creation(backups->replicas, key.id, key.index);
+}
+
+/* The checkpoint also lists the partitions that were created during the uploads. All loops are paused. */
+static void add_new_tails(const struct backups *backups, const struct topic *topic, const struct map *done,
+                          struct tier_checkpoint *state)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct partition_key key = {topic->id, i};
+        if (may_be_last(backups, &topic->partitions[i]) && !map_get(done, &key, sizeof key) &&
+            is_empty_here(backups, key))
+            vec_push(&state->tails,
+                     ((struct checkpoint_tail){.topic_id = topic->id, .index = i, .last_epoch = -1}));
+    }
+}
+
 void closing_add_tails(const struct backups *backups, struct tier_checkpoint *state)
 {
     if (backups->closing.phase != CLOSING_WRITING)
@@ -240,11 +266,22 @@ void closing_add_tails(const struct backups *backups, struct tier_checkpoint *st
 
     state->is_closing = true;
     state->broker_epoch = backups->replicas->broker_epoch;
+
+    struct map done = {0};
     list_each(&backups->closing.done, link) {
         const struct checkpoint_tail *tail = &container_of(link, struct closing_part, link)->tail;
         if (!has_bug(BUG_UPLOADED_UNNAMED) || tier_segment_count(&tail->segments) > 0)
             vec_push(&state->tails, *tail);
+
+        const struct partition_key key = {tail->topic_id, tail->index};
+        map_put(&done, &key, sizeof key, link);
     }
+
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&backups->view->image->topics, &at, &topic);)
+        if (needs_tails(backups, topic))
+            add_new_tails(backups, topic, &done, state);
+    map_free(&done);
 }
 
 void closing_init(struct backups *backups)
