@@ -42,9 +42,14 @@ static bool is_http(struct str item)
     return item.size > 0 && item.data[0] == HTTP_LISTENER_MARK[0];
 }
 
+static bool is_general(struct str item)
+{
+    return item.size > 0 && item.data[0] == GENERAL_MARK[0];
+}
+
 static struct client_auth_gap describe_gap(struct str item, int32_t requiring_id)
 {
-    if (is_http(item))
+    if (is_http(item) || is_general(item))
         item = (struct str){item.data + 1, item.size - 1};
 
     const char *slash = memchr(item.data, '/', (size_t)item.size);
@@ -90,6 +95,18 @@ static int32_t find_stricter_node(const struct image *image, const struct rule_n
     return -1;
 }
 
+/* The dedicated controller whose general line the first broker lacks, or -1. */
+static int32_t find_stricter_controller(const struct image *image, const struct rule_nodes *nodes, int32_t id,
+                                        struct str item)
+{
+    if (image->brokers.count > (size_t)(image_broker(image, id) != NULL))
+        return -1;
+
+    char general[OPTION_NAME_MAX];
+    snprintf(general, sizeof general, GENERAL_MARK "/%.*s", STR_ARG(describe_gap(item, -1).config));
+    return find_stricter_node(image, nodes, str_of(general), STR(""));
+}
+
 static struct client_auth_gap find_gap(const struct image *image, const struct rule_nodes *nodes, int32_t id,
                                        const char *report, bool only_unset, bool is_new)
 {
@@ -106,6 +123,8 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
             value = str_of(dynamic);
         if (only_unset && !str_empty(value))
             continue;
+        if (is_general(item) && !(is_new && str_empty(value)))
+            continue;
         if (falls_short(value, strict_value(last_report, item)))
             return describe_gap(item, id);
 
@@ -113,7 +132,8 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
         if (may_differ || has_dynamic_truststore(own, describe_gap(item, id)))
             continue;
 
-        int32_t other = find_stricter_node(image, nodes, item, value);
+        int32_t other = is_general(item) ? find_stricter_controller(image, nodes, id, item)
+                                         : find_stricter_node(image, nodes, item, value);
         if (other >= 0)
             return describe_gap(item, other);
     }

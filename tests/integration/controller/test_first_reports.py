@@ -1,9 +1,10 @@
 """The nodes' first reports of their configs: in a cluster that lacks a node, and at the end of an upgrade."""
+import re
 import socket
 
 import pytest
 
-from support.cluster import ADMIN_PORT, GUARD_S, PATIENT, OneController, wait_for
+from support.cluster import ADMIN_PORT, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
 from support.tls import Certificates, listeners
 
 ONE_CONTROLLER = pytest.mark.parametrize("cluster_class", [OneController])
@@ -91,3 +92,20 @@ def test_an_https_listener_that_differed_before_the_level_may_stay(clusters, tmp
     start(different)
     cluster.wait_ready()
     assert "has to shut down" not in voter.log()
+
+
+@pytest.mark.parametrize("line, cure", [
+    (REQUIRED, REQUIRED), (REQUIRED, {"ssl_client_auth": "none"}),
+    ({"ssl_principal_mapping_rules": "RULE:^CN=(.*)$/$1/"}, {"ssl_principal_mapping_rules": "DEFAULT"})])
+@ONE_CONTROLLER
+def test_the_first_broker_needs_the_general_login_lines_of_a_dedicated_controller(clusters, tmp_path, line, cure):
+    broker, controller = tls_cluster(clusters, tmp_path, 2).nodes.values()
+    controller.start(process_roles="controller", listeners=f"CONTROLLER://{controller.host}:{CONTROLLER_PORT}", **line)
+    broker.start(listeners=broker_listeners(broker))
+
+    name = next(iter(line)).replace("_", ".")
+    wait_for(lambda: re.search(f"(has no |config=){name}", broker.log()) or is_listening(broker), "the comparison")
+    assert not is_listening(broker)
+
+    broker.kill()
+    wait_for(broker.start(listeners=broker_listeners(broker), **cure).answers, "the corrected broker")
