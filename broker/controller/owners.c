@@ -168,6 +168,12 @@ void owners_on_voter_removed(struct controller *controller, int32_t node_id, str
     set_entry(controller, VOTERS, id_key(node_id, key), uuid_print(directory, text));
 }
 
+bool owners_was_voter(const struct image *image, int32_t node_id)
+{
+    char key[KEY_MAX];
+    return get_entry(image, VOTERS, id_key(node_id, key)) != NULL;
+}
+
 void owners_on_observer(struct controller *controller, int32_t node_id, struct uuid directory)
 {
     char key[KEY_MAX], text[UUID_TEXT];

@@ -47,6 +47,7 @@ void owners_on_broker_registered(struct controller *controller, int32_t broker_i
 /* ---- replaced voters ---- */
 
 void owners_on_voter_removed(struct controller *controller, int32_t node_id, struct uuid directory);
+bool owners_was_voter(const struct image *image, int32_t node_id); /* It was removed, and not released. */
 /* A controller runs with this node id and directory, and the id is not among the voters. */
 void owners_on_observer(struct controller *controller, int32_t node_id, struct uuid directory);
 /* The node is a voter again, or is not meant to become one. */

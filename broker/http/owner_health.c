@@ -55,6 +55,33 @@ static void describe_replaced(const struct admin *admin, struct arena *arena,
                     id));
 }
 
+/* The list in the file counts only when the cluster forms, and then only that of the node which forms it. */
+static void describe_missing_vote(const struct admin *admin, struct arena *arena,
+                                  struct describe_node_response *response)
+{
+    const struct quorum *quorum = admin->quorum;
+    int32_t id = admin->runtime->id;
+    const char *list = config_given(admin->runtime->config, "controller.quorum.voters");
+    if (!admin->runtime->roles.controller || !list || !image_checks_nodes(admin->view->image) ||
+        voters_have(quorum, id) || owners_was_voter(admin->view->image, id))
+        return;
+
+    size_t listed = 0;
+    for (struct str item; list_next(&list, &item);)
+        listed++;
+
+    if (quorum->raft.voters.count < listed)
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "controller %d is in its controller.quorum.voters, but is not a voter", id),
+            STR("The quorum has fewer voters than that list, and survives fewer failures."),
+            arena_printf(
+                arena,
+                "give all controllers the same list; then: cairn quorum add %d@HOST:PORT. If it is not "
+                "meant to vote, use controller.quorum.bootstrap.servers instead",
+                id));
+}
+
 static void describe_rollback(const struct admin *admin, struct arena *arena,
                               struct describe_node_response *response)
 {
@@ -77,6 +104,7 @@ void owner_health_describe(const struct admin *admin, struct arena *arena,
     describe_rollback(admin, arena, response);
     describe_refused(admin, arena, response);
     describe_replaced(admin, arena, response);
+    describe_missing_vote(admin, arena, response);
 
     const char *marker = formation_marker_unwritten(admin->quorum);
     if (marker)

@@ -196,7 +196,8 @@ static void on_told_to_wait(struct quorum *quorum)
 
 void id_claim_on_response(struct quorum *quorum, const struct fetch_response *response)
 {
-    if (quorum->runtime->failed || quorum->raft.role == RAFT_LEADER)
+    if (quorum->runtime->failed ||
+        (quorum->raft.role == RAFT_LEADER && response->error_code != SECOND_CLUSTER_ERROR))
         return;
 
     if (response->error_code == KE_DUPLICATE_BROKER_REGISTRATION)

@@ -2,6 +2,7 @@
 #include "broker/cluster/identity.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
 #include "common/bugs.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -230,7 +231,8 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
     struct vote_response *response = wire_new(&request->arena, vote_response);
     struct raft *raft = &quorum->raft;
     founding_on_vote(quorum, request);
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) {
+    if ((node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) ||
+        second_cluster_rejects_vote(quorum, asked)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -278,7 +280,8 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
     struct begin_quorum_epoch_response *response = wire_new(&request->arena, begin_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
     founding_on_begin(quorum, request);
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
+        second_cluster_rejects_begin(quorum, asked)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;

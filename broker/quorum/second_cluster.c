@@ -14,8 +14,10 @@ enum { TELLING_MS = 100 };
 
 struct second_cluster {
     struct quorum *quorum;
-    int64_t first_batch_ms; /* The timestamp of the log's first batch; 0: a snapshot has replaced it. */
-    bool is_founder;        /* This process began with an empty log, and is among the first voters. */
+    int64_t first_batch_ms;  /* The timestamp of the log's first batch; 0: a snapshot has replaced it. */
+    bool is_founder;         /* This process began with an empty log, and is among the first voters. */
+    bool was_late_voter;     /* This cluster's own log has had this node as a voter without a directory. */
+    bool has_stopped_caller; /* It has told a node of a newer cluster to shut down. */
     bool is_stopping;
     struct timer timer; /* Ends the process. */
 };
@@ -156,6 +158,11 @@ static bool is_voters_report(struct quorum *quorum, const struct fetch_request *
            uuid_eq(voter->directory, request->topics.items[0].partitions.items[0].replica_directory_id);
 }
 
+static bool has_other_brokers(const struct quorum *quorum, const struct image *image)
+{
+    return image->brokers.count > (size_t)(image_broker(image, quorum->runtime->id) != NULL);
+}
+
 static void stop(struct quorum *quorum, const char *peer)
 {
     struct runtime *runtime = quorum->runtime;
@@ -169,13 +176,12 @@ static void stop(struct quorum *quorum, const char *peer)
     }
     log_event(
         &runtime->logger, LOG_ERROR, "raft",
-        "shutting down because this is a second cluster: one of its controllers started with an empty "
-        "metadata log, but is a voter of an existing one. See 'A second cluster' in the operations manual",
+        "shutting down because this is a second cluster: one of its voters also belongs to an existing "
+        "one. It started with an empty metadata log, or controller.quorum.voters differs between nodes. "
+        "See 'A second cluster' in the operations manual",
         "peer=%s marker=%s written=%d", peer, path, !err);
 
-    bool has_others =
-        quorum->raft.voters.count > 1 ||
-        quorum->view->image->brokers.count > (size_t)(image_broker(quorum->view->image, runtime->id) != NULL);
+    bool has_others = quorum->raft.voters.count > 1 || has_other_brokers(quorum, quorum->view->image);
     if (!runtime->roles.controller || !has_others) {
         runtime->failed = true;
         return;
@@ -184,6 +190,67 @@ static void stop(struct quorum *quorum, const char *peer)
     quorum_answer_all(quorum);
     id_claim_call_leader(quorum);
     timer_set(&runtime->timers, &quorum->second_cluster->timer, env_now(runtime->env) + TELLING_MS);
+}
+
+/* ---- a quorum of one that other voters wait for ---- */
+
+static bool is_awaited(const struct quorum *quorum, int32_t voter_id, struct uuid directory)
+{
+    bool is_sole_voter = own_voter_address(quorum) && vec_last(&quorum->voter_sets).count == 1;
+
+    return is_sole_voter && voter_id == quorum->runtime->id && uuid_is_zero(directory) &&
+           !quorum->second_cluster->was_late_voter;
+}
+
+/* Stops this cluster, or returns the error that stops the caller's. */
+static int16_t choose_cluster(struct quorum *quorum, const struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    int64_t callers_ms = asked->callers.items[0].founded_ms;
+
+    /* The age and the topics are known only when the log has been applied. */
+    if (!quorum->controller)
+        return KE_INCONSISTENT_CLUSTER_ID;
+
+    if (callers_ms == founded_ms(quorum)) {
+        quorum->second_cluster->was_late_voter = true;
+        return KE_NONE;
+    }
+
+    const struct image *image = quorum->controller->image;
+    if (image->topics.count == 0 || callers_ms < founded_ms(quorum)) {
+        stop(quorum, request->conn->peer);
+        return KE_INCONSISTENT_CLUSTER_ID;
+    }
+
+    if (!quorum->second_cluster->has_stopped_caller)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "other controllers have formed a second cluster with this cluster.id, and are told to shut "
+                  "down. See 'A second cluster' in the operations manual",
+                  "peer=%s", request->conn->peer);
+    quorum->second_cluster->has_stopped_caller = true;
+    return SECOND_CLUSTER_ERROR;
+}
+
+/* ---- requests ---- */
+
+bool second_cluster_rejects_vote(const struct quorum *quorum, const struct vote_request *request)
+{
+    if (request->topics.count != 1 || request->topics.items[0].partitions.count != 1)
+        return false;
+
+    const struct vote_request_partition *from = &request->topics.items[0].partitions.items[0];
+    return from->last_offset > 0 && is_awaited(quorum, request->voter_id, from->voter_directory_id);
+}
+
+bool second_cluster_rejects_begin(const struct quorum *quorum,
+                                  const struct begin_quorum_epoch_request *request)
+{
+    if (request->topics.count != 1 || request->topics.items[0].partitions.count != 1)
+        return false;
+
+    return is_awaited(quorum, request->voter_id,
+                      request->topics.items[0].partitions.items[0].voter_directory_id);
 }
 
 int16_t second_cluster_error(const struct quorum *quorum, const struct fetch_request *request)
@@ -196,10 +263,16 @@ int16_t second_cluster_error(const struct quorum *quorum, const struct fetch_req
 int16_t second_cluster_on_fetch(struct quorum *quorum, const struct request *request)
 {
     const struct fetch_request *asked = request->body;
-    if (!quorum->second_cluster->is_stopping && asked->callers.count > 0 &&
-        (is_from_older_cluster(quorum, asked) || is_voters_report(quorum, asked)))
-        stop(quorum, request->conn->peer);
+    if (quorum->second_cluster->is_stopping || asked->callers.count < 1)
+        return second_cluster_error(quorum, asked);
 
+    const struct fetch_request_caller *caller = &asked->callers.items[0];
+    if (is_awaited(quorum, caller->voter_id, caller->voter_directory_id) &&
+        !has_other_cluster_id(quorum, asked))
+        return choose_cluster(quorum, request);
+
+    if (is_from_older_cluster(quorum, asked) || is_voters_report(quorum, asked))
+        stop(quorum, request->conn->peer);
     return second_cluster_error(quorum, asked);
 }
 

@@ -11,6 +11,10 @@
  * A node that only has a wrong address in its config proves nothing, because its log names another address.
  * Neither does a node of a second cluster that calls the first one after its return.
  *
+ * A majority that has a cluster.id forms without the other voters, whose directories it does not know. One of
+ * those may be a quorum of one with the same id, since its file lacks the list. It takes no part in the
+ * callers' elections, and decides which cluster is the second: its own if that has no topic, else the newer.
+ *
  * The controller tells its leader, and the leader tells every node that fetches from it. They all exit. The
  * controllers leave the file `second-cluster`, which founding_open() finds.
  *
@@ -42,6 +46,10 @@ void second_cluster_record_founding(struct quorum *quorum);
 /* Fills in the fields of an outgoing fetch that concern the sender's cluster. `to` may be NULL. */
 void second_cluster_describe(const struct quorum *quorum, const struct quorum_peer *to,
                              struct fetch_request_caller *caller, struct arena *arena);
+/* Whether the request may be another cluster's. Its sender answers the rejection with a fetch. */
+bool second_cluster_rejects_vote(const struct quorum *quorum, const struct vote_request *request);
+bool second_cluster_rejects_begin(const struct quorum *quorum,
+                                  const struct begin_quorum_epoch_request *request);
 /* Sees each metadata fetch first. Returns the error with which it has to be rejected, or KE_NONE. */
 int16_t second_cluster_on_fetch(struct quorum *quorum, const struct request *request);
 void second_cluster_on_told(struct quorum *quorum); /* A response had SECOND_CLUSTER_ERROR. */
