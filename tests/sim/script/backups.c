@@ -3,6 +3,7 @@
 
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/tier/store.h"
 
 enum { UPLOAD_MS = 500, FAULT_MS = 5000, SLOW_CALL_US = 150000 };
@@ -43,6 +44,19 @@ static void fail_gets(struct script_run *run)
 static void unmount_store(struct script_run *run)
 {
     hide_objects(run, STORE_LOOKS_EMPTY);
+}
+
+static void lose_claims(struct script_run *run)
+{
+    catch_up(run);
+    store_set_view(run->world, STORE_LACKS_CLAIMS);
+    while (image_tier_generations(brokers_image(run->world)).count < 2)
+        script_retry(run, "a new generation in the store");
+
+    store_set_view(run->world, STORE_WHOLE);
+    script_configure(run, RESOURCE_BROKER, "", "remote.log.storage.delete.restored.enable=true");
+    script_write(run, 2 * (int64_t)UPLOAD_MS);
+    catch_up(run);
 }
 
 /* ---- shutdowns ---- */
@@ -187,6 +201,7 @@ static void lead_with_gap(struct script_run *run)
 const struct script backup_scripts[] = {
     {"store-gets-miss", fail_gets, plan_backup, NULL},
     {"store-looks-empty", unmount_store, plan_backup, NULL},
+    {"store-lacks-claims", lose_claims, plan_backup, NULL},
     {"upload-unreadable", fail_local_reads, plan_small_segments, NULL},
     {"last-uploads-lost", lose_last_uploads, plan_backup, NULL},
     {"last-uploads-expire", expire_during_last_uploads, plan_short_retention, NULL},

@@ -88,18 +88,19 @@ consumer_heartbeat(struct script_run *run, const char *member, int32_t epoch, co
     }
 }
 
-static const struct streams_group_heartbeat_response *streams_heartbeat(struct script_run *run, int32_t epoch)
+static const struct streams_group_heartbeat_response *streams_heartbeat(struct script_run *run,
+                                                                        const char *member, int32_t epoch)
 {
     struct streams_group_heartbeat_request_subtopology part = {.subtopology_id = topic,
                                                                .source_topics = {&topic, 1}};
     struct streams_group_heartbeat_request_topology topology = {.subtopologies = {&part, 1}};
     struct streams_group_heartbeat_request *request = wire_new(&run->arena, streams_group_heartbeat_request);
     request->group_id = STR("streams");
-    request->member_id = STR("a");
+    request->member_id = str_of(member);
     request->member_epoch = epoch;
 
     if (epoch == 0) {
-        request->process_id = STR("a");
+        request->process_id = str_of(member);
         request->rebalance_timeout_ms = SESSION_MS;
         request->active_tasks.count = request->standby_tasks.count = request->warmup_tasks.count = 0;
         request->topology = arena_alloc(&run->arena, sizeof topology);
@@ -109,12 +110,13 @@ static const struct streams_group_heartbeat_response *streams_heartbeat(struct s
                              request);
 }
 
-static void await_task(struct script_run *run, int32_t epoch)
+/* Returns the epoch in which member a is told of its tasks. */
+static int32_t await_task(struct script_run *run, int32_t epoch)
 {
     for (;;) {
-        const struct streams_group_heartbeat_response *response = streams_heartbeat(run, epoch);
+        const struct streams_group_heartbeat_response *response = streams_heartbeat(run, "a", epoch);
         if (!response->error_code && response->active_tasks.count > 0)
-            return;
+            return response->member_epoch;
         if (!response->error_code)
             epoch = response->member_epoch;
         script_retry(run, "a streams member's task");
@@ -166,7 +168,7 @@ static void desert_before_assignments(struct script_run *run)
     script_ask_leader(run, SCRIPT_OFFSETS, share_api, script_share_heartbeat(run, "b", 0));
     consumer_heartbeat(run, "a", 0, SCRIPT_TOPIC);
     consumer_heartbeat(run, "b", 0, SCRIPT_TOPIC);
-    int32_t epoch = streams_heartbeat(run, 0)->member_epoch;
+    int32_t epoch = streams_heartbeat(run, "a", 0)->member_epoch;
 
     script_desert(run, SCRIPT_OFFSETS);
     script_send(run, script_leader(run, SCRIPT_OFFSETS)->number, share_api,
@@ -210,6 +212,39 @@ static void fail_load(struct script_run *run)
     const struct consumer_group_heartbeat_response *next = consumer_heartbeat(run, "b", 0, SCRIPT_TOPIC);
     if (next->assignment && next->assignment->topic_partitions.count > 0)
         world_fail(run->world, "G3", "a new coordinator assigns a partition that is still being revoked");
+}
+
+static void plan_two_partitions(struct plan *plan, struct prng *prng)
+{
+    (void)prng;
+    plan->partitions = 2;
+}
+
+/* Returns the next epoch of member b. */
+static int32_t expect_no_task(struct script_run *run, int32_t epoch)
+{
+    for (;;) {
+        const struct streams_group_heartbeat_response *response = streams_heartbeat(run, "b", epoch);
+        if (!response->error_code && response->active_tasks.count > 0)
+            world_fail(run->world, "G3", "a streams member gets a task that is still being revoked");
+        if (!response->error_code)
+            return response->member_epoch;
+        script_retry(run, "a successful StreamsGroupHeartbeat");
+    }
+}
+
+/* Member a is told to give one of its two tasks to b, and never confirms that. */
+static void load_revoking_streams(struct script_run *run)
+{
+    begin(run);
+    int32_t first_epoch = await_task(run, 0);
+    int32_t second_epoch = expect_no_task(run, 0);
+    script_pause(run, DELAY_MS);
+    await_task(run, first_epoch);
+
+    script_elect(run, SCRIPT_OFFSETS);
+    finish(run);
+    expect_no_task(run, expect_no_task(run, second_epoch));
 }
 
 static void plan_one_replica(struct plan *plan, struct prng *prng)
@@ -273,6 +308,7 @@ const struct script group_scripts[] = {
     {"coordinator-below-min-isr", desert_before_assignments, NULL, SETTINGS},
     {"coordinator-write-fails", fail_write, NULL, SETTINGS},
     {"coordinator-load-fails", fail_load, NULL, SETTINGS},
+    {"streams-revocation-loaded", load_revoking_streams, plan_two_partitions, SETTINGS},
     {"coordinator-log-corrupt", corrupt_only_replica, plan_one_replica, SETTINGS},
     {"stale-markers", send_stale_markers, plan_transactions, NULL},
     {0},

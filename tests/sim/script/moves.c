@@ -42,8 +42,8 @@ static void abandon_command(struct script_run *run)
         world_fail(run->world, "B5", "the balancer carries out a command that it has never accepted");
 }
 
-/* Of two new replicas, one cannot reach the leader. */
-static void cancel_halfway(struct script_run *run)
+/* Of two new replicas, one cannot reach the leader. Returns its broker. */
+static int32_t stall_halfway(struct script_run *run)
 {
     struct world *world = run->world;
     int32_t stalled = world->plan.nodes;
@@ -53,8 +53,27 @@ static void cancel_halfway(struct script_run *run)
 
     insist(run, BALANCER_SET_REPLICATION);
     script_write(run, ABANDONED_MS / 4);
+    return stalled;
+}
+
+static void cancel_halfway(struct script_run *run)
+{
+    stall_halfway(run);
     insist(run, BALANCER_CANCEL_ALL);
     insist(run, BALANCER_RESUME);
+}
+
+static void fill_target_halfway(struct script_run *run)
+{
+    enum { DISK_BYTES = 1 << 30 };
+    struct balancer_truth *truth = run->world->truth->balancer;
+    int32_t target = stall_halfway(run);
+
+    truth->disks[target].total = DISK_BYTES;
+    balancer_disks_crowd(truth, target);
+    while (ids_has(&script_partition(run, SCRIPT_TOPIC)->replicas, target))
+        script_retry(run, "the balancer to withdraw a move to a disk above its limit");
+    balancer_disks_enlarge(truth);
 }
 
 static void plan_degraded_moves(struct plan *plan, struct prng *prng)
@@ -143,6 +162,7 @@ static void change_leader_during_copy(struct script_run *run)
 const struct script move_scripts[] = {
     {"balancer-command-abandoned", abandon_command, plan_two_spares, NULL},
     {"move-cancelled-halfway", cancel_halfway, plan_two_spares, NULL},
+    {"move-target-fills", fill_target_halfway, plan_two_spares, NULL},
     {"degraded-move-deleted", delete_degraded, plan_degraded_moves, NULL},
     {"compacted-copy-changes-leader", change_leader_during_copy, plan_tombstones, NULL},
     {0},

@@ -28,17 +28,20 @@ static int ask(struct script_run *run, const struct machine *to, struct schema_r
     }
 }
 
-static void add_subject(struct script_run *run, const struct machine *to, int number)
+static struct schema_registry_request registration(struct script_run *run, int number)
 {
     struct str body = arena_printf(
         &run->arena, "{\"schema\":\"{\\\"type\\\":\\\"fixed\\\",\\\"name\\\":\\\"f\\\",\\\"size\\\":%d}\"}",
         number + 1);
-    struct schema_registry_request request = {.method = STR("POST"),
-                                              .target =
-                                                  arena_printf(&run->arena, "/subjects/s%d/versions", number),
-                                              .body = {(const uint8_t *)body.data, body.size}};
+    return (struct schema_registry_request){.method = STR("POST"),
+                                            .target =
+                                                arena_printf(&run->arena, "/subjects/s%d/versions", number),
+                                            .body = {(const uint8_t *)body.data, body.size}};
+}
 
-    if (ask(run, to, request) != OK_STATUS)
+static void add_subject(struct script_run *run, const struct machine *to, int number)
+{
+    if (ask(run, to, registration(run, number)) != OK_STATUS)
         world_fail(run->world, "Y4", "%s refuses a schema in a new subject", to->host);
 }
 
@@ -207,7 +210,18 @@ static void begin_after_zero(struct script_run *run)
     expect_everywhere(run, 1, OK_STATUS);
 }
 
+/* The files ask for more replicas than there are brokers. */
+static void fail_creation(struct script_run *run)
+{
+    const struct schema_registry_response *response =
+        script_await(send_call(run, script_leader(run, SCRIPT_TOPIC), registration(run, 0)));
+
+    if (!response || response->status < 500 || script_partition(run, REGISTRY_TOPIC))
+        world_fail(run->world, "Y4", "a registry that cannot create its topic does not answer with a 5xx");
+}
+
 const struct script schema_scripts[] = {
+    {"schemas-not-created", fail_creation, NULL, SETTINGS "offsets.topic.replication.factor=4\n"},
     {"schema-deletion-deposed", depose_during_deletion, NULL, SETTINGS},
     {"schemas-compacted", compact_while_away, plan_short_tombstones, SETTINGS},
     {"schemas-truncated", elect_unclean, plan_loss, SETTINGS},

@@ -152,6 +152,8 @@ static bool is_hidden(const struct store_client *client, const struct object *ob
     const struct sim_store *self = client->world->store;
     if (client->machine && self->view >= least)
         return true;
+    if (client->machine && self->view == STORE_LACKS_CLAIMS && strstr(object->key, "/claims/"))
+        return true;
     return self->hidden_since_us && object->put_us >= self->hidden_since_us &&
            (text_ends_with(object->key, ".log") || text_ends_with(object->key, ".index"));
 }
@@ -297,6 +299,11 @@ void store_set_view(struct world *world, enum store_view view)
 {
     world_say(world, "--- the store %s its objects", view ? "hides" : "shows");
     world->store->view = view;
+}
+
+bool store_lacks_claims(const struct world *world)
+{
+    return world->store->view == STORE_LACKS_CLAIMS;
 }
 
 void store_hide_segments(struct world *world, int64_t since_us)

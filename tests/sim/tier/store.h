@@ -27,11 +27,13 @@ void store_settle(struct world *world);              /* Those that are do so now
 
 enum store_view {
     STORE_WHOLE,
-    STORE_ONLY_LISTS,  /* No get finds its object. */
-    STORE_LOOKS_EMPTY, /* Nor does a listing, as in a directory that is not mounted. */
+    STORE_LACKS_CLAIMS, /* As a copy of the store that has all but them. */
+    STORE_ONLY_LISTS,   /* No get finds its object. */
+    STORE_LOOKS_EMPTY,  /* Nor does a listing, as in a directory that is not mounted. */
 };
 
 void store_set_view(struct world *world, enum store_view view); /* For all nodes. */
+bool store_lacks_claims(const struct world *world);
 /* Gets and listings, also direct ones, miss the segments that were put since then. 0 ends that. */
 void store_hide_segments(struct world *world, int64_t since_us);
 

@@ -292,7 +292,8 @@ void tier_note(struct world *world, const struct meta_record *record)
         for (int32_t i = 0; i < image_topic_by_id(image, record->topic.id)->partition_count; i++)
             give_up(world, remote_of(world, (struct place){record->topic.id, i}));
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER &&
-        str_is(record->config.key, TIER_KEY_INHERITED))
+        str_is(record->config.key, TIER_KEY_INHERITED) &&
+        !excused(store_lacks_claims(world), "O2: a script hides the claims of the generation"))
         world_fail(world, "O2", "the cluster gives up its generation, though it has no copy");
     if (world->plan.tier.is_tiered && record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC)
         note_topic_config(world, record->config.name);
