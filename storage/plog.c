@@ -3,6 +3,7 @@
 
 #include "common/bugs.h"
 #include "storage/epochs_text.h"
+#include "storage/plog_recent.h"
 
 #include <stdio.h>
 
@@ -184,33 +185,6 @@ static enum err save_producers(struct plog *log, struct file **keep)
     return err;
 }
 
-/*
- * Who cuts the end of a log has to know what its producers were there, and reads on from a snapshot. After
- * the death of a leader many logs are cut at once, so that must not be all of a segment. Two of these are
- * enough, as cuts are short. They need not reach the platter: after a crash nobody trusts them.
- */
-static void save_midway(struct plog *log)
-{
-    enum { PARTS = 16, PRODUCERS_MOST = 4096 };
-    const struct segment *segment = plog_active(log);
-    int64_t oldest = log->midway[0];
-    if (segment->size - log->midway_pos < log->config.segment_bytes / PARTS ||
-        log->producers.by_id.count > PRODUCERS_MOST || lacks_producers(log))
-        return;
-    log->midway_pos = segment->size; /* If there is no room, the next one will do. */
-    if (save_producers(log, NULL))
-        return;
-    log->midway[0] = log->midway[1];
-    log->midway[1] = log->end_offset;
-    if (oldest && log->segments.items[plog_segment_at(log, oldest)]->base != oldest) {
-        char path[SEGMENT_PATH_MAX];
-        plog_snapshot_path(log, oldest, path);
-        log->names_unsynced = true;
-        if (log->disk->ops->remove(log->disk, path))
-            return; /* It goes with its segment. */
-    }
-}
-
 enum err plog_save_index(struct plog *log, struct segment *segment)
 {
     struct file *index = NULL, *times = NULL;
@@ -241,6 +215,8 @@ enum err plog_save(struct plog *log)
     enum err err = plog_catch_up(log);
     if (!err)
         err = finish_segment(log, plog_active(log));
+    if (!err)
+        err = plog_recent_save(log);
     log->saved_end = err ? -1 : log->end_offset;
     return err;
 }
@@ -299,7 +275,7 @@ enum err plog_roll(struct plog *log)
     segment_range_save(log, segment_range_of(log, 0, log->segments.count));
     log->names_unsynced = true;
     log->tail_count = 0;
-    log->midway_pos = 0;
+    log->recent_pos = 0;
     return OK;
 }
 
@@ -477,6 +453,7 @@ enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t
     note_batches(log, segment, data, size, now_ms);
     segment->begun_ms = segment->begun_ms ? segment->begun_ms : now_ms + 1;
     log->last_append_ms = now_ms;
-    save_midway(log);
+    if (!lacks_producers(log))
+        plog_recent_take_if_due(log);
     return OK;
 }

@@ -59,6 +59,11 @@ struct empty_run { /* Offsets without a record: see plog_empty.h. */
     uint32_t cuts; /* Of the log, when the run was found. */
 };
 
+struct recent_snapshot { /* See plog_recent.h. */
+    int64_t offset;      /* 0: there is none. */
+    struct buf bytes;
+};
+
 struct plog {
     struct disk *disk;
     const struct logger *logger;
@@ -83,11 +88,11 @@ struct plog {
                             */
     int64_t last_append_ms;
     struct fresh fresh[2]; /* The older one first. */
-    int64_t midway[2];     /* Offsets of the last snapshots of producers within segments, 0: none... */
-    int64_t midway_pos;    /* ...and where the last segment ended then. */
-    enum err behind;       /* Why some small file could not be written yet: see plog_catch_up()... */
-    bool epochs_unsaved;   /* ...the one of the epochs, which waits for a flush anyway... */
-    bool snapshots_left;   /* ...or producers' snapshots could not be removed: all but... */
+    struct recent_snapshot recent[2];
+    int64_t recent_pos;  /* The size of the last segment when the later one was taken. */
+    enum err behind;     /* Why some small file could not be written yet: see plog_catch_up()... */
+    bool epochs_unsaved; /* ...the one of the epochs, which waits for a flush anyway... */
+    bool snapshots_left; /* ...or producers' snapshots could not be removed: all but... */
     int64_t snapshots_first, snapshots_last; /* ...these. */
     bool epochs_stale;    /* That one differs in epochs without records: it counts once there are more. */
     bool epochs_unsynced; /* Their file must reach the platter before the next recovery point... */

@@ -72,9 +72,7 @@ static void end_at(struct plog *log, int64_t offset)
     if (log->clean_offset > offset)
         log->clean_offset = offset;
     plog_keep_snapshots(log, 0, has_bug(BUG_STALE_SNAPSHOT) ? INT64_MAX : offset);
-    log->midway_pos = 0;
-    for (size_t i = 0; i < countof(log->midway); i++)
-        log->midway[i] = log->midway[i] <= offset ? log->midway[i] : 0;
+    log->recent_pos = 0;
     if (epochs_cut_end(&log->epochs, offset))
         plog_save_epochs(log);
 }

@@ -14,6 +14,7 @@
 #include "common/bugs.h"
 #include "storage/epochs_text.h"
 #include "storage/plog_holes.h"
+#include "storage/plog_recent.h"
 
 #include <stdio.h>
 
@@ -587,6 +588,7 @@ void plog_close(struct plog *log)
     vec_free(&log->garbage);
     vec_free(&log->rotten);
     vec_free(&log->empty_runs);
+    plog_recent_free(log);
     epochs_free(&log->epochs);
     producers_clear(&log->producers);
     mem_free(log->dir);

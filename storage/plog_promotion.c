@@ -12,6 +12,7 @@
  */
 #include "common/bugs.h"
 #include "storage/plog.h"
+#include "storage/plog_recent.h"
 
 void plog_cross_promotion(const struct plog *log, struct producers *producers, int32_t epoch, int64_t offset)
 {
@@ -52,6 +53,7 @@ static enum err end_deleted_transactions(struct plog *log)
         producer->txn_first_offset = -1;
     producers->open.count = 0;
 
+    plog_recent_free(log);
     producers_save(producers, &bytes);
     plog_snapshot_path(log, log->end_offset, path);
     enum err err = plog_write_safely(log->disk, path, bytes.data, bytes.size);

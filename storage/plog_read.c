@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "protocol/record_iter.h"
+#include "storage/plog_recent.h"
 #include "storage/proof.h"
 
 struct located { /* A batch in its segment. */
@@ -397,7 +398,7 @@ static void forget_index(struct plog *log, struct segment *segment)
     segment_forget_index(segment);
 }
 
-void plog_close_idle(struct plog *log)
+static void close_unused(struct plog *log)
 {
     for (size_t i = 0; i < log->segments.count; i++) {
         struct segment *segment = log->segments.items[i];
@@ -410,9 +411,16 @@ void plog_close_idle(struct plog *log)
     }
 }
 
+void plog_close_idle(struct plog *log)
+{
+    if (!plog_active(log)->used)
+        plog_recent_free(log);
+    close_unused(log);
+}
+
 void plog_close_files(struct plog *log)
 {
     for (size_t i = 0; i < log->segments.count; i++)
         log->segments.items[i]->used = false;
-    plog_close_idle(log);
+    close_unused(log);
 }

@@ -1,5 +1,6 @@
 /* plog_replay.c - the state of a log's producers, made anew from a snapshot and what follows it. */
 #include "storage/plog.h"
+#include "storage/plog_recent.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +24,7 @@ void plog_snapshot_path(const struct plog *log, int64_t offset, char path[SEGMEN
 void plog_keep_snapshots(struct plog *log, int64_t first, int64_t last)
 {
     struct snapshots snapshots = {0};
+    plog_recent_keep(log, first, last);
     if (log->snapshots_left) { /* What had to go before still has to. */
         first = first > log->snapshots_first ? first : log->snapshots_first;
         last = last < log->snapshots_last ? last : log->snapshots_last;
@@ -74,6 +76,16 @@ static enum err load_snapshot(struct plog *log, int64_t most, struct producers *
         producers_clear(producers);
     }
     vec_free(&snapshots.offsets);
+
+    const struct recent_snapshot *recent = plog_recent_find(log, most);
+    if (recent && recent->offset > from) {
+        producers_clear(producers);
+        err = producers_load(producers, recent->bytes.data, recent->bytes.size);
+        verify(!err);
+        from = recent->offset;
+        unknown_before = 0;
+    }
+
     producers->from = from;
     producers->unknown_before = unknown_before;
     return err_may_pass(err) ? err : OK;
