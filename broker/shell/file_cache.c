@@ -349,6 +349,14 @@ void file_cache_close(struct cached_file *file)
     unlock();
 }
 
+bool file_cache_is_removed(struct cached_file *file)
+{
+    lock();
+    bool is_removed = file->is_removed;
+    unlock();
+    return is_removed;
+}
+
 /* Under the mutex. Opens its path, or with `status` only looks at it. Returns errno, or 0. */
 static int try_path(struct cached_file *file, const char *path, struct stat *status)
 {

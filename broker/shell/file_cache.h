@@ -40,6 +40,7 @@ void file_cache_start(struct file_cache_limits limits);
 /* As open(2), with O_CLOEXEC. NULL: see errno. */
 struct cached_file *file_cache_open(const char *path, int flags);
 void file_cache_close(struct cached_file *file);
+bool file_cache_is_removed(struct cached_file *file); /* Of the metadata log's files it is not known. */
 
 /* Its descriptor, valid until file_cache_release(). -1: see errno, and there is nothing to release. */
 int file_cache_acquire(struct cached_file *file);

@@ -3,6 +3,7 @@
 #include "broker/shell/shell.h"
 
 #include "broker/shell/file_cache.h"
+#include "broker/shell/file_jobs.h"
 #include "broker/shell/last_write.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/prefetch.h"
@@ -126,6 +127,8 @@ static enum err file_write(struct file *file, int64_t pos, const void *data, siz
     if (!err)
         last_write_keep(last_write_of(file), pos, data, size);
     release(file);
+    if (!err)
+        file_jobs_on_write(file, pos, size);
     return err;
 }
 
@@ -163,7 +166,7 @@ static int64_t file_changed_ms(struct file *file)
 
 static void file_close(struct file *file)
 {
-    file_cache_close(shell_file_cached(file));
+    file_jobs_close(shell_file_cached(file));
     mem_free(file);
 }
 
@@ -332,7 +335,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
 static enum err disk_rename(struct disk *disk, const char *from, const char *to)
 {
     (void)disk;
-    return file_cache_rename(from, to) ? err_of(errno) : OK;
+    return file_jobs_rename(from, to) ? err_of(errno) : OK;
 }
 
 /* A file system without hard links fails in many ways, and a copy shows whether the disk is to blame. */

@@ -4,6 +4,7 @@
 
 #include "broker/shell/clock_lag.h"
 #include "broker/shell/event_table.h"
+#include "broker/shell/file_jobs.h"
 #include "broker/shell/handshakes.h"
 #include "broker/shell/java_tls.h"
 #include "broker/shell/kerberos.h"
@@ -237,6 +238,7 @@ void shell_turn(struct shell *shell, int64_t until_ms)
     int64_t begin_ns = clock_ns(CLOCK_MONOTONIC);
     bool is_due = until_ms <= begin_ns / 1000000;
     shell_end_iteration(shell, begin_ns);
+    file_jobs_attach(shell->is_client ? NULL : shell->pool);
     if (!is_due && (!shell->alarm_ms || until_ms < shell->alarm_ms)) {
         /* It is relative, since libfaketime shifts an absolute one as if it were of the wall clock. */
         int64_t whole_ms = until_ms - begin_ns / 1000000 - 1;
@@ -284,6 +286,7 @@ void shell_init_loop(struct shell *shell, struct shell *control, int number)
 
 void shell_free(struct shell *shell)
 {
+    file_jobs_attach(NULL);
     if (shell->pool && shell_kerberos_drain())
         job_pool_free(shell->pool);
     handshakes_free(shell->handshakes);
