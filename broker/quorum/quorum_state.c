@@ -53,6 +53,19 @@ static void state_path(const struct quorum *quorum, const char *ending, char pat
     snprintf(path, SEGMENT_PATH_MAX, "%s/quorum-state%s", quorum->dir, ending);
 }
 
+/* Afterwards the background thread has either renamed its older copy already, or will not find it. */
+static enum err cancel_renewal(const struct quorum *quorum)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct disk *disk = quorum->runtime->env->disk;
+    if (!quorum->renewing)
+        return OK;
+
+    state_path(quorum, ".next", path);
+    enum err err = disk->ops->remove(disk, path);
+    return err == ERR_MISSING ? OK : err;
+}
+
 enum err quorum_save_state(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
@@ -61,7 +74,9 @@ enum err quorum_save_state(struct quorum *quorum)
     int64_t begun_ms = env_now(quorum->runtime->env);
     state_path(quorum, "", path);
     quorum->saves++;
-    enum err err = plog_write_safely(quorum->runtime->env->disk, path, text.data, text.size);
+    enum err err = cancel_renewal(quorum);
+    if (!err)
+        err = plog_write_safely(quorum->runtime->env->disk, path, text.data, text.size);
     buf_free(&text);
     quorum->saved_ms = env_now(quorum->runtime->env);
     if (err_may_pass(err) && !raft->save && raft->flushed_offset >= quorum->saved_flush)
@@ -79,12 +94,12 @@ enum err quorum_save_state(struct quorum *quorum)
     return OK;
 }
 
-/* Nothing waits for a higher `flushed`, so a helper waits for the disk; only the name is given here. */
+/* Nothing waits for a higher `flushed`, so one job writes the file and a second one renames it. */
 struct renewal {
     struct job job; /* First. */
     struct quorum *quorum;
     struct disk *disk;
-    char path[SEGMENT_PATH_MAX];
+    char path[SEGMENT_PATH_MAX], final_path[SEGMENT_PATH_MAX];
     struct buf text;
     int64_t flushed;
     uint64_t saves; /* When it began. */
@@ -97,19 +112,30 @@ static void renewal_work(struct job *job)
     renewal->err = plog_write_safely(renewal->disk, renewal->path, renewal->text.data, renewal->text.size);
 }
 
+static void renewal_rename(struct job *job)
+{
+    struct renewal *renewal = container_of(job, struct renewal, job);
+    enum err err = renewal->disk->ops->rename(renewal->disk, renewal->path, renewal->final_path);
+    renewal->err = err == ERR_MISSING ? OK : err;
+}
+
 static void renewal_done(struct job *job)
 {
     struct renewal *renewal = (struct renewal *)(void *)job;
     struct quorum *quorum = renewal->quorum;
     enum err err = renewal->err;
-    char path[SEGMENT_PATH_MAX];
-    state_path(quorum, "", path);
-    quorum->renewing = false;
-    if (!err && renewal->saves == quorum->saves && !quorum->runtime->failed) {
-        err = renewal->disk->ops->rename(renewal->disk, renewal->path, path);
-        quorum->saved_flush = err ? quorum->saved_flush : renewal->flushed;
+    bool is_current =
+        renewal->saves == quorum->saves && !quorum->runtime->failed && !quorum->runtime->closing;
+    if (!err && job->work == renewal_work && is_current) {
+        /* From here on the file may claim this much, so a truncation below it has to write the file. */
+        quorum->saved_flush = renewal->flushed;
         quorum->saved_ms = env_now(quorum->runtime->env);
+        job->work = renewal_rename;
+        quorum->runtime->env->ops->submit(quorum->runtime->env, job);
+        return;
     }
+
+    quorum->renewing = false;
     if (err && !err_may_pass(err)) /* Otherwise the old one is still true. */
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     buf_free(&renewal->text);
@@ -131,6 +157,7 @@ static void renew_if_due(struct quorum *quorum)
                                 .flushed = raft->flushed_offset,
                                 .saves = quorum->saves};
     state_path(quorum, ".next", renewal->path);
+    state_path(quorum, "", renewal->final_path);
     quorum->renewing = true;
     quorum->saved_ms = env_now(env);
     env->ops->submit(env, &renewal->job);

@@ -113,3 +113,42 @@ Test(quorum_state, half_a_promise_is_none)
     }
     end(quorum);
 }
+
+static struct job *pending;
+
+static void keep_job(struct env *from, struct job *job)
+{
+    (void)from;
+    pending = job;
+}
+
+/* A renewal has four steps: the work and the end of each of its two jobs. */
+Test(quorum_state, a_renewal_never_replaces_a_later_vote)
+{
+    enum { STEPS = 4 };
+    static const struct env_ops with_jobs = {.now_ms = no_time, .wall_ms = no_time, .submit = keep_job};
+    env.ops = &with_jobs;
+
+    for (int vote_at = 0; vote_at <= STEPS; vote_at++) {
+        struct quorum *quorum = begin();
+        quorum->raft.role = RAFT_UNATTACHED;
+        quorum->raft.flushed_offset = 7;
+        quorum->saved_ms = -60000;
+        cr_assert(quorum_keeps_its_word(quorum));
+
+        for (int step = 0; quorum->renewing; step++) {
+            if (step == vote_at) {
+                quorum->raft.durable.voted_id = 2;
+                cr_assert_eq(quorum_save_state(quorum), OK);
+            }
+            (step % 2 ? pending->done : pending->work)(pending);
+        }
+
+        struct raft_durable read;
+        quorum->saved_flush = 0;
+        cr_assert_eq(quorum_load_state(quorum, &read), OK);
+        cr_assert_eq(read.voted_id, vote_at < STEPS ? 2 : 0, "a vote before step %d", vote_at);
+        cr_assert_eq(quorum->saved_flush, 7);
+        end(quorum);
+    }
+}
