@@ -20,6 +20,7 @@ and the report says where the time went.
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
     W=apps      transactions, share groups, commits, logins and a Java application, at 1, 4 and 16 loops (apps.py)
     W=latency   an acks=all write to three replicas beside a bare relay, with its system calls (latency.py)
+    W=tail      a small producer's and consumer's p99 beside a busy disk, bulk traffic, a repair and others (tail.py)
     W=append    batches of 1 MB beside a minimal program that only receives and appends (append.py)
 """
 import contextlib
@@ -47,6 +48,7 @@ import registry  # noqa: E402
 import scaling  # noqa: E402
 import search  # noqa: E402
 import stall  # noqa: E402
+import tail  # noqa: E402
 import tiered  # noqa: E402
 from report import write_report  # noqa: E402
 from support.cluster import ROOT, Cluster  # noqa: E402
@@ -153,7 +155,7 @@ def main():
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
-    tables.update(tiered.TABLES, large=large.main)
+    tables.update(tiered.TABLES, large=large.main, tail=tail.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return

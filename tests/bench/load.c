@@ -4,6 +4,7 @@
  *   load produce BROKERS TOPIC COUNT SIZE RATE            acknowledged records, and how long each took
  *   load consume BROKERS TOPIC COUNT                      all partitions from their beginning
  *   load travel  BROKERS TOPIC COUNT SIZE RATE READERS    from the producer's hand to each consumer's
+ *   load both    BROKERS TOPIC COUNT SIZE RATE READERS    the object of `produce`, and then that of `travel`
  *   load commit  BROKERS TOPIC COUNT SIZE RECORDS         COUNT transactions, and how long each commit took
  *
  * Settings of the client may follow as NAME=VALUE; p:NAME and c:NAME are for producers or consumers alone.
@@ -29,6 +30,7 @@ struct run {
     long schema_id;     /* 0: none. */
     uint32_t *times_us; /* One for each record. */
     long timed, failed;
+    bool reports_acks;
     rd_kafka_t *client;
     pthread_t listener; /* Who sleeps until a record is due would hear of earlier ones too late. */
     int64_t start_ns, end_ns;
@@ -253,6 +255,8 @@ static int travel(const char *brokers, struct run *run, long count, char **setti
     produce(run);
     if (run->failed)
         return report(run);
+    if (run->reports_acks)
+        report(run);
     for (long i = 0; i < count; i++) {
         pthread_join(readers[i].listener, NULL);
         all.timed += readers[i].timed;
@@ -317,7 +321,8 @@ static int commit(const char *brokers, struct run *run, char **settings, int set
 int main(int argc, char **argv)
 {
     const char *mode = argc > 1 ? argv[1] : "";
-    bool reads = strcmp(mode, "consume") == 0, travels = strcmp(mode, "travel") == 0;
+    bool both = strcmp(mode, "both") == 0;
+    bool reads = strcmp(mode, "consume") == 0, travels = both || strcmp(mode, "travel") == 0;
     bool commits = strcmp(mode, "commit") == 0;
     int fixed = reads ? 5 : travels ? 8 : 7, status;
     if (argc < fixed || (!reads && !travels && !commits && strcmp(mode, "produce") != 0)) {
@@ -325,6 +330,7 @@ int main(int argc, char **argv)
         return 2;
     }
     struct run run = {.topic = argv[3],
+                      .reports_acks = both,
                       .count = atol(argv[4]),
                       .size = reads ? 1 : atol(argv[5]),
                       .rate = reads ? 0 : atol(argv[6])};
