@@ -7,10 +7,8 @@
 /* With fewer partitions, one loop iteration has the time to copy or encode all of them. */
 enum { LARGE_IMAGE_PARTITIONS = 20000 };
 
-static inline bool image_is_large(const struct image *image)
-{
-    return image->partition_count >= LARGE_IMAGE_PARTITIONS;
-}
+bool image_is_large(const struct image *image);
+bool image_snapshot_is_large(int64_t size); /* A background job syncs and decodes one of this size. */
 
 /*
  * Returns a partition to a loop over all of them, and prefetches the replicas of a later one. Partitions lie

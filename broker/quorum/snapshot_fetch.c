@@ -1,12 +1,10 @@
 /* snapshot_fetch.c - a follower gets the leader's snapshot, piece by piece (FetchSnapshot, KIP-630). */
 #include "broker/cluster/identity.h"
+#include "broker/metadata/large.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
-
-/* A snapshot of this size is synced and decoded by a background job. */
-enum { BACKGROUND_BYTES_MIN = 1024 * 1024 };
 
 struct incoming {
     struct quorum *quorum;
@@ -170,7 +168,7 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
         fetch_part(incoming);
         return;
     }
-    if (!err && incoming->size >= BACKGROUND_BYTES_MIN) {
+    if (!err && image_snapshot_is_large(incoming->size)) {
         begin_decoding(incoming);
         return;
     }

@@ -51,6 +51,7 @@ static const struct {
     [WITH_UNDONE_CHANGES] = {"undone-changes", 30, 0},
     [WITH_SCRIPTED_FAULTS] = {"scripted-faults", 50, 0},
     [WITH_CLEAN_SHUTDOWNS] = {"clean-shutdowns", 70, 0},
+    [WITH_LARGE_IMAGES] = {"large-images", 25, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

@@ -13,6 +13,7 @@
 #include "tests/sim/late.h"
 #include "tests/sim/node/blocks.h"
 #include "tests/sim/node/mistakes.h"
+#include "tests/sim/quorum/large_images.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/share/takings.h"
@@ -282,6 +283,7 @@ static void check_told(struct world *world)
 
 static void begin_world(struct world *world)
 {
+    large_images_begin(world);
     struct buf plan = {0};
     plan_print(&world->plan, &plan);
     world_say(world, "%.*s", (int)plan.size, plan.data);
