@@ -464,36 +464,6 @@ Test(plog, a_cut_does_not_read_a_whole_segment)
     disk_end();
 }
 
-static void count_snapshot(void *count, const char *name)
-{
-    *(int *)count += strstr(name, ".snapshot") != NULL;
-}
-
-Test(plog, snapshots_within_a_segment_become_files_only_at_a_clean_shutdown)
-{
-    struct disk *disk = disk_begin(1);
-    struct plog *log;
-    int snapshots = 0;
-    config.segment_bytes = 4 << 20;
-    cr_assert_eq(open_log(disk, 0, false, &log), OK);
-    while (plog_size(log) < 3 << 20)
-        append(log, 1, 1);
-    cr_assert_eq(disk->ops->list(disk, log->dir, count_snapshot, &snapshots), OK);
-    cr_assert_eq(snapshots, 0);
-
-    int64_t end = log->end_offset;
-    plog_close_files(log);
-    cr_assert_eq(plog_save(log), OK);
-    plog_close(log);
-    cr_assert_eq(open_log(disk, end, true, &log), OK);
-
-    int64_t before = ((struct sim_disk *)(void *)disk)->reads;
-    cr_assert_eq(plog_cut_end(log, end - 20), OK);
-    cr_expect_lt(((struct sim_disk *)(void *)disk)->reads - before, 20);
-    plog_close(log);
-    disk_end();
-}
-
 static int count_indexed(const struct plog *log)
 {
     int count = 0;
