@@ -13,6 +13,7 @@
 #include "broker/controller/controller.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
+#include "broker/metadata/rules.h"
 #include "broker/metadata/validation.h"
 #include "broker/mirror/foreign_configs.h"
 #include "protocol/kafka_error.h"
@@ -53,8 +54,29 @@ static bool decides_deletion(const struct topic_option *option)
     return strcmp(option->name, "cleanup.policy") == 0 || strncmp(option->name, "retention.", 10) == 0;
 }
 
+/* The value that holds while the brokers' files differ ends when they are aligned. */
+static bool is_default_disputed(const struct image *image, const struct topic_option *option)
+{
+    const char *holding =
+        option->broker_name ? rules_value(image, RULES_IN_FORCE, option->broker_name) : NULL;
+    const struct cluster_rule *rule = holding ? rule_named(str_of(option->broker_name)) : NULL;
+    const struct image_broker *broker;
+    struct arena arena = {0};
+    bool differs = false;
+
+    for (size_t at = 0; rule && !differs && map_next(&image->brokers, &at, &broker);)
+        differs = node_has_report(image, broker->info.id) &&
+                  strcmp(holding, rule_on_node(image, rule, broker->info.id, &arena)) != 0;
+
+    arena_free(&arena);
+    return differs;
+}
+
 static bool is_default_here(struct sync_task *task, const struct topic_option *option, struct str value)
 {
+    if (is_default_disputed(sync_image(task), option))
+        return false;
+
     char number[NUMBER_TEXT];
     const char *ours =
         topic_setting(&task->sync->mirror->mirrors->view->settings, STR(""), option->name, number);

@@ -7,6 +7,7 @@
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/rules.h"
 
 #include <stdio.h>
 
@@ -124,6 +125,18 @@ static bool is_internal(const struct topic_option *option)
            strcmp(option->name, "streams.task.offset.interval.ms") == 0;
 }
 
+/* A mirror or a tool that copies a topic must get the value that holds, whichever broker it asks. */
+static void add_value_in_force(struct describing *d, const struct topic_option *option)
+{
+    const struct settings *settings = &d->api->view->settings;
+    const char *value = rule_in_force(settings, option->broker_name);
+    const struct cluster_rule *rule = value ? rule_named(str_of(option->broker_name)) : NULL;
+
+    if (rule && rule->scope == RULE_ON_BROKERS &&
+        strcmp(value, rule_on_node(settings->image, rule, settings->node_id, d->arena)) != 0)
+        add_synonym(d, option->broker_name, value, SETTING_ALL_BROKERS);
+}
+
 /* Topics and groups: settings of their own, whose defaults are the broker's. */
 static void describe_owned(struct describing *d, const struct describe_configs_request_resource *resource,
                            const struct topic_option *options, size_t option_count,
@@ -142,6 +155,8 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
             continue;
         begin(d, &option->option, &result->configs.items[result->configs.count++]);
         add_synonym(d, option->name, own, source);
+        if (option->broker_name)
+            add_value_in_force(d, option);
         if (option->broker_name)
             add_broker_values(d, option->broker_name);
         else if (resource->resource_type == RESOURCE_GROUP)
