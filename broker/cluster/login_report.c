@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 
-#define MAPPING_CONFIG "ssl.principal.mapping.rules"
 #define PROTOCOL_MAP "listener.security.protocol.map"
 
 struct login_config {
@@ -30,7 +29,6 @@ struct login_items {
     bool has_jvm_truststore;
     struct buf text;
     const char *listener, *mark; /* Of the next items. */
-    bool is_for_clients;         /* That listener is a Kafka listener of a broker. */
 };
 
 /* NULL: the file has no line for it under this listener's prefix. */
@@ -60,49 +58,6 @@ static void begin_item(struct login_items *items)
     buf_printf(&items->text, "%s%s%s", items->text.size ? "," : "", items->mark, items->listener);
 }
 
-/* Whether the file has this config under any prefix. */
-static bool is_mentioned(const struct config *config, const char *wanted)
-{
-    struct str name;
-    const char *value;
-    for (size_t at = 0; wanted && map_next_key(&config->values, &at, &name, &value);) {
-        char text[OPTION_NAME_MAX];
-        snprintf(text, sizeof text, "%.*s", STR_ARG(name));
-        if (text_ends_with(text, wanted))
-            return true;
-    }
-    return false;
-}
-
-static void put_if_unmentioned(struct login_items *items, const char *name, const char *waiver)
-{
-    if (items->is_for_clients && !is_mentioned(items->config, name) && !is_mentioned(items->config, waiver))
-        buf_printf(&items->text, "," GENERAL_MARK "%s/%s=", items->listener, name);
-}
-
-static void put_if_general(struct login_items *items, const char *name, bool is_strict)
-{
-    if (is_strict)
-        buf_printf(&items->text, "%s" GENERAL_MARK "/%s=#given", items->text.size ? "," : "", name);
-}
-
-static bool has_general_line(const struct config *file, const struct login_config *config)
-{
-    const char *value = config_given(file, config->name);
-    return value && !str_is_any_case(str_of(value), config->fallback);
-}
-
-static void put_general_lines(struct login_items *items)
-{
-    const struct config *file = items->config;
-    put_if_general(items, CLIENT_AUTH_CONFIG,
-                   str_is_any_case(str_of(config_text(file, CLIENT_AUTH_CONFIG)), "required"));
-    put_if_general(items, MAPPING_CONFIG, has_general_line(file, &mapping_config));
-
-    for (size_t i = 0; i < countof(sasl_configs); i++)
-        put_if_general(items, sasl_configs[i].name, has_general_line(file, &sasl_configs[i]));
-}
-
 static void put_config(struct login_items *items, const struct login_config *config)
 {
     const char *value = given_anywhere(items, config);
@@ -115,8 +70,6 @@ static void put_config(struct login_items *items, const struct login_config *con
         buf_printf(&items->text, "default");
     else if (value)
         buf_printf(&items->text, "#%08x", crc32c(0, value, strlen(value)));
-
-    put_if_unmentioned(items, config->name, config->waiver);
 }
 
 /* Without its own line a listener trusts the general store, and without that the system's CAs. */
@@ -151,8 +104,6 @@ static void put_client_auth(struct login_items *items, bool inherits)
     buf_printf(&items->text, "=%s", value ? value : "");
     if (value && !str_is_any_case(str_of(value), "none"))
         put_truststore(items);
-    if (inherits)
-        put_if_unmentioned(items, CLIENT_AUTH_CONFIG, NULL);
 }
 
 static bool has_security_configs(const struct config *config)
@@ -202,7 +153,6 @@ static void put_listener(struct login_items *items, const struct listener *liste
     bool has_sasl = listener->security == SECURITY_SASL_SSL || listener->security == SECURITY_SASL_PLAINTEXT;
     items->listener = listener->name;
     items->mark = "";
-    items->is_for_clients = !listener->controller;
 
     put_protocol(items, listener);
     if (listener->security == SECURITY_SSL || listener->security == SECURITY_SASL_SSL)
@@ -217,12 +167,44 @@ static void put_http_listener(struct login_items *items, const char *name, const
 {
     items->listener = name;
     items->mark = HTTP_LISTENER_MARK;
-    items->is_for_clients = false;
     if (!strstr(config_text(items->config, addresses_config), "https:"))
         return;
 
     put_client_auth(items, true);
     put_config(items, &mapping_config);
+}
+
+/* The login config that this line makes stricter than its default, or NULL. */
+static const char *restricted_by(const char *name, const char *value)
+{
+    if (text_ends_with(name, CLIENT_AUTH_CONFIG))
+        return str_is_any_case(str_of(value), "required") ? CLIENT_AUTH_CONFIG : NULL;
+
+    for (size_t i = 0; i <= countof(sasl_configs); i++) {
+        const struct login_config *config = i < countof(sasl_configs) ? &sasl_configs[i] : &mapping_config;
+        if (text_ends_with(name, config->name) && !str_is_any_case(str_of(value), config->fallback))
+            return config->name;
+    }
+    return NULL;
+}
+
+static void put_stated_lines(struct login_items *items)
+{
+    static const char prefix[] = "listener.name.";
+    struct str key;
+    const char *value;
+
+    for (size_t at = 0; map_next_key(&items->config->values, &at, &key, &value);) {
+        char name[OPTION_NAME_MAX];
+        snprintf(name, sizeof name, "%.*s", STR_ARG(key));
+        const char *config = *value ? restricted_by(name, value) : NULL;
+        const char *listener = strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : "";
+        if (!config || (!*listener && strcmp(name, config) != 0))
+            continue;
+
+        buf_printf(&items->text, "%s" STATED_MARK "%.*s/%s=#given", items->text.size ? "," : "",
+                   (int)strcspn(listener, "."), listener, config);
+    }
 }
 
 const char *login_report(const struct cluster_view *view, bool only_early, struct arena *arena)
@@ -247,7 +229,7 @@ const char *login_report(const struct cluster_view *view, bool only_early, struc
     if (has_logins && *config_text(items.config, "admin.listeners"))
         put_config(&items, &access_config);
     if (!view->runtime->roles.broker)
-        put_general_lines(&items);
+        put_stated_lines(&items);
 
     const char *report = NULL;
     if (items.text.size)

@@ -42,14 +42,9 @@ static bool is_http(struct str item)
     return item.size > 0 && item.data[0] == HTTP_LISTENER_MARK[0];
 }
 
-static bool is_general(struct str item)
-{
-    return item.size > 0 && item.data[0] == GENERAL_MARK[0];
-}
-
 static struct client_auth_gap describe_gap(struct str item, int32_t requiring_id)
 {
-    if (is_http(item) || is_general(item))
+    if (is_http(item))
         item = (struct str){item.data + 1, item.size - 1};
 
     const char *slash = memchr(item.data, '/', (size_t)item.size);
@@ -95,16 +90,33 @@ static int32_t find_stricter_node(const struct image *image, const struct rule_n
     return -1;
 }
 
-/* The dedicated controller whose general line the first broker lacks, or -1. */
-static int32_t find_stricter_controller(const struct image *image, const struct rule_nodes *nodes, int32_t id,
-                                        struct str item)
+/* Only an SSL listener inherits the general ssl.client.auth, and only such a listener has mapping rules. */
+static bool inherits(const char *report, struct client_auth_gap gap)
 {
-    if (image->brokers.count > (size_t)(image_broker(image, id) != NULL))
-        return -1;
+    struct str item, value;
+    while (next_listener(&report, &item, &value)) {
+        struct client_auth_gap other = describe_gap(item, -1);
+        if (str_eq(other.listener, gap.listener) && str_is(other.config, MAPPING_CONFIG))
+            return true;
+    }
+    return !str_is(gap.config, CLIENT_AUTH_CONFIG);
+}
 
-    char general[OPTION_NAME_MAX];
-    snprintf(general, sizeof general, GENERAL_MARK "/%.*s", STR_ARG(describe_gap(item, -1).config));
-    return find_stricter_node(image, nodes, str_of(general), STR(""));
+/* The dedicated controller whose file has a line that would apply to this listener, or -1. */
+static int32_t find_stating_controller(const struct image *image, const struct rule_nodes *nodes,
+                                       const char *report, struct client_auth_gap gap)
+{
+    char item[2 * OPTION_NAME_MAX];
+    snprintf(item, sizeof item, STATED_MARK "%.*s/%.*s", STR_ARG(gap.listener), STR_ARG(gap.config));
+    for (char *at = item; *at; at++)
+        *at = (char)(*at >= 'A' && *at <= 'Z' ? *at - 'A' + 'a' : *at);
+
+    int32_t id = find_stricter_node(image, nodes, str_of(item), STR(""));
+    if (id >= 0 || !inherits(report, gap))
+        return id;
+
+    snprintf(item, sizeof item, STATED_MARK "/%.*s", STR_ARG(gap.config));
+    return find_stricter_node(image, nodes, str_of(item), STR(""));
 }
 
 static struct client_auth_gap find_gap(const struct image *image, const struct rule_nodes *nodes, int32_t id,
@@ -117,13 +129,12 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
     if (image_config(image, RESOURCE_NODE_CONFIGS, STR(CLIENT_AUTH_UPGRADED), id_as_text(id).text))
         is_new = false;
 
+    bool is_first = image->brokers.count == (size_t)(image_broker(image, id) != NULL);
     struct str item, value;
-    while (next_listener(&report, &item, &value)) {
+    for (const char *at = report; next_listener(&at, &item, &value);) {
         if (str_empty(value) && dynamic && str_is(describe_gap(item, id).config, CLIENT_AUTH_CONFIG))
             value = str_of(dynamic);
         if (only_unset && !str_empty(value))
-            continue;
-        if (is_general(item) && !(is_new && str_empty(value)))
             continue;
         if (falls_short(value, strict_value(last_report, item)))
             return describe_gap(item, id);
@@ -132,8 +143,9 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
         if (may_differ || has_dynamic_truststore(own, describe_gap(item, id)))
             continue;
 
-        int32_t other = is_general(item) ? find_stricter_controller(image, nodes, id, item)
-                                         : find_stricter_node(image, nodes, item, value);
+        int32_t other = find_stricter_node(image, nodes, item, value);
+        if (other < 0 && is_new && is_first && str_empty(value) && !is_http(item))
+            other = find_stating_controller(image, nodes, report, describe_gap(item, id));
         if (other >= 0)
             return describe_gap(item, other);
     }

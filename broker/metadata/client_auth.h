@@ -9,9 +9,8 @@
  * HTTP_LISTENER_MARK, so a missing line of those refuses only a node that had it, or a new one. A restore
  * keeps each node's last report.
  *
- * A first broker has no other to be compared with. So a dedicated controller reports its lines without a
- * listener prefix as "@/CONFIG=#given", and a broker reports "@LISTENER/CONFIG=" if that listener would use
- * such a line, and its file has the config under no prefix at all.
+ * A first broker has no other to be compared with. So a dedicated controller also reports the lines of its
+ * file that restrict logins, whatever its own listeners are: "@listener/CONFIG=#given", or "@/CONFIG=#given".
  *
  * A node has set up TLS before it has the metadata, so it cannot take these configs from the cluster.
  * Instead, the controller rejects a broker that lacks the line. One that states another value is admitted, so
@@ -29,11 +28,12 @@
 #include "broker/metadata/rules.h"
 
 #define CLIENT_AUTH_CONFIG "ssl.client.auth"
+#define MAPPING_CONFIG "ssl.principal.mapping.rules"
 #define ADMIN_ACCESS_CONFIG "admin.access"
 #define TRUSTSTORE_CONFIG "ssl.truststore.location"
 #define TRUSTSTORE_GIVEN "#given" /* Paths differ between nodes, and are not compared. */
 #define HTTP_LISTENER_MARK "~"
-#define GENERAL_MARK "@"
+#define STATED_MARK "@"
 #define CLIENT_AUTH_REFUSED "refused"
 #define CLIENT_AUTH_UPGRADED "upgraded" /* The set of the nodes that ran before there were reports. */
 

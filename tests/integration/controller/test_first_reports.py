@@ -96,14 +96,15 @@ def test_an_https_listener_that_differed_before_the_level_may_stay(clusters, tmp
 
 @pytest.mark.parametrize("line, cure", [
     (REQUIRED, REQUIRED), (REQUIRED, {"ssl_client_auth": "none"}),
+    ({"listener_name_ssl_ssl_client_auth": "required"}, REQUIRED),
     ({"ssl_principal_mapping_rules": "RULE:^CN=(.*)$/$1/"}, {"ssl_principal_mapping_rules": "DEFAULT"})])
 @ONE_CONTROLLER
-def test_the_first_broker_needs_the_general_login_lines_of_a_dedicated_controller(clusters, tmp_path, line, cure):
+def test_the_first_broker_needs_the_login_lines_of_a_dedicated_controller(clusters, tmp_path, line, cure):
     broker, controller = tls_cluster(clusters, tmp_path, 2).nodes.values()
     controller.start(process_roles="controller", listeners=f"CONTROLLER://{controller.host}:{CONTROLLER_PORT}", **line)
-    broker.start(listeners=broker_listeners(broker))
+    broker.start(listeners=broker_listeners(broker), listener_name_controller_ssl_client_auth="required")
 
-    name = next(iter(line)).replace("_", ".")
+    name = next(iter(cure)).replace("_", ".")
     wait_for(lambda: re.search(f"(has no |config=){name}", broker.log()) or is_listening(broker), "the comparison")
     assert not is_listening(broker)
 
