@@ -92,6 +92,7 @@ struct restore {
     int32_t node_id;
     struct roles roles;
     struct voters_record *voters;
+    bool names_no_quorum; /* Its file does not, so this node is the only one of those voters. */
     VEC(int32_t) brokers; /* Of --brokers. */
     int64_t now_ms;
     uint64_t generation;      /* A random one, for a new plan. 0: it derives from what the plan is made of. */

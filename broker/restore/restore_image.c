@@ -12,6 +12,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
+#include "broker/metadata/rules.h"
 #include "broker/metadata/settings.h"
 #include "broker/metadata/tier_claim.h"
 #include "broker/replica/cluster_time.h"
@@ -51,6 +52,23 @@ static bool is_voter(const struct restore *restore, int32_t id)
     return false;
 }
 
+/* The other nodes would make a plan for their own list of voters, and so a second cluster. */
+static bool lacks_voters(struct restore *restore, const struct image *old, const broker_list *brokers)
+{
+    if (!restore->names_no_quorum || restore->only_verifies || (restore->roles.broker && brokers->count == 1))
+        return false;
+
+    int32_t id, count = 0;
+    for (size_t at = 0; roster_next(old, &at, &id);)
+        count++;
+
+    /* Voters that are brokers too are known only by their reports. */
+    const struct rule_nodes nodes = rule_nodes_of(old, &restore->arena);
+    for (size_t i = 0; i < nodes.count; i++)
+        count += nodes.items[i].is_controller && !roster_has(old, nodes.items[i].id);
+    return count > 1;
+}
+
 static bool list_brokers(struct restore *restore, const struct image *old, broker_list *brokers)
 {
     const struct image_broker *broker;
@@ -77,6 +95,15 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
                         "controller.quorum.voters. Name all new brokers with --brokers ID,...",
                         BUF_ARG(ids));
     buf_free(&ids);
+
+    if (fits && lacks_voters(restore, old, brokers)) {
+        findings_refuse(
+            restore->findings,
+            "%s has no controller.quorum.voters, and the lost cluster had several controllers. Add the "
+            "line that the other nodes have, also if it names only this one",
+            restore->file);
+        return false;
+    }
     return fits;
 }
 

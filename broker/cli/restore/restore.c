@@ -83,6 +83,7 @@ static void name_only_voter(struct import *node)
 static bool read_voters(struct restore_command *restore)
 {
     struct import *node = &restore->node;
+    restore->core.names_no_quorum = !config_given(&node->config, "controller.quorum.voters");
     name_only_voter(node);
     restore->core.voters = import_choice_static_voters(node);
     if (node->findings.refusals.count)

@@ -25,6 +25,14 @@ def contents(store):
     return {path: path.stat().st_mtime_ns for path in store.rglob("*")}
 
 
+def test_a_file_without_the_voters_restores_no_second_cluster(clusters, tmp_path):
+    cluster = backed_up(clusters, tmp_path, 3)
+    lose(cluster)
+    cluster.settings["controller.quorum.voters"] = ""
+    assert "has no controller.quorum.voters" in refusal(cluster.nodes[1])
+    assert restore(cluster.nodes[1], "--brokers", "1")["cut_ms"]
+
+
 # ---- drills ----
 
 def test_a_drill_writes_nothing_to_the_store(clusters, tmp_path):
