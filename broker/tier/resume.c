@@ -9,17 +9,32 @@
 
 #include "broker/replica/ownership.h"
 
-/* The index is NULL, and the snapshot empty, if the store does not have it any more. */
-static void restart_log(struct tier_work *work, int64_t offset, const struct tier_index *index,
-                        const struct buf *snapshot)
+static struct epoch_start last_local_record(const struct partition *partition)
 {
+    int64_t offset = partition->log->end_offset - 1;
+    return (struct epoch_start){.offset = offset, .epoch = epochs_at(&partition->log->epochs, offset)};
+}
+
+/* Logs that agree on the epoch of a record agree on all before it. */
+static bool is_log_in_store(const struct partition *partition, const struct task *task)
+{
+    struct epoch_start last = last_local_record(partition);
+    return task->store_has_local && last.offset == task->last_local.offset &&
+           last.epoch == task->last_local.epoch;
+}
+
+/* The index is NULL, and the snapshot empty, if the store does not have it any more. */
+static void restart_log(struct tier_work *work, int64_t offset, const struct task *task)
+{
+    const struct tier_index *index = task->resume_index;
+    const struct buf *snapshot = &task->resume_producers;
     struct partition *partition = work->base.partition;
     bool done = true;
     replicas_pause_all(partition->replicas);
 
     const struct epochs *epochs = index ? &index->epochs : NULL;
     bool restarts = !partition->tier->behind || !tiered_continues_remote(partition);
-    if (restarts && !tiered_may_resume(partition, offset, epochs)) {
+    if (restarts && !is_log_in_store(partition, task) && !tiered_may_resume(partition, offset, epochs)) {
         work_fail(work, TASK_RESUME, STR("local records that the store does not have are being set aside"));
         return;
     }
@@ -39,14 +54,37 @@ bool resume_plan(struct tier_work *work, struct task *task)
     bool skips =
         broker_setting_bool(&work->tiers->view->settings, "follower.fetch.last.tiered.offset.enable");
     task->resume_at = tier->behind || skips ? state->head.end : tier->resume_at;
+
+    /* After an unclean election, only the store can show that the local records need not be set aside. */
+    struct epoch_start last = last_local_record(work->base.partition);
+    bool is_doubtful = last.epoch >= 0 && last.epoch < work->base.partition->state.unclean_epoch;
+    task->last_local = last;
+    task->compares_local = is_doubtful && tier_covers(state, last.offset);
+
     if (tier_covers(state, task->resume_at - 1))
         return work->base.remote->store != NULL;
 
     /* All remote segments have expired. */
     if (loops_try_pause(work->tiers->loops, ALL_LOOPS))
-        restart_log(work, state->start > state->head.end ? state->start : state->head.end, NULL,
-                    &(struct buf){0});
+        restart_log(work, state->start > state->head.end ? state->start : state->head.end, task);
     return false;
+}
+
+static enum err compare_local(struct task *task)
+{
+    struct tier_walk *walk = &task->base.access.walk;
+    struct remote_segment segment;
+    const struct tier_index *index;
+    if (!task->compares_local)
+        return OK;
+
+    enum err err = tier_find_offset(walk, task->last_local.offset, &segment);
+    if (!err)
+        err = tier_walk_list(walk, &segment, &index);
+
+    task->store_has_local = !err && !index->is_substitute &&
+                            epochs_at(&index->epochs, task->last_local.offset) == task->last_local.epoch;
+    return tier_is_loss(err) ? OK : err;
 }
 
 enum err resume_load(struct task *task)
@@ -54,7 +92,9 @@ enum err resume_load(struct task *task)
     struct tier_access *access = &task->base.access;
     struct remote_segment segment;
     const struct tier_index *index;
-    enum err err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
+    enum err err = compare_local(task);
+    if (!err)
+        err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
     if (!err)
         err = tier_walk_list(&access->walk, &segment, &index);
 
@@ -93,7 +133,7 @@ void resume_take(struct tier_work *work, const struct task *task)
         tier->behind ? offset == tier->state.head.end : tier->resume_at && tier->resume_at <= offset;
 
     if (wanted)
-        restart_log(work, offset, task->resume_index, &task->resume_producers);
+        restart_log(work, offset, task);
     if (!tier->behind && !tier->resume_at && tiered_lacks_producers(work->base.partition))
         learn_producers(work, task);
 }

@@ -19,6 +19,9 @@ struct task {
     int64_t resume_at;
     struct tier_index *resume_index;
     struct buf resume_producers;
+    struct epoch_start last_local; /* The local log's last record. */
+    bool compares_local;           /* The task looks for that record in the store. */
+    bool store_has_local;          /* The store has that offset with the same epoch. */
     struct tier_suspect suspect;
 };
 

@@ -14,6 +14,7 @@ import pytest
 from support.bad_disk import break_disk, failing_disks, mend_disk
 from support.clients import Writer, delete_records, metric, read_all
 from support.cluster import CAIRN, PATIENT, OneController, wait_for
+from support.restoring import settings as store_settings
 
 NO_CHECKPOINTS = {"replica_high_watermark_checkpoint_interval_ms": 3600000}
 
@@ -277,3 +278,26 @@ def test_the_command_removes_nothing_else(tmp_path):
         done = local("set-aside", "remove", str(tmp_path / name))
         assert done.returncode == 1 and "was not removed" in done.stderr
         assert (tmp_path / name / "0.log").exists()
+
+
+def test_tiered_records_that_the_store_has_are_not_set_aside_after_an_unclean_election(clusters, tmp_path):
+    cluster = clusters(4, **store_settings(tmp_path, log_retention_check_interval_ms=50, log_initial_task_delay_ms=0))
+    behind, *others, _ = cluster.nodes.values()
+    cluster.place("t", "1:2:3", "remote.storage.enable=true")
+    cluster.cairn("produce", "t", text="0\n")
+    assert behind.stop() == 0
+
+    cluster.cairn("config", "set", "local.retention.ms=1", "--topic", "t")
+    for end in 2, 3:
+        cluster.cairn("produce", "t", text=f"{end - 1}\n")
+        wait_for(lambda end=end: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", "earliest-local").strip() == f"t:0:{end}",
+                 "the local records to go")
+    for node in others:
+        node.kill()
+    for node in *others, behind:
+        node.start()
+
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    assert cluster.cairn("consume", "t", "--until-end") == "0\n1\n2\n"
+    assert not glob.glob(behind.disks[0] + "/*-stray")
