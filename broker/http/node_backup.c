@@ -2,6 +2,7 @@
 #include "broker/http/node_backup.h"
 
 #include "broker/http/node_health.h"
+#include "broker/metadata/encryption.h"
 #include "broker/metadata/remote_deletions.h"
 #include "broker/remote/stuck.h"
 #include "broker/replica/backed_up.h"
@@ -110,6 +111,24 @@ static void add_held_deletions(const struct admin *admin, struct arena *arena,
     }
 }
 
+/* Once all brokers have had a key, this one writes no metadata and reports that itself. */
+static void add_missing_key(const struct admin *admin, struct arena *arena,
+                            struct describe_node_response *response)
+{
+    const struct image *image = admin->view->image;
+    if (!admin->runtime->roles.broker ||
+        config_given(admin->runtime->config, "remote.backup.encryption.key") ||
+        !image_has_encrypting_brokers(image) || image_requires_encryption(image))
+        return;
+
+    node_health_add_finding(arena, response,
+                            arena_printf(arena,
+                                         "broker %d has no remote.backup.encryption.key, and others have one",
+                                         admin->runtime->id),
+                            STR("Its checkpoints in the remote store are not encrypted."),
+                            STR("add the line and restart it, or finish the rolling change"));
+}
+
 void node_backup_add_findings(const struct admin *admin, struct arena *arena,
                               struct describe_node_response *response)
 {
@@ -118,6 +137,7 @@ void node_backup_add_findings(const struct admin *admin, struct arena *arena,
         return;
 
     add_lost_records(admin, arena, response);
+    add_missing_key(admin, arena, response);
 
     /* Without the claim, another copy of the cluster may still use the objects. */
     if (fence_may_write(remote) && remote->hooks.problems(remote).checkpoint)

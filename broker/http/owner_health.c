@@ -5,6 +5,7 @@
 #include "broker/http/node_health.h"
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/formation_marker.h"
+#include "broker/quorum/second_cluster.h"
 #include "common/printable.h"
 
 /* The other findings of a node must still fit into its response. */
@@ -105,6 +106,13 @@ void owner_health_describe(const struct admin *admin, struct arena *arena,
     describe_refused(admin, arena, response);
     describe_replaced(admin, arena, response);
     describe_missing_vote(admin, arena, response);
+
+    if (second_cluster_has_stopped_other(admin->quorum))
+        node_health_add_finding(
+            arena, response,
+            STR("other controllers formed a second cluster with this cluster.id, and were stopped"),
+            STR("Records that it has acknowledged are only on its own disks."),
+            STR("see \"A second cluster\" in docs/operate/operations.md"));
 
     const char *marker = formation_marker_unwritten(admin->quorum);
     if (marker)

@@ -232,6 +232,11 @@ static int16_t choose_cluster(struct quorum *quorum, const struct request *reque
     return SECOND_CLUSTER_ERROR;
 }
 
+bool second_cluster_has_stopped_other(const struct quorum *quorum)
+{
+    return quorum->second_cluster->has_stopped_caller && quorum->raft.voters.count == 1;
+}
+
 /* ---- requests ---- */
 
 bool second_cluster_rejects_vote(const struct quorum *quorum, const struct vote_request *request)

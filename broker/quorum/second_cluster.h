@@ -52,6 +52,8 @@ bool second_cluster_rejects_begin(const struct quorum *quorum,
                                   const struct begin_quorum_epoch_request *request);
 /* Sees each metadata fetch first. Returns the error with which it has to be rejected, or KE_NONE. */
 int16_t second_cluster_on_fetch(struct quorum *quorum, const struct request *request);
+/* This process has stopped a newer cluster, and is still the only voter. */
+bool second_cluster_has_stopped_other(const struct quorum *quorum);
 void second_cluster_on_told(struct quorum *quorum); /* A response had SECOND_CLUSTER_ERROR. */
 /* The error for fetches that are waiting for records, or KE_NONE. */
 int16_t second_cluster_error(const struct quorum *quorum, const struct fetch_request *request);

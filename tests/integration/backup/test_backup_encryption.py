@@ -139,6 +139,7 @@ def test_brokers_get_the_key_one_by_one_and_none_goes_back_in_silence(clusters, 
     first, second, third = cluster.nodes.values()
     restart(cluster, third, remote_backup_encryption_key=FIRST)
     wait_for(lambda: "in clear text" in first.log() and "others may write clear text" in third.log(), "warnings")
+    assert f"broker 1 has no {KEY}, and others have one" in cluster.run("doctor").stdout
     wait_for_backup(cluster, "--override", f"{OLD_KEYS}={FIRST}", "--override", f"{KEY}=none")
     assert with_secrets(tmp_path)
 

@@ -63,7 +63,7 @@ def test_doctor_names_the_listed_controllers_until_they_vote(parts):
 
 @pytest.mark.parametrize("restarts, settings", [(0, ALONE), (3, {})])
 def test_a_newer_majority_stops_and_keeps_its_records(parts, restarts, settings):
-    _, lacking, others = parts
+    cluster, lacking, others = parts
     serve([lacking], "first\n", **ALONE)
     lacking.kill()
     serve(others, "second\n")
@@ -74,6 +74,7 @@ def test_a_newer_majority_stops_and_keeps_its_records(parts, restarts, settings)
     serve([lacking], **settings)
     assert_stop_as_second_cluster(others)
     assert run_at(lacking, "consume", "t", "--until-end") == "first\n"
+    assert "formed a second cluster" in cluster.run("doctor").stdout
 
     lacking.kill()
     for node in others:
