@@ -36,6 +36,7 @@ sys.path[:0] = [os.path.join(HERE, ".."), os.path.join(HERE, "..", "interop")]
 import append  # noqa: E402
 import apps  # noqa: E402
 import backup  # noqa: E402
+import charts  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
 import importing  # noqa: E402
@@ -141,6 +142,7 @@ def keep(rows, pairs):
         table.writeheader()
         table.writerows(rows)
     write_report(os.path.join(OUT, "report.html"), rows, pairs)
+    charts.write_throughput(rows)
 
 
 def main():

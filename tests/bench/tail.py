@@ -10,6 +10,7 @@ import json
 import os
 import statistics
 
+from charts import write_chart
 from intervals import Options, judge, select_rows
 from neighbours import NEIGHBOURS, bulk_producer
 from referee import SwiftKafkaCluster
@@ -106,5 +107,8 @@ def main():
                 runs[name, system].append(figures)
 
     print_table(runs, rows, systems)
+    write_chart("tail", "Produce p99 in ms, beside each neighbour",
+                {name: {system if system == KAFKA else "Cairn, " + system: median_of(runs[name, system]) for system in systems}
+                 for name in rows})
     for system in options.loops:
         judge_system(runs, rows, system)
