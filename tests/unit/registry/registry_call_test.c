@@ -401,6 +401,21 @@ Test(registry_call, metadata_and_rules_are_stored_inherited_and_merged)
     HAS("[{'subject':'s','version':3,");
 }
 
+Test(registry_call, a_lookup_prefers_the_given_metadata_to_the_merged_default)
+{
+    REGISTERS(1, 1, "s", BODY("`int`"));
+    EXPECT(200, "PUT /config/s {'defaultMetadata':{'properties':{'k':'v'}}}");
+    REGISTERS(2, 2, "s", BODY_WITH("`int`", "'metadata':{'properties':{'k':'v'}}"));
+    REGISTERS(3, 3, "s", BODY("`long`"));
+
+    EXPECT(200, "POST /subjects/s " BODY("`int`"));
+    HAS("'version':1,'id':1,");
+
+    EXPECT(200, "POST /subjects/s " BODY("`long`"));
+    HAS("'version':3,'id':3,");
+    cr_assert_eq(driver.steps[REGISTRY_WORK], 0);
+}
+
 Test(registry_call, a_given_version_must_be_the_next_one)
 {
     EXPECT(42201, "POST /subjects/s/versions " BODY_WITH("`int`", "'version':2"));
@@ -449,6 +464,18 @@ Test(registry_call, a_read_only_mode_refuses_changes)
     REGISTERS(2, 2, "s", BODY("`long`"));
     EXPECT(42205, "PUT /mode {'mode':'READWRITE'}");
     HAS("It is mirrored.");
+}
+
+Test(registry_call, a_context_without_a_mode_has_its_subjects_modes_deleted_recursively)
+{
+    EXPECT(200, "PUT /mode/:.c:s {'mode':'READONLY'}");
+    EXPECT(200, "PUT /mode/:.d:s {'mode':'READONLY'}");
+    EXPECT(40401, "DELETE /mode/:.c:");
+    GIVES("{'mode':'READONLY'}", "GET /mode/:.c:s");
+
+    GIVES("{}", "DELETE /mode/:.c:?recursive=true");
+    EXPECT(40409, "GET /mode/:.c:s");
+    GIVES("{'mode':'READONLY'}", "GET /mode/:.d:s");
 }
 
 Test(registry_call, an_import_takes_ids_and_versions_without_comparing)
