@@ -65,6 +65,13 @@ unit() {
             env "$selection" "build/$mode/unit" --color=never "${jobs[@]}"
 }
 
+# The simulator supports up to four loops. A higher number is meant for the pytest suites alone.
+simulate() {
+    local loops=${LOOPS:-}
+    [[ $loops =~ ^([5-9]|[1-9][0-9]+)$ ]] && loops=
+    LOOPS=$loops "build/$mode/sim" "$@"
+}
+
 # The quick seeds are the first six of each kind. A seed's kind is the letters that it begins with.
 seeds() {
     awk -v part="$part" '/^#/ { next }
@@ -74,10 +81,10 @@ seeds() {
 
 # The simulator picks the failing operations only when it runs all scenarios. A slice names its own.
 faults() {
-    [ "${SLICE:-1}" -gt 1 ] || { "build/$mode/sim" --scenarios 1; return; }
+    [ "${SLICE:-1}" -gt 1 ] || { simulate --scenarios 1; return; }
     sed -nE '/ scenarios\[\] = /,/^};/ s/^ *\{"([a-z-]+)".*/\1/p' tests/sim/scenario.c |
         while read -r name; do printf '%s\n' "$name":{device,full,scarce}{,+}:30; done |
-        tests/slice.sh | "build/$mode/sim" --list /dev/stdin
+        tests/slice.sh | simulate --list /dev/stdin
 }
 
 # Compiling the integration tests takes each worker seven seconds, so the bytecode is kept.
@@ -91,7 +98,7 @@ for suite; do
     case $suite in
     unit) unit >"$log" 2>&1 ;;
     fuzz) terse "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
-    sim) seeds | tests/slice.sh | terse "build/$mode/sim" --list /dev/stdin >"$log" 2>&1 ;;
+    sim) seeds | tests/slice.sh | terse simulate --list /dev/stdin >"$log" 2>&1 ;;
     faults) faults >"$log" 2>&1 ;;
     gates) pytest -q --tb=short tests/tidy >"$log" 2>&1 ;;
     integration | interop)

@@ -11,6 +11,7 @@
  * Each seed runs in a process of its own, so that a broken invariant in the code under test ends that one
  * alone.
  */
+#include "tests/sim/input.h"
 #include "tests/sim/run.h"
 
 #include <malloc.h>
@@ -22,6 +23,12 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+static _Noreturn void reject_input(const struct buf *why)
+{
+    fprintf(stderr, "sim: %.*s\n", (int)why->size, why->data);
+    exit(2);
+}
 
 /* ---- in processes of their own ---- */
 
@@ -141,7 +148,7 @@ static int run_one(struct pool *pool, const char *name, bool trace)
 
 struct listed {
     struct trial trial;
-    char features[100]; /* The variable FEATURES, if the line has it after the seed. */
+    char features[1000]; /* FEATURES after the seed on its line takes the place of the variable. */
     uint64_t hash;
     int runs;
     bool failed;
@@ -169,10 +176,21 @@ static void start_listed(struct pool *pool, const struct listed *listed)
         unsetenv("FEATURES");
 }
 
+static void check_listed(const struct listed *listed)
+{
+    char name[TRIAL_TEXT];
+    trial_print(&listed->trial, name);
+
+    struct buf why = {0};
+    if (!input_check_trial(str_of(name), listed->features, &why))
+        reject_input(&why);
+}
+
 static int run_list(struct pool *pool, const char *path)
 {
     VEC(struct listed) list = {0};
     FILE *file = fopen(path, "re");
+    const char *features = getenv("FEATURES");
     char line[300];
     struct trial trial;
     if (!file) {
@@ -182,9 +200,10 @@ static int run_list(struct pool *pool, const char *path)
     while (fgets(line, sizeof line, file)) {
         struct listed listed = {0};
         if (sscanf(line, "%*s FEATURES=%99s", listed.features) != 1)
-            listed.features[0] = 0;
+            snprintf(listed.features, sizeof listed.features, "%s", features ? features : "");
         if (!trial_parse(line, &listed.trial))
             continue;
+        check_listed(&listed);
         listed.trial.entry = list.count;
         vec_push(&list, listed);
     }
@@ -357,6 +376,10 @@ static int run_scenarios(struct pool *pool, int64_t most)
 
 int main(int argc, char **argv)
 {
+    struct buf why = {0};
+    if (!input_check((const char *const *)argv + 1, &why))
+        reject_input(&why);
+
     struct pool pool;
     pool_init(&pool);
     if (argc == 3 && strcmp(argv[1], "--list") == 0)

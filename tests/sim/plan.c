@@ -199,7 +199,7 @@ static void draw_disks(struct plan *plan, struct prng of)
 int plan_forced_loops(void)
 {
     const char *text = getenv("LOOPS");
-    return text && *text >= '1' && *text <= '4' ? *text - '0' : 0;
+    return text ? (int)strtol(text, NULL, 10) : 0; /* input.c has checked the range. */
 }
 
 const char *plan_forced_script(void)
