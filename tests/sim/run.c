@@ -317,7 +317,7 @@ static void run_plan(struct world *world, const struct trial *trial)
         scenario->act(world);
     world_run(world, end_us + (trial->lasts ? NOTICE_US : 0));
     faults_end(world);
-    world_say(world, "--- all is mended");
+    world_say(world, "--- the random faults end");
     world_run(world, world->now_us + CALM_US);
     world->quiet = true;
     balancer_ending(world, get_well);
