@@ -1,5 +1,6 @@
 /* backup_clock_test.c - the backup of three real nodes, on the simulated clock of tests/bench/lab.h. */
 #define _GNU_SOURCE
+#include "broker/backup/backup_work.h"
 #include "broker/node/node.h"
 #include "broker/node/node_remote.h"
 #include "broker/remote/stuck.h"
@@ -286,4 +287,17 @@ Test(backup_clock, a_shutdown_changes_nothing_in_a_store_that_a_copy_has_claimed
     uint32_t before = checksum_of_keys();
     lab_stop(3);
     cr_assert_eq(checksum_of_keys(), before);
+}
+
+/* ---- a base that is not finished ---- */
+
+/* Its objects are orphans in a later leader epoch, so a sweep may have deleted them. */
+Test(backup_clock, an_unfinished_base_does_not_outlast_its_leader_epoch)
+{
+    struct backup_work *work = first_partition()->backup->work;
+    work->draft = (struct backup_draft){.phase = DRAFT_UPLOADING, .target = 1};
+    work->base.leader_epoch--;
+
+    backups_on_change(work->backups, work->base.partition);
+    cr_expect_eq(work->draft.phase, DRAFT_NONE);
 }

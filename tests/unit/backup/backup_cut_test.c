@@ -1,6 +1,8 @@
 /* backup_cut_test.c - how far a restore goes back for a backup that has begun again, or is still behind. */
 #define _GNU_SOURCE
+#include "broker/metadata/registry_topic.h"
 #include "broker/restore/cut.h"
+#include "broker/restore/plan.h"
 #include "broker/shell/store/store.h"
 #include "tests/unit/memory_disk.h"
 
@@ -103,7 +105,8 @@ static void end(void)
     rmdir(root);
     shell_store_close(store);
 
-    cut_free(&cut);
+    if (cut.set)
+        cut_free(&cut);
     checkpoint_set_free(&set);
     image_free(image);
     plog_close(local);
@@ -224,4 +227,40 @@ Test(backup_cut, no_base_is_deleted_during_a_first_upload)
     cr_expect_eq(point.limit, LIMIT_FIRST_UPLOAD);
     cr_expect_eq(point.cut_ms, 0);
     cr_expect_eq(point.covered_ms, 0);
+}
+
+Test(backup_cut, a_partition_without_a_fitting_backup_gets_its_newest)
+{
+    set_point(BEFORE_RESTART_MS + 1);
+    plan(false);
+
+    cr_assert(is_doubtful(RESTARTED));
+    cr_expect_eq(cut_partition_of(&cut, topic_id, RESTARTED)->end, 1);
+    cr_expect_eq(cut_partition_of(&cut, topic_id, RESTARTED)->runs.count, 1);
+}
+
+/* Checkpoints are listed broker by broker, so the newest can be anywhere. */
+Test(backup_cut, the_schemas_are_those_of_the_newest_checkpoint)
+{
+    const struct uuid id = {{2}};
+    image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {id, STR(REGISTRY_TOPIC)}});
+    restore_image_set(image, RESOURCE_TOPIC, REGISTRY_TOPIC, REGISTRY_MANAGED, "true");
+
+    static const int64_t times_ms[] = {1000, 3000, 2000};
+    struct tier_checkpoint metadata = {.image = image};
+    struct restore_source source = {.set.metadata = &metadata};
+    for (size_t i = 0; i < countof(times_ms); i++) {
+        struct loaded_checkpoint *loaded = vec_add(&source.set.checkpoints);
+        loaded->content = (struct tier_checkpoint){
+            .kind = CHECKPOINT_SCHEMAS, .schemas_topic = id, .stamp.confirmed_ms = times_ms[i]};
+    }
+
+    struct restore_draft draft = {.source = &source, .image = image, .plan.cut_ms = 2500};
+    restore_schemas_choose(&draft);
+    cr_assert_eq(draft.findings.differences.count, 1);
+    cr_expect(strstr(draft.findings.differences.items[0], "as of 1970-01-01T00:00:03Z"));
+
+    buf_free(&draft.schemas);
+    findings_free(&draft.findings);
+    vec_free(&source.set.checkpoints);
 }

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/checkpoint/checkpoint_set.h"
 #include "broker/checkpoint/checkpoint_writer.h"
+#include "broker/checkpoint/key_survey.h"
 #include "broker/shell/store/store.h"
 
 #include <criterion/criterion.h>
@@ -176,4 +177,27 @@ Test(checkpoint_writer, the_bytes_of_another_checkpoint_count_as_damage)
 
     checkpoint_set_free(&set);
     buf_free(&first);
+}
+
+/* Its text would otherwise stand in front of that of a later error. */
+Test(checkpoint_writer, a_key_survey_passes_a_truncated_checkpoint_without_an_error)
+{
+    struct buf bytes = {0};
+    char key[STORE_KEY_MAX];
+    write_round((struct content){0});
+    struct checkpoint_name name = vec_last(&writer.names);
+    name.kind = CHECKPOINT_METADATA;
+    vec_push(&writer.names, name);
+
+    checkpoint_key(writer.prefix, &name, key);
+    buf_put_u64(&bytes, 0);
+    cr_assert_eq(checkpoint_put(writer.store, key, &bytes, &writer.why), OK);
+
+    key_survey survey = {0};
+    cr_expect_eq(key_survey_read(&survey, writer.store, writer.prefix, &writer.why), OK);
+    cr_expect_eq(survey.count, 1);
+    cr_expect_eq(writer.why.size, 0);
+
+    vec_free(&survey);
+    buf_free(&bytes);
 }

@@ -548,3 +548,14 @@ Test(registry_call, a_guid_is_never_shared_by_two_schemas_of_a_type)
     REGISTERS(1, 1, "s", BODY_WITH("`int`", "'metadata':{'properties':{'ab':'c'}}"));
     EXPECT(42205, "POST /subjects/t/versions " BODY_WITH("`int`", "'metadata':{'properties':{'a':'bc'}}"));
 }
+
+Test(registry_call, a_stored_schema_finds_its_references_by_name)
+{
+    REGISTERS(1, 1, "a", BODY_WITH("{`type`:`integer`}", "'schemaType':'JSON'"));
+    REGISTERS(2, 1, "b",
+              BODY_WITH("{`$ref`:`a.json`}",
+                        "'schemaType':'JSON','references':[{'name':'a.json','subject':'a','version':1}]"));
+
+    EXPECT(40901, "POST /subjects/b/versions " BODY_WITH("{`type`:`string`}", "'schemaType':'JSON'"));
+    REGISTERS(3, 2, "b", BODY_WITH("{`type`:`number`}", "'schemaType':'JSON'"));
+}

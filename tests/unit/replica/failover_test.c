@@ -1,4 +1,7 @@
 /* failover_test.c - clients are not sent back to a leader that has just died. */
+#include "broker/node/node.h"
+#include "broker/replica/ownership.h"
+#include "broker/replica/visits.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 
@@ -167,5 +170,52 @@ Test(failover, a_coordinator_that_is_relieved_says_so_to_who_waits_for_it)
     lab_ask(next, API_ALTER_PARTITION_REASSIGNMENTS, 0,
             &(struct alter_partition_reassignments_request){.timeout_ms = 1000, .topics = {&moves, 1}}, NULL);
     cr_expect_eq(error, KE_NOT_COORDINATOR, "%d", error);
+    lab_end();
+}
+
+/* ---- leaders that cannot commit ---- */
+
+static struct commit_wait waits[3];
+static int16_t wait_errors[3];
+
+static void cancel_second_wait(struct commit_wait *wait, int16_t code)
+{
+    wait_errors[wait - waits] = code;
+    if (wait == &waits[0])
+        list_unlink(&waits[1].link);
+}
+
+Test(failover, a_wait_that_an_isolated_leader_ends_may_cancel_the_next)
+{
+    begin(1);
+    lab_hang(2, true);
+    lab_hang(3, true);
+    produce(1);
+
+    for (size_t i = 0; i < countof(waits); i++) {
+        waits[i] = (struct commit_wait){.offset = 1, .elsewhere = true, .done = cancel_second_wait};
+        partition_wait(replicas_peek(&lab_node(1)->replicas, topic_id, 0), &waits[i]);
+    }
+    lab_wait_ms(20000);
+
+    cr_expect_eq(wait_errors[0], KE_NOT_LEADER_OR_FOLLOWER);
+    cr_expect_eq(wait_errors[1], KE_NONE);
+    cr_expect_eq(wait_errors[2], KE_NOT_LEADER_OR_FOLLOWER);
+    lab_end();
+}
+
+Test(failover, a_stalled_flush_that_a_data_loop_reports_is_passed_on)
+{
+    begin(1);
+    produce(1);
+    struct replicas *replicas = &lab_node(1)->replicas;
+    struct partition stalled = *replicas_peek(replicas, topic_id, 0);
+    stalled.durable = stalled.flushing = true;
+    stalled.flushed_end = 0;
+    stalled.flushing_ms = env_now(replicas->env) - replicas->lag_ms - 1;
+    cr_assert(!replicas->offline_changed);
+
+    partition_review_flush(&stalled);
+    cr_expect(replicas->offline_changed);
     lab_end();
 }

@@ -1,5 +1,6 @@
 /* replica_test.c - what becomes of records when disks, clocks and elections are not what they should be. */
 #include "broker/node/node.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/partition.h"
 #include "common/crc32c.h"
 #include "tests/bench/lab.h"
@@ -90,6 +91,37 @@ Test(replica, each_pass_of_a_data_loop_counts_its_producers_anew)
 
     lab_wait_ms(5000);
     cr_expect_eq(lab_node(1)->replicas.producers, 1);
+    lab_end();
+}
+
+static struct plog *first_log(void)
+{
+    return replicas_peek_named(&lab_node(1)->replicas, STR("t"), 0)->log;
+}
+
+Test(replica, a_log_keeps_its_file_open_through_a_short_pause)
+{
+    lab_begin(1);
+    create((int32_t[]){1}, 1);
+    produce(1, 1, NOW_MS);
+
+    lab_wait_ms(30000);
+    cr_expect_not_null(first_log()->segments.items[0]->file);
+
+    lab_wait_ms(200000);
+    cr_expect_null(first_log()->segments.items[0]->file);
+    lab_end();
+}
+
+/* ---- configs ---- */
+
+Test(replica, a_log_gets_the_configured_retention_of_tombstones)
+{
+    lab_begin_with(1, "log.cleaner.delete.retention.ms=12345\n");
+    create((int32_t[]){1}, 1);
+    produce(1, 1, NOW_MS);
+
+    cr_expect_eq(first_log()->config.delete_retention_ms, 12345);
     lab_end();
 }
 

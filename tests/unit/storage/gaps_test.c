@@ -1,6 +1,7 @@
 /* gaps_test.c - logs that Kafka compacted: their gaps are no damage, and later holes still are. */
 #include "common/crc32c.h"
 #include "common/cursor.h"
+#include "storage/proof.h"
 #include "storage/scrub.h"
 #include "tests/unit/storage/log_world.h"
 
@@ -280,4 +281,61 @@ Test(gaps, a_damaged_checkpoint_of_them_is_rebuilt)
         check_reads(&copy, true);
         end_world(&copy.world);
     }
+}
+
+/* ---- what a read costs ---- */
+
+/* Without them each read would scan the segment from its start. */
+Test(gaps, a_saved_index_is_loaded_with_all_of_its_entries)
+{
+    struct world world;
+    begin_world(&world, 1);
+    write_some(&world, 100);
+    settle(&world);
+    struct segment *segment = world.log->segments.items[0];
+    size_t count = segment->index.count;
+    cr_assert_gt(count, 0);
+
+    plog_close_idle(world.log);
+    plog_close_idle(world.log);
+    cr_assert(!segment->indexed);
+
+    cr_assert_eq(segment_load_index(segment, world.config.index_interval_bytes), OK);
+    cr_expect_eq(segment->index.count, count);
+    end_world(&world);
+}
+
+static void append_at(struct plog *log, int64_t offset, bool is_corrupt)
+{
+    struct batch_writer writer = {0};
+    struct buf batch = {0};
+    batch_add(&writer, &(struct record_data){0});
+    batch_finish(&writer, &(struct batch_meta)BATCH_META_NONE, &batch);
+    batch_stamp(batch.data, offset, 1);
+    batch.data[batch.size - 1] ^= is_corrupt;
+
+    cr_assert_eq(plog_append(log, batch.data, batch.size, 0), OK);
+    buf_free(&writer.records);
+    buf_free(&batch);
+}
+
+/* The read runs on an event loop, and looks only at headers. */
+Test(gaps, a_read_leaves_the_checksum_before_a_gap_to_its_proof)
+{
+    struct world world;
+    struct plog_slice slice;
+    begin_world(&world, 1);
+    append_at(world.log, 0, true);
+    append_at(world.log, 5, false);
+    cr_assert_eq(
+        plog_read(world.log, &(struct plog_want){.offset = 2, .limit = 6, .max_bytes = 1000}, &slice), OK);
+
+    struct proof proof;
+    proof_begin(&proof, world.log, 2, &slice);
+    cr_expect(!proof_work(&proof, &(int64_t){1 << 20}));
+    cr_expect_eq(proof.err, ERR_CORRUPT);
+
+    proof_free(&proof);
+    file_unref(slice.file);
+    end_world(&world);
 }

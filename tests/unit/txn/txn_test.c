@@ -348,3 +348,25 @@ Test(txn, or_asks_for_it)
     cr_assert_eq(init(&last, &next), KE_PRODUCER_FENCED);
     finish();
 }
+
+/* A coordinator that takes over may have the first block of ids, and not have used it. */
+Test(txn, the_new_id_may_be_zero)
+{
+    struct txn_producer last, next;
+    begin();
+    group_world.coordinators.last_epoch = 1;
+    world.next_id = 1000;
+    cr_assert_eq(init(NULL, &last), KE_NONE);
+    cr_assert_eq(init(NULL, &last), KE_NONE);
+    cr_assert_eq(add(&last), KE_NONE);
+
+    world.next_id = 0;
+    world.slow = true;
+    cr_assert_eq(end(&last, &next), KE_NONE);
+    cr_assert(is(&next, 0, 0));
+    cr_assert_eq(add(&next), KE_CONCURRENT_TRANSACTIONS);
+
+    answer();
+    cr_assert_eq(add(&next), KE_NONE);
+    finish();
+}
