@@ -209,10 +209,11 @@ static int16_t choose_cluster(struct quorum *quorum, const struct request *reque
     int64_t callers_ms = asked->callers.items[0].founded_ms;
 
     /* The age and the topics are known only when the log has been applied. */
-    if (!quorum->controller)
+    if (callers_ms && !quorum->controller)
         return KE_INCONSISTENT_CLUSTER_ID;
 
-    if (callers_ms == founded_ms(quorum)) {
+    /* A cluster that has formed by itself knows its age. An imported one begins without directories too. */
+    if (callers_ms == 0 || callers_ms == founded_ms(quorum)) {
         quorum->second_cluster->was_late_voter = true;
         return KE_NONE;
     }
