@@ -206,24 +206,29 @@ static void check_restore(struct restoring *self)
     arena_free(&self->arena);
 }
 
-/* A restore may refuse only before the first metadata checkpoint. */
-static void check_refusal(const struct world *world, const struct findings *findings)
+static bool has_metadata(const struct world *world, uint64_t generation)
 {
-    const struct image *image = brokers_image(world);
     struct checkpoint_set set = {0};
     struct buf why = {0};
     char prefix[STORE_KEY_MAX];
 
-    checkpoint_prefix(image->cluster_id, image_tier_generations(image).ids[0], prefix);
+    checkpoint_prefix(brokers_image(world)->cluster_id, generation, prefix);
     if (checkpoint_set_load(&set, store_direct(world), prefix, LOAD_ALL, &why) || set.damaged.count)
         world_fail(world, "V1", "a restore cannot read all checkpoints: %.*s", WHY_ARG(why));
-    if (set.metadata)
-        world_fail(world, "V1", "a restore refuses: %s", findings->refusals.items[0]);
-    if (image_restore_point(image).cut_ms)
-        world_fail(world, "V9", "there is a restore point, and no metadata checkpoint");
+    bool has_one = set.metadata != NULL;
 
     checkpoint_set_free(&set);
     buf_free(&why);
+    return has_one;
+}
+
+/* A restore may refuse only before the first metadata checkpoint. */
+static void check_refusal(const struct world *world, uint64_t generation, const struct findings *findings)
+{
+    if (has_metadata(world, generation))
+        world_fail(world, "V1", "a restore refuses: %s", findings->refusals.items[0]);
+    if (image_restore_point(brokers_image(world)).cut_ms)
+        world_fail(world, "V9", "there is a restore point, and no metadata checkpoint");
 }
 
 /* The new cluster has one node, which therefore gets every partition. */
@@ -233,6 +238,8 @@ void backup_restore(struct world *world, enum restore_demand demand)
     if (!generations.count)
         return;
 
+    /* Until a new generation has a checkpoint, an operator finds only the one before it. */
+    uint64_t generation = generations.ids[generations.count > 1 && !has_metadata(world, generations.ids[0])];
     char from[NUMBER_TEXT];
     struct findings findings = {0};
     struct voters_record_voter voter = {.voter_id = 1};
@@ -247,7 +254,7 @@ void backup_restore(struct world *world, enum restore_demand demand)
                               .generation = world->plan.backup.seed,
                               .options = {.from = from, .allow_weaker_security = true},
                               .findings = &findings};
-    snprintf(from, sizeof from, "%016llx", (unsigned long long)generations.ids[0]);
+    snprintf(from, sizeof from, "%016llx", (unsigned long long)generation);
     vec_push(&restore.brokers, restore.node_id);
 
     struct restore_source source = {0};
@@ -256,7 +263,7 @@ void backup_restore(struct world *world, enum restore_demand demand)
         check_restore(
             &(struct restoring){.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut});
     else
-        check_refusal(world, &findings);
+        check_refusal(world, generation, &findings);
 
     restore_draft_free(&draft);
     restore_source_free(&source);
