@@ -176,7 +176,7 @@ static void stop(struct quorum *quorum, const char *peer)
     }
     log_event(
         &runtime->logger, LOG_ERROR, "raft",
-        "shutting down because this is a second cluster: one of its voters also belongs to an existing "
+        "shutting down because this is a second cluster: one of its controllers is a voter of an existing "
         "one. It started with an empty metadata log, or controller.quorum.voters differs between nodes. "
         "See 'A second cluster' in the operations manual",
         "peer=%s marker=%s written=%d", peer, path, !err);
