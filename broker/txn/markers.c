@@ -5,6 +5,7 @@
  * of leaders and of the coordinator. Writing one twice does no harm.
  */
 #include "broker/coordinator/partition_key.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/tiers.h"
 #include "broker/txn/txn.h"
@@ -150,6 +151,8 @@ static void send_to(struct txn *txn, int32_t broker, const struct image *image)
             continue;
         struct write_txn_markers_request_topic *out = &marker->topics.items[marker->topics.count++];
         out->name = str_of(partition->topic);
+        if (image_checks_nodes(image))
+            out->topic_id = image_topic(image, out->name)->id;
         out->partition_indexes.items = &partition->partition;
         out->partition_indexes.count = 1;
         partition->marking = true;

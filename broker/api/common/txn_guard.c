@@ -18,6 +18,7 @@
 
 #include "broker/cluster/peers.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/metadata/levels.h"
 #include "broker/replica/ownership.h"
 #include "common/marks.h"
 
@@ -181,6 +182,8 @@ static void ask(struct question *question)
     txn->verify_only = !question->add;
     wire_array(&arena, &txn->topics, add_partitions_to_txn_request_topic, 1);
     txn->topics.items[0].name = str_of(question->topic);
+    if (image_checks_nodes(common->view->image))
+        txn->topics.items[0].topic_id = question->topic_id;
     txn->topics.items[0].partitions.items = &question->partition;
     txn->topics.items[0].partitions.count = 1;
     ask_broker(common->peers, leader,

@@ -6,6 +6,16 @@
 
 struct partition;
 
+/*
+ * A transaction lists its topics by name, and a broker with outdated metadata may know a deleted topic by
+ * that name. A marker written there would leave the new topic's records open. So brokers also send the topic
+ * id, and a topic with another id counts as unknown until their metadata agrees. Clients and tools send none.
+ */
+static inline bool txn_means_topic(struct uuid sent_id, struct uuid own_id)
+{
+    return uuid_is_zero(sent_id) || uuid_eq(sent_id, own_id);
+}
+
 struct txn_producer_id {
     int64_t id;
     int16_t epoch;

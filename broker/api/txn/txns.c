@@ -10,6 +10,7 @@
 #include "broker/api/common/auto_topics.h"
 #include "broker/api/common/loading.h"
 #include "broker/api/common/seekers.h"
+#include "broker/api/common/txn_guard.h"
 #include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/partition_key.h"
 #include "broker/txn/txn.h"
@@ -188,7 +189,8 @@ static int16_t add_or_verify(struct txn_api *api, const struct request *request,
             for (int32_t p = 0; p < count; p++) {
                 int32_t partition = asked->topics.items[t].partitions.items[p];
                 int16_t *error = &result->results_by_partition.items[p].partition_error_code;
-                bool exists = topic && partition >= 0 && partition < topic->partition_count;
+                bool exists = topic && partition >= 0 && partition < topic->partition_count &&
+                              txn_means_topic(asked->topics.items[t].topic_id, topic->id);
                 result->results_by_partition.items[p].partition_index = partition;
                 if (pass == 0) {
                     *error = hidden    ? hidden

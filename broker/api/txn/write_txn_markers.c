@@ -190,6 +190,8 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                     &out->topics.items[t].partitions.items[p];
                 struct partition *partition =
                     replicas_peek_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
+                if (partition && !txn_means_topic(topic->topic_id, partition->topic_id))
+                    partition = NULL;
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
                 if (partition && !refused && audit_is_on(&request->server->audit))

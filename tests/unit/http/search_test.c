@@ -98,7 +98,8 @@ static void produce(int producer, int32_t count)
 static void end_transaction(int producer, bool commits)
 {
     int32_t index = 0;
-    struct write_txn_markers_request_topic topic = {str_of(model.topic), {&index, 1}};
+    struct write_txn_markers_request_topic topic = {.name = str_of(model.topic),
+                                                    .partition_indexes = {&index, 1}};
     struct write_txn_markers_request_marker marker = {
         .producer_id = producer, .transaction_result = commits, .topics = {&topic, 1}};
     lab_ask(1, API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){{&marker, 1}}, NULL);
