@@ -55,6 +55,7 @@ enum bug {
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
     BUG_ROLLBACK_TRUSTED,     /* X1 with only,wrong-volumes: an older copy keeps its number. */
+    BUG_CRASHED_LOG_VERIFIED, /* X1: a log counts as verified after a power failure. */
     BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
     BUG_UNVERIFIED_VOTES, /* R5 with wrong-volumes: a voter trusts its log after its machine was restored. */
     BUG_ROLLBACK_BY_ONE,  /* R5 with wrong-volumes: one lagging voter makes it give up committed metadata. */

@@ -296,6 +296,7 @@ struct env {
      * known. Any thread may call it. NULL in tests whose machines are never restored.
      */
     uint32_t (*identify_file)(struct disk *disk, const char *path);
+    const struct kept_memory_ops *kept; /* See kept_memory.h. NULL: the machine keeps none. */
 };
 
 static inline int64_t env_now(struct env *env)

@@ -9,6 +9,7 @@
 
 #include "broker/controller/maintenance.h"
 #include "broker/controller/owners.h"
+#include "broker/controller/unverified.h"
 #include "broker/metadata/levels.h"
 #include "common/marks.h"
 
@@ -342,6 +343,12 @@ static void release_id(const struct command *command)
 
 /* ---- topics ---- */
 
+static void confirm_recovery(const struct command *command)
+{
+    if (unverified_confirm(command->controller) == 0)
+        command->response->warning = STR("No topic has a recovery to confirm.");
+}
+
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)
 {
     int32_t factor = command->request->replication_factor;
@@ -465,7 +472,8 @@ void balancer_alter(struct balancer *balancer, const struct balancer_call *call,
         [BALANCER_SET_REPLICATION] = set_replication,
         [BALANCER_CANCEL_ALL] = cancel_all,
         [BALANCER_RESUME] = resume,
-        [BALANCER_RELEASE_ID] = release_id};
+        [BALANCER_RELEASE_ID] = release_id,
+        [BALANCER_CONFIRM_RECOVERY] = confirm_recovery};
     const struct command command = {balancer, balancer->controller, call, request, response};
 
     if (request->action < 0 || request->action >= BALANCER_ACTIONS)

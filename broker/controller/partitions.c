@@ -14,6 +14,7 @@
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/settling.h"
+#include "broker/controller/unverified.h"
 #include "broker/metadata/levels.h"
 
 #include "common/bugs.h"
@@ -120,6 +121,19 @@ static void elect(const struct controller *controller, struct meta_partition *ne
     }
 }
 
+static void hold_election(struct controller *controller, struct meta_partition *next, enum election how,
+                          struct str topic)
+{
+    if (next->last_eligible.count == 0 || how == ELECT_UNCLEAN) {
+        elect(controller, next, how, topic);
+        return;
+    }
+
+    const struct meta_partition before = *next;
+    elect(controller, next, how, topic);
+    unverified_on_election(controller, &before, next->leader);
+}
+
 /* A replica that was moved away counts for nothing. */
 static void keep(struct id_list *list, const struct id_list *replicas)
 {
@@ -163,7 +177,8 @@ static void note_eligible(const struct meta_partition *old, struct meta_partitio
 }
 
 /* Before KIP-966 the last replicas in sync remained so, whatever became of them: nobody else can lead. */
-static void keep_last_in_sync(const struct meta_partition *old, struct meta_partition *next)
+static void keep_last_in_sync(const struct meta_partition *old, struct meta_partition *next,
+                              bool remembers_crashes)
 {
     if (next->isr.count == 0)
         next->isr = old->isr.count ? old->isr : old->eligible;
@@ -175,6 +190,9 @@ static void keep_last_in_sync(const struct meta_partition *old, struct meta_part
     keep(&next->isr, &next->replicas);
     keep(&next->offline, &next->replicas);
     next->eligible.count = next->last_eligible.count = 0;
+    for (int32_t i = 0; remembers_crashes && i < last.count; i++) /* For unverified.h. */
+        if (ids_has(&next->isr, last.ids[i]))
+            ids_add(&next->last_eligible, last.ids[i]);
     set_blank_apart(next, &last);
     set_blank_apart(next, &next->isr);
 }
@@ -241,14 +259,14 @@ bool controller_settle_with(struct controller *controller, const struct topic *t
         next->leader = -1;
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
-        elect(controller, next, how, name);
+        hold_election(controller, next, how, name);
         end_move(next, min_isr); /* Who leads alone may be the only one that was wanted. */
         const struct meta_partition elected =
             *next; /* Who leads alone may suffice to commit without the others. */
         note_eligible(&elected, next, min_isr);
     } else {
-        keep_last_in_sync(&old, next);
-        elect(controller, next, how, name);
+        keep_last_in_sync(&old, next, image_checks_nodes(controller->image));
+        hold_election(controller, next, how, name);
         if (next->leader >= 0)
             next->last_eligible.count = 0;
         if (old.leader < 0)

@@ -1,6 +1,10 @@
-/* directory_health.c - tells `cairn doctor` which missing log directories keep partitions offline. */
+/*
+ * directory_health.c - tells `cairn doctor` which missing log directories keep partitions offline,
+ * and which topics may have lost records in a crash.
+ */
 #include "broker/http/node_health.h"
 
+#include "broker/controller/unverified.h"
 #include "broker/metadata/directories.h"
 
 struct missing {
@@ -11,7 +15,7 @@ struct missing {
 
 typedef VEC(struct missing) missing_list;
 
-enum { MISSING_MAX = 20 };
+enum { MISSING_MAX = 20, TOPICS_NAMED_MAX = 10 };
 
 static void count_replica(missing_list *list, int32_t broker_id, uint16_t number)
 {
@@ -52,6 +56,32 @@ static struct str describe(const struct image *image, const struct missing *miss
     return arena_printf(arena, format, uuid_print(directory.id, id));
 }
 
+static void describe_unverified(const struct image *image, struct arena *arena,
+                                struct describe_node_response *response)
+{
+    const struct topic *topic;
+    struct buf names = {0};
+    int count = 0;
+
+    for (size_t at = 0; unverified_next(image, &at, &topic); count++)
+        if (count < TOPICS_NAMED_MAX)
+            buf_printf(&names, "%s%s", count > 0 ? ", " : "", topic->name);
+    if (count > TOPICS_NAMED_MAX)
+        buf_printf(&names, " and %d more", count - TOPICS_NAMED_MAX);
+
+    if (count > 0)
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena,
+                         "topics may have lost their last records when all their replicas crashed: %.*s",
+                         (int)names.size, (const char *)names.data),
+            STR("No replica could show that it still has all it had. A power failure loses what was not "
+                "flushed, and a rollback of the volumes what came after the snapshot."),
+            STR("if volumes were rolled back, keep the newer ones, and see \"All replicas crashed\" in "
+                "docs/operate/operations.md. Otherwise: cairn cluster confirm-recovery"));
+    buf_free(&names);
+}
+
 void directory_health_describe(const struct admin *admin, struct arena *arena,
                                struct describe_node_response *response)
 {
@@ -82,4 +112,5 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
                 missing->broker_id));
     }
     vec_free(&list);
+    describe_unverified(image, arena, response);
 }

@@ -354,7 +354,8 @@ static idle_log describe_log(const struct partition *partition)
                       .leader_epoch = partition->state.leader_epoch,
                       .last_epoch = figures.end_epoch,
                       .end_offset = figures.end_offset,
-                      .high_watermark = watermark > old ? watermark : old};
+                      .high_watermark = watermark > old ? watermark : old,
+                      .is_verified = partition->log && partition->end.is_verified};
 }
 
 /* For controller/recovery.c. In every report, since a new controller knows nothing of the earlier ones. */

@@ -171,6 +171,9 @@ const struct command commands[] = {
     {"mirror delete", cli_mirror_delete, "NAME [--force] [--timeout SECONDS]",
      "Delete a mirror and keep its promoted topics; --force first promotes the others by force"},
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
+    {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
+     "Accept that topics may have lost their last records when all their replicas crashed, as in a power\n"
+     "      failure; `cairn doctor` names them, and fails until then"},
     {"quorum describe", cli_quorum_describe, "",
      "Show the voters and observers of the metadata quorum, and their lag"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",

@@ -42,7 +42,8 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                           if it is on. */
                        BALANCER_CANCEL_ALL,
                        BALANCER_RESUME,
-                       BALANCER_RELEASE_ID, /* broker_id: see controller/owners.h. */
+                       BALANCER_RELEASE_ID,       /* broker_id: see controller/owners.h. */
+                       BALANCER_CONFIRM_RECOVERY, /* See controller/unverified.h. */
                        BALANCER_ACTIONS
 };
 

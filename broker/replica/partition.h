@@ -15,6 +15,7 @@
 #include "broker/metadata/settings.h"
 #include "broker/replica/figures.h"
 #include "broker/replica/isr.h"
+#include "broker/replica/log_ends.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "protocol/kafka_error.h"
@@ -200,6 +201,7 @@ struct partition {
     bool isr_queued;
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_assignment assignment;
+    struct partition_end end;
     struct partition_mirror mirror;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
     struct backed_up *backup;      /* See backed_up.h; NULL: the topic is tiered, or has no backup. */

@@ -78,6 +78,7 @@ struct replicas {
     struct map partitions;     /* Topic id and index -> struct partition. */
     struct backlog backlog;
     struct assignments assignments;
+    log_ends_list log_ends;
     struct traffics traffics;
     uint32_t ranks[RANKED_LEADERS]; /* Partitions of the cluster by preferred leader: see ownership.h. */
     struct list touched;

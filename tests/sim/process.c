@@ -1,6 +1,7 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
 #include "tests/sim/loops.h"
 #include "tests/sim/node/disk_calls.h"
+#include "tests/sim/node/kept_memory.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/world.h"
 
@@ -230,6 +231,7 @@ void machine_power_on(struct machine *machine)
     if (machine->powered)
         return;
     machine->powered = true;
+    machine->boots++;
     machine->born_us = machine->world->now_us - (int64_t)world_draw(machine->world, 1000000000);
     net_power_on(machine);
 }
@@ -328,9 +330,12 @@ void process_start(struct process *process, struct machine *machine, const struc
     machine->disk.disk.may_wait = machine->flaw.disk.may_wait = machine->world->plan.cold_percent > 0;
     disk_calls_attach(machine);
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
-    process->env =
-        (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
-                     store_of(machine), plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL, NULL};
+    process->env = (struct env){&env_ops,
+                                machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
+                                store_of(machine),
+                                plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL,
+                                NULL,
+                                &sim_kept_memory_ops};
     if (process->env.state_dir)
         process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;

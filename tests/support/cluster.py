@@ -12,6 +12,8 @@ import subprocess
 import tempfile
 import time
 
+from support.shared_memory import remove_log_end_tables
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CAIRN = os.path.join(ROOT, os.environ.get("CAIRN", "build/release/cairn"))
 BROKER_PORT, CONTROLLER_PORT, ADMIN_PORT = 9092, 9093, 9644
@@ -260,6 +262,7 @@ class Cluster:
                 node.process.send_signal(signal.SIGCONT)
                 node.kill()
         if not keep:
+            remove_log_end_tables(self.directory)
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def end(self, failed):

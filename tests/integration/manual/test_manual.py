@@ -24,6 +24,7 @@ import pytest
 import yaml
 
 from support.cluster import CAIRN, GUARD_S, ROOT, Node, free_port, own_address, wait_for
+from support.shared_memory import remove_log_end_tables
 
 sys.path.insert(0, os.path.join(ROOT, "tests/docs"))
 
@@ -354,6 +355,18 @@ def test_backup_and_restore(operator):
     operator.blocks = [restore]
     operator.follow("Backup and restore")
     assert operator.records() == RECORDS
+
+
+def test_confirm_a_recovery(operator):
+    cluster = operator.cluster
+    for node in cluster.nodes.values():
+        node.kill()
+    remove_log_end_tables(cluster.directory)
+    cluster.start()
+    wait_for(lambda: "confirm-recovery" in cluster.run("doctor").stdout, "doctor to name the topic")
+    cluster.wait_in_sync("orders")
+    operator.follow("All replicas crashed")
+    wait_for(lambda: "confirm-recovery" not in cluster.run("doctor").stdout, "the finding to go")
 
 
 def test_unclean_election(operator):

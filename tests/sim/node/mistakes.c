@@ -211,11 +211,32 @@ void mistakes_accept_loss(struct world *world, struct place place)
 
 /* ---- X1 ---- */
 
+/* One verified log is enough for `cairn doctor` to pass after a crash of all replicas. */
+static void check_verified(const struct machine *machine, const struct partition *partition,
+                           const struct history *history)
+{
+    const struct meta_partition *state = &partition->state;
+    const struct replicas *replicas = partition->replicas;
+    if (!partition->end.is_verified || !ids_has(&state->last_eligible, machine->number) ||
+        ids_has(&state->blank, machine->number) || state->leader >= 0)
+        return;
+
+    const struct meta_broker *broker = image_broker(replicas->settings->image, machine->number);
+    bool is_in_service = broker && !broker->fenced && broker->epoch == replicas->broker_epoch;
+    bool is_latest = (size_t)state->leader_epoch + 1 >= history->leaders.count;
+    if (is_in_service && is_latest && partition->log->end_offset < history->end &&
+        !excused(history->mirrored, "X1: the partition is mirrored"))
+        world_fail(machine->world, "X1", "%s: %s reports a verified log with %lld of %lld committed records",
+                   history->name, machine->host, (long long)partition->log->end_offset,
+                   (long long)history->end);
+}
+
 /* A leader without the records is not offline, so `cairn doctor` has no reason to fail. */
 void mistakes_watch(const struct machine *machine, const struct partition *partition,
                     const struct history *history)
 {
     const struct world *world = machine->world;
+    check_verified(machine, partition, history);
     if (!volumes_are_wrong(world) || partition->role != PARTITION_LEADER ||
         excused(history->mirrored, "X1: the partition is mirrored"))
         return;

@@ -1,0 +1,108 @@
+/* unverified.c - see unverified.h. */
+#include "broker/controller/unverified.h"
+
+#include "broker/metadata/levels.h"
+
+#include <stdio.h>
+
+#define SET_NAME "unverified"
+
+static const struct config_set *set_of(const struct image *image)
+{
+    return image_config_set(image, RESOURCE_DIRECTORIES, STR(SET_NAME));
+}
+
+bool unverified_has(const struct image *image, struct uuid topic_id)
+{
+    char key[UUID_TEXT];
+    return image_config(image, RESOURCE_DIRECTORIES, STR(SET_NAME), uuid_print(topic_id, key)) != NULL;
+}
+
+/* Without eligible leader replicas, the last member of the ISR stays in it when it crashes. */
+static bool follows_crash(const struct controller *controller, const struct meta_partition *before,
+                          int32_t leader)
+{
+    if (ids_has(&before->eligible, leader))
+        return false;
+    if (ids_has(&before->isr, leader))
+        return before->leader < 0 && ids_has(&before->last_eligible, leader);
+
+    for (int32_t i = 0; i < before->last_eligible.count; i++)
+        if (controller_is_able(controller, before, before->last_eligible.ids[i]))
+            return true;
+    return false;
+}
+
+/* Each of the last eligible replicas had all committed records, so one verified log is enough. */
+static bool has_verified_log(const struct controller *controller, const struct meta_partition *before,
+                             int32_t leader)
+{
+    const idle_log *elected = controller_reported_log(controller, before, leader);
+
+    for (int32_t i = 0; elected && i < before->last_eligible.count; i++) {
+        int32_t id = before->last_eligible.ids[i];
+        const idle_log *log = controller_reported_log(controller, before, id);
+        if (log && log->is_verified && controller_is_able(controller, before, id) &&
+            !controller_log_is_better(log, elected))
+            return true;
+    }
+    return false;
+}
+
+void unverified_on_election(struct controller *controller, const struct meta_partition *before,
+                            int32_t leader)
+{
+    if (leader < 0 || leader == before->leader || !image_checks_nodes(controller->image))
+        return;
+    if (!follows_crash(controller, before, leader) || has_verified_log(controller, before, leader) ||
+        unverified_has(controller->image, before->topic_id))
+        return;
+
+    char key[UUID_TEXT], value[sizeof "-2147483648"];
+    (void)snprintf(value, sizeof value, "%d", before->index);
+    controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME),
+                          str_of(uuid_print(before->topic_id, key)), str_of(value));
+
+    log_event(controller->logger, LOG_WARN, "controller",
+              "all replicas of a partition crashed, and none can show that it still has its last records, as "
+              "after a power failure or a rollback; see cairn doctor",
+              "topic=%s partition=%d", image_topic_by_id(controller->image, before->topic_id)->name,
+              before->index);
+}
+
+bool unverified_next(const struct image *image, size_t *at, const struct topic **topic)
+{
+    const struct config_set *set = set_of(image);
+    struct str key;
+    const char *value;
+    struct uuid id;
+
+    while (set && map_next_key(&set->values, at, &key, &value)) {
+        *topic = uuid_parse(key, &id) ? image_topic_by_id(image, id) : NULL;
+        if (*topic)
+            return true;
+    }
+    return false;
+}
+
+int32_t unverified_confirm(struct controller *controller)
+{
+    const struct config_set *set = set_of(controller->image);
+    const struct topic *topic;
+    int32_t count = 0;
+    for (size_t at = 0; unverified_next(controller->image, &at, &topic);)
+        count++;
+
+    struct arena arena = {0};
+    VEC(struct str) keys = {0};
+    struct str key;
+    const char *value;
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
+        vec_push(&keys, arena_str(&arena, key));
+
+    for (size_t i = 0; i < keys.count; i++)
+        controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), keys.items[i], STR_NULL);
+    vec_free(&keys);
+    arena_free(&arena);
+    return count;
+}

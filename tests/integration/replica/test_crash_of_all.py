@@ -1,0 +1,179 @@
+"""After a crash of all replicas, `cairn doctor` passes only if one of them shows that it lacks nothing."""
+import json
+import pathlib
+import shutil
+
+import pytest
+from support.blank_replicas import hide, put_back, start
+from support.cluster import OneController, wait_for
+from support.shared_memory import log_end_table
+
+EARLY, LATE = ["one", "two"], ["three", "four", "five"]
+FINDING = "may have lost their last records"
+
+
+@pytest.fixture
+def cluster_class():
+    return OneController
+
+
+@pytest.fixture(params=[0, 1], ids=["without_elr", "with_elr"])
+def written(request, clusters):
+    cluster = clusters()
+    if not request.param:
+        cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
+    cluster.place("t", "1:2", "min.insync.replicas=1", "flush.messages=1")
+    cluster.wait_in_sync("t")
+    write(cluster, EARLY)
+    return cluster
+
+
+def write(cluster, values):
+    cluster.cairn("produce", "t", text="".join(value + "\n" for value in values))
+
+
+def read(cluster):
+    cluster.wait_in_sync("t")
+    return cluster.cairn("consume", "t", "--until-end").split()
+
+
+def replicas(cluster):
+    return cluster.nodes[1], cluster.nodes[2]
+
+
+def table_of(node):
+    return log_end_table(node.disks[0])
+
+
+def crash(cluster, reboots=False):
+    for node in replicas(cluster):
+        node.kill()
+        if reboots:
+            table_of(node).unlink()
+
+
+def doubts(cluster):
+    done = cluster.run("doctor", "-o", "json")
+    found = [row["finding"] for row in json.loads(done.stdout) if FINDING in row["finding"]]
+    assert not found or done.returncode == 1
+    return found
+
+
+def wait_until_healthy(cluster):
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
+
+
+def test_a_crash_of_the_processes_needs_no_confirmation(written):
+    for expected in EARLY + LATE, EARLY + LATE + LATE:
+        write(written, LATE)
+        crash(written)
+        start(*replicas(written))
+
+        assert read(written) == expected
+        wait_until_healthy(written)
+
+
+@pytest.mark.parametrize("reboots", [False, True], ids=["same_boot", "rebooted"])
+def test_snapshots_that_have_the_last_stamp_fail_doctor(written, reboots):
+    for node in replicas(written):
+        shutil.copytree(node.disks[0], f"{node.directory}/snapshot", ignore=shutil.ignore_patterns("*.tmp"))
+    write(written, LATE)
+    crash(written, reboots)
+
+    for node in replicas(written):
+        shutil.copy(f"{node.disks[0]}/directory-stamp", f"{node.directory}/snapshot")
+        hide(node.disks[0])
+        pathlib.Path(node.directory, "snapshot").rename(node.disks[0])
+    start(*replicas(written))
+    assert read(written) == EARLY
+    assert [finding.split(": ")[-1] for finding in doubts(written)] == ["t"]
+
+    for node in replicas(written):
+        assert node.stop() == 0
+    for node in replicas(written):
+        put_back(node.disks[0])
+    start(*replicas(written))
+    wait_for(lambda: written.run("topic", "elect-leaders", "--unclean", "t").returncode == 0, "the election")
+    assert read(written) == EARLY + LATE
+
+
+def test_the_finding_stays_until_it_is_confirmed(written):
+    crash(written, reboots=True)
+    start(*replicas(written))
+    assert read(written) == EARLY
+
+    for node in written.nodes.values():
+        assert node.stop() == 0
+    written.start()
+    assert read(written) == EARLY
+    assert len(doubts(written)) == 1
+
+    for is_changed in True, False:
+        printed = written.cairn("cluster", "confirm-recovery", "-o", "json")
+        assert json.loads(printed) == [{"is_changed": is_changed}]
+    wait_until_healthy(written)
+
+
+def test_one_verified_replica_is_enough(clusters):
+    cluster = clusters()
+    cluster.place("t", "1:2", "min.insync.replicas=2")
+    cluster.wait_in_sync("t")
+    write(cluster, EARLY)
+
+    crash(cluster)
+    table_of(cluster.nodes[1]).unlink()
+    cluster.nodes[3].kill()
+    cluster.start()
+
+    assert read(cluster) == EARLY
+    assert doubts(cluster) == []
+
+
+@pytest.mark.parametrize("ends_cleanly", [False, True], ids=["killed", "stopped"])
+def test_a_start_without_the_controller_does_not_verify_the_logs(written, ends_cleanly):
+    written.nodes[3].kill()
+    crash(written, reboots=True)
+
+    for node in replicas(written):
+        node.start()
+        wait_for(table_of(node).exists, "the table")
+        node.stop() if ends_cleanly else node.kill()
+    written.start()
+
+    assert read(written) == EARLY
+    assert len(doubts(written)) == 1
+
+
+def test_a_table_that_others_could_have_written_proves_nothing(written):
+    crash(written)
+    for node in replicas(written):
+        table_of(node).chmod(0o666)
+    start(*replicas(written))
+
+    assert read(written) == EARLY
+    assert len(doubts(written)) == 1
+
+
+def test_a_table_from_before_the_last_start_proves_nothing(written):
+    tables = {table_of(node): table_of(node).read_bytes() for node in replicas(written)}
+    crash(written)
+    start(*replicas(written))
+    assert read(written) == EARLY
+
+    crash(written)
+    for path, content in tables.items():
+        path.write_bytes(content)
+    start(*replicas(written))
+
+    assert read(written) == EARLY
+    assert len(doubts(written)) == 1
+
+
+def test_a_controlled_shutdown_leaves_no_table_and_needs_none(written):
+    for node in replicas(written):
+        assert node.stop() == 0
+        assert not table_of(node).exists()
+    start(*replicas(written))
+
+    assert read(written) == EARLY
+    wait_until_healthy(written)
