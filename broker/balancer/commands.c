@@ -345,8 +345,8 @@ static void release_id(const struct command *command)
 
 static void confirm_recovery(const struct command *command)
 {
-    if (unverified_confirm(command->controller) == 0)
-        command->response->warning = STR("No topic has a recovery to confirm.");
+    if (!unverified_confirm(command->controller))
+        command->response->warning = STR("There is no recovery to confirm.");
 }
 
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)

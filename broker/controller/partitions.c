@@ -121,17 +121,18 @@ static void elect(const struct controller *controller, struct meta_partition *ne
     }
 }
 
-static void hold_election(struct controller *controller, struct meta_partition *next, enum election how,
+/* true: all replicas had crashed, and the new leader is known to lack no committed record. */
+static bool hold_election(struct controller *controller, struct meta_partition *next, enum election how,
                           struct str topic)
 {
     if (next->last_eligible.count == 0 || how == ELECT_UNCLEAN) {
         elect(controller, next, how, topic);
-        return;
+        return false;
     }
 
     const struct meta_partition before = *next;
     elect(controller, next, how, topic);
-    unverified_on_election(controller, &before, next->leader);
+    return unverified_on_election(controller, &before, next->leader);
 }
 
 /* A replica that was moved away counts for nothing. */
@@ -254,19 +255,20 @@ bool controller_settle_with(struct controller *controller, const struct topic *t
     const struct meta_partition old = topic->partitions[next->index];
     enum election how = settling.how;
     int32_t min_isr = settling.min_isr;
+    bool is_verified;
     end_move(next, min_isr);
     if (ids_has(&next->blank, next->leader))
         next->leader = -1;
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
-        hold_election(controller, next, how, name);
+        is_verified = hold_election(controller, next, how, name);
         end_move(next, min_isr); /* Who leads alone may be the only one that was wanted. */
         const struct meta_partition elected =
             *next; /* Who leads alone may suffice to commit without the others. */
         note_eligible(&elected, next, min_isr);
     } else {
         keep_last_in_sync(&old, next, image_checks_nodes(controller->image));
-        hold_election(controller, next, how, name);
+        is_verified = hold_election(controller, next, how, name);
         if (next->leader >= 0)
             next->last_eligible.count = 0;
         if (old.leader < 0)
@@ -289,7 +291,7 @@ bool controller_settle_with(struct controller *controller, const struct topic *t
     bool is_outsider =
         next->leader >= 0 && !ids_has(&old.isr, next->leader) && !ids_has(&old.eligible, next->leader);
     bool is_unclean = next->recovering && (!old.recovering || is_outsider);
-    if (is_unclean && image_checks_nodes(controller->image)) /* For replica/aside_rule.h. */
+    if (is_unclean && !is_verified && image_checks_nodes(controller->image)) /* For replica/aside_rule.h. */
         next->unclean_epoch = next->leader_epoch;
     if (is_unclean)
         log_event(controller->logger, LOG_WARN, "controller",

@@ -1,18 +1,21 @@
 /* unverified.c - see unverified.h. */
 #include "broker/controller/unverified.h"
 
+#include "broker/controller/registry_ids.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/registry_topic.h"
 
 #include <stdio.h>
 
 #define SET_NAME "unverified"
+#define KEY_ROLLBACK "metadata"
 
 static const struct config_set *set_of(const struct image *image)
 {
     return image_config_set(image, RESOURCE_DIRECTORIES, STR(SET_NAME));
 }
 
-bool unverified_has(const struct image *image, struct uuid topic_id)
+static bool has_topic(const struct image *image, struct uuid topic_id)
 {
     char key[UUID_TEXT];
     return image_config(image, RESOURCE_DIRECTORIES, STR(SET_NAME), uuid_print(topic_id, key)) != NULL;
@@ -49,14 +52,20 @@ static bool has_verified_log(const struct controller *controller, const struct m
     return false;
 }
 
-void unverified_on_election(struct controller *controller, const struct meta_partition *before,
+bool unverified_on_election(struct controller *controller, const struct meta_partition *before,
                             int32_t leader)
 {
-    if (leader < 0 || leader == before->leader || !image_checks_nodes(controller->image))
-        return;
-    if (!follows_crash(controller, before, leader) || has_verified_log(controller, before, leader) ||
-        unverified_has(controller->image, before->topic_id))
-        return;
+    if (leader < 0 || leader == before->leader || !image_checks_nodes(controller->image) ||
+        !follows_crash(controller, before, leader))
+        return false;
+    if (has_verified_log(controller, before, leader))
+        return true;
+
+    const struct topic *topic = image_topic_by_id(controller->image, before->topic_id);
+    if (strcmp(topic->name, REGISTRY_TOPIC) == 0)
+        controller_fork_registry(controller);
+    if (has_topic(controller->image, topic->id))
+        return false;
 
     char key[UUID_TEXT], value[sizeof "-2147483648"];
     (void)snprintf(value, sizeof value, "%d", before->index);
@@ -66,8 +75,27 @@ void unverified_on_election(struct controller *controller, const struct meta_par
     log_event(controller->logger, LOG_WARN, "controller",
               "all replicas of a partition crashed, and none can show that it still has its last records, as "
               "after a power failure or a rollback; see cairn doctor",
-              "topic=%s partition=%d", image_topic_by_id(controller->image, before->topic_id)->name,
-              before->index);
+              "topic=%s partition=%d", topic->name, before->index);
+    return false;
+}
+
+void unverified_on_rollback(struct controller *controller)
+{
+    log_event(controller->logger, LOG_WARN, "controller",
+              "the cluster continues from an older copy of its metadata, without what was written after it; "
+              "see cairn doctor",
+              "offset=%lld", (long long)controller->image->next_offset);
+    if (!image_checks_nodes(controller->image))
+        return;
+
+    controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), STR(KEY_ROLLBACK), STR("true"));
+    if (image_topic(controller->image, STR(REGISTRY_TOPIC)))
+        controller_fork_registry(controller);
+}
+
+bool unverified_has_rollback(const struct image *image)
+{
+    return image_config(image, RESOURCE_DIRECTORIES, STR(SET_NAME), KEY_ROLLBACK) != NULL;
 }
 
 bool unverified_next(const struct image *image, size_t *at, const struct topic **topic)
@@ -85,13 +113,12 @@ bool unverified_next(const struct image *image, size_t *at, const struct topic *
     return false;
 }
 
-int32_t unverified_confirm(struct controller *controller)
+bool unverified_confirm(struct controller *controller)
 {
     const struct config_set *set = set_of(controller->image);
     const struct topic *topic;
-    int32_t count = 0;
-    for (size_t at = 0; unverified_next(controller->image, &at, &topic);)
-        count++;
+    bool was_reported = unverified_has_rollback(controller->image) ||
+                        unverified_next(controller->image, &(size_t){0}, &topic);
 
     struct arena arena = {0};
     VEC(struct str) keys = {0};
@@ -104,5 +131,5 @@ int32_t unverified_confirm(struct controller *controller)
         controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), keys.items[i], STR_NULL);
     vec_free(&keys);
     arena_free(&arena);
-    return count;
+    return was_reported;
 }

@@ -3,9 +3,11 @@
  *
  * If none of the crashed replicas has a verified log (replica/log_ends.h), the best one leads all the same,
  * so that a cluster returns from a power failure by itself. The topic is recorded with that election, and
- * `cairn doctor` fails until an operator confirms it.
+ * `cairn doctor` fails until an operator confirms it. The same goes for a cluster that continues from older
+ * copies of all its metadata (quorum/committed_copies.h).
  *
- * STORED as RESOURCE_DIRECTORIES, with the name "unverified": a key is a topic id, its value a partition.
+ * STORED as RESOURCE_DIRECTORIES, with the name "unverified": a key is a topic id, its value a partition. The
+ * key "metadata" stands for a rollback.
  *
  * PURE. Nothing is recorded below CAIRN_NODE_CHECKS.
  */
@@ -14,14 +16,17 @@
 
 #include "broker/controller/controller.h"
 
-/* Before the record of an election that no operator has asked for. `before` is what the election was given.
+/*
+ * Before the record of an election that no operator has asked for. `before` is what the election was given.
+ * true: it follows a crash of all replicas, and a verified log shows that no committed record is lost.
  */
-void unverified_on_election(struct controller *controller, const struct meta_partition *before,
+bool unverified_on_election(struct controller *controller, const struct meta_partition *before,
                             int32_t leader);
-bool unverified_has(const struct image *image, struct uuid topic_id);
+void unverified_on_rollback(struct controller *controller);
+bool unverified_has_rollback(const struct image *image);
 /* Iterates from `*at` = 0 over those topics that still exist. */
 bool unverified_next(const struct image *image, size_t *at, const struct topic **topic);
-/* Forgets all of them, and returns how many still exist. */
-int32_t unverified_confirm(struct controller *controller);
+/* Forgets all that is recorded. false: `cairn doctor` had nothing of it to report. */
+bool unverified_confirm(struct controller *controller);
 
 #endif

@@ -113,4 +113,11 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
     }
     vec_free(&list);
     describe_unverified(image, arena, response);
+
+    if (unverified_has_rollback(image))
+        node_health_add_finding(
+            arena, response, STR("the cluster runs on an older copy of its metadata volumes"),
+            STR("Topics, configs, ACLs and records from after that copy are only on the newer volumes."),
+            STR("keep the newer volumes, and see \"A controller was rolled back\" in "
+                "docs/operate/operations.md. If the rollback is meant: cairn cluster confirm-recovery"));
 }

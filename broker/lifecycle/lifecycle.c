@@ -349,6 +349,8 @@ static idle_log describe_log(const struct partition *partition)
     struct partition_figures figures =
         partition->log ? partition_figures(partition) : (struct partition_figures){.end_epoch = -1};
     int64_t watermark = figures.high_watermark, old = partition->old_watermark;
+    if (partition->end.lost_end > old && !partition->created) /* So a log that goes beyond it is preferred. */
+        old = partition->end.lost_end;
     return (idle_log){.topic_id = partition->topic_id,
                       .partition_index = partition->index,
                       .leader_epoch = partition->state.leader_epoch,

@@ -173,7 +173,7 @@ const struct command commands[] = {
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
     {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
      "Accept that topics may have lost their last records when all their replicas crashed, as in a power\n"
-     "      failure; `cairn doctor` names them, and fails until then"},
+     "      failure, or that the whole cluster was rolled back; `cairn doctor` fails until then"},
     {"quorum describe", cli_quorum_describe, "",
      "Show the voters and observers of the metadata quorum, and their lag"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",

@@ -2,6 +2,7 @@
 #include "broker/quorum/committed_batch.h"
 
 #include "broker/cluster/dirs.h"
+#include "broker/controller/unverified.h"
 #include "broker/quorum/committed_copies.h"
 #include "broker/quorum/quorum.h"
 #include "common/crc32c.h"
@@ -215,6 +216,8 @@ void committed_batch_save(struct quorum *quorum)
 
     mark->is_unsaved = false;
     committed_copies_save(mark->copies, mark->last);
+    if (unverified_has_rollback(quorum->view->image)) /* Another controller has recorded it. */
+        committed_copies_take_rollback(mark->copies, 0);
 
     locate(quorum, path);
     if (!mark->file && disk->ops->open(disk, path, FILE_CREATE, &mark->file))
@@ -235,6 +238,12 @@ void committed_batch_on_caught_up(struct quorum *quorum)
 
     quorum->raft.is_unverified = false;
     committed_copies_save(mark->copies, mark->last);
+}
+
+void committed_batch_on_controller_start(struct quorum *quorum)
+{
+    if (committed_copies_take_rollback(quorum->committed_batch->copies, quorum->raft.epoch_start))
+        unverified_on_rollback(quorum->controller);
 }
 
 const char *committed_batch_why_waiting(const struct quorum *quorum)

@@ -52,6 +52,7 @@ void committed_batch_on_applied(struct quorum *quorum, const struct record_batch
 void committed_batch_save(struct quorum *quorum); /* After a series of batches was applied. */
 void committed_batch_on_caught_up(
     struct quorum *quorum); /* The leader has no records that this node lacks. */
+void committed_batch_on_controller_start(struct quorum *quorum); /* Records a rollback of all voters. */
 /* For the log, while there is no leader: why this voter withholds its vote. NULL: it does not. */
 const char *committed_batch_why_waiting(const struct quorum *quorum);
 void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller);

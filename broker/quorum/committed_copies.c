@@ -25,6 +25,7 @@ struct copy {
     const char *state_dir;  /* Of the default copy, whose job creates it. */
     enum err result;        /* Of the job that writes, which alone uses it while it runs. */
     bool is_writing, is_syncing, has_failed;
+    bool is_of_sole_voter;
     bool has_durable_name; /* Only the jobs that sync use it. */
 };
 
@@ -32,6 +33,7 @@ struct committed_copies {
     struct quorum *quorum;
     VEC(struct copy *) list;
     struct batch_mark wanted, found, found_by_default;
+    int64_t reported_offset; /* The highest that a copy in the state directory named at the start. */
     const char *found_path, *default_path;
     bool are_current, has_warned;
 };
@@ -139,20 +141,21 @@ static bool has_other_voters(const struct quorum *quorum)
     return quorum->raft.voters.count > 1;
 }
 
-/* Only the default copy goes back, once its records are given up. An only voter creates none. */
+/* Only those in the state directory go back, once their records are given up. */
 static bool is_due(const struct copy *copy)
 {
     const struct committed_copies *copies = copy->copies;
     const struct raft *raft = &copies->quorum->raft;
     int64_t offset = copy->mark.offset, wanted = copies->wanted.offset;
-    if (raft->is_unverified)
+    if (raft->is_unverified || (copy->is_of_sole_voter && has_other_voters(copies->quorum)))
         return false;
     if (offset == wanted)
         return !copy->is_current;
     if (!copy->state_dir)
         return offset < wanted;
 
-    return (has_other_voters(copies->quorum) || offset >= 0) && !raft_lacks_committed(raft);
+    bool is_kept = copy->is_of_sole_voter || has_other_voters(copies->quorum) || offset >= 0;
+    return is_kept && !raft_lacks_committed(raft);
 }
 
 static void write_if_due(struct copy *copy)
@@ -185,13 +188,13 @@ static struct copy *new_copy(struct committed_copies *copies, const char *prefix
     copy->mark = batch_mark_read(copy->disk, copy->path, 0, copy->directory);
     copy->is_current = copy->mark.offset >= 0 && identify(copy, &id) &&
                        batch_mark_read(copy->disk, copy->path, 1, id).offset == copy->mark.offset;
-    copies->are_current |= copy->is_current;
     return copy;
 }
 
 static void add_copy(struct committed_copies *copies, const char *prefix, const char *ending)
 {
     struct copy *copy = new_copy(copies, prefix, ending);
+    copies->are_current |= copy->is_current;
     if (copy->mark.offset > copies->found.offset && !has_bug(BUG_OLD_METADATA_VOTES)) {
         copies->found = copy->mark;
         copies->found_path = copy->path;
@@ -199,18 +202,29 @@ static void add_copy(struct committed_copies *copies, const char *prefix, const 
 }
 
 /* A clone on the same machine has another path, and a new cluster at the same path takes the file over. */
-static void add_default_copy(struct committed_copies *copies, const char *state_dir)
+static struct copy *new_state_copy(struct committed_copies *copies, const char *state_dir, const char *kind)
 {
     const struct quorum *quorum = copies->quorum;
-    char name[sizeof "/node--2147483648-ffffffff." COMMITTED_BATCH_FILE];
-    snprintf(name, sizeof name, "/node-%d-%08x." COMMITTED_BATCH_FILE, quorum->runtime->id,
-             crc32c(0, quorum->dir, strlen(quorum->dir)));
+    char name[sizeof "/node--2147483648-ffffffff-sole." COMMITTED_BATCH_FILE];
+    snprintf(name, sizeof name, "/node-%d-%08x%s." COMMITTED_BATCH_FILE, quorum->runtime->id,
+             crc32c(0, quorum->dir, strlen(quorum->dir)), kind);
 
     struct copy *copy = new_copy(copies, state_dir, name);
     copy->state_dir = state_dir;
+    if (copy->mark.offset > copies->reported_offset)
+        copies->reported_offset = copy->mark.offset;
+    return copy;
+}
+
+static void add_default_copy(struct committed_copies *copies, const char *state_dir)
+{
+    struct copy *copy = new_state_copy(copies, state_dir, "");
+    copies->are_current |= copy->is_current;
     copies->default_path = copy->path;
     if (!has_bug(BUG_OLD_METADATA_VOTES))
         copies->found_by_default = copy->mark;
+
+    new_state_copy(copies, state_dir, "-sole")->is_of_sole_voter = true;
 }
 
 /* A service's home may be the volume itself. */
@@ -224,8 +238,11 @@ static bool has_state_dir(const struct quorum *quorum)
 struct committed_copies *committed_copies_open(struct quorum *quorum)
 {
     struct committed_copies *copies = mem_alloc(sizeof *copies);
-    *copies = (struct committed_copies){
-        .quorum = quorum, .wanted.offset = -1, .found.offset = -1, .found_by_default.offset = -1};
+    *copies = (struct committed_copies){.quorum = quorum,
+                                        .wanted.offset = -1,
+                                        .found.offset = -1,
+                                        .found_by_default.offset = -1,
+                                        .reported_offset = -1};
     if (!quorum->runtime->roles.controller)
         return copies;
 
@@ -266,6 +283,13 @@ struct batch_mark committed_copies_default(const struct committed_copies *copies
     return copies->found_by_default;
 }
 
+bool committed_copies_take_rollback(struct committed_copies *copies, int64_t end_offset)
+{
+    bool is_rolled_back = copies->reported_offset >= end_offset;
+    copies->reported_offset = -1;
+    return is_rolled_back;
+}
+
 bool committed_copies_are_current(const struct committed_copies *copies)
 {
     return copies->are_current;
@@ -275,7 +299,7 @@ static void warn_if_unprotected(struct committed_copies *copies)
 {
     const struct quorum *quorum = copies->quorum;
     for (size_t i = 0; i < copies->list.count; i++)
-        if (!copies->list.items[i]->has_failed)
+        if (!copies->list.items[i]->has_failed && !copies->list.items[i]->is_of_sole_voter)
             return;
     if (copies->has_warned || !has_other_voters(quorum) || !raft_is_voter(&quorum->raft) ||
         formation_marker_path(quorum))

@@ -10,7 +10,8 @@
  * Jobs write them. One that is late or cannot be written claims less, which is still true.
  *
  * Without a marker, one of several voters has a DEFAULT COPY in the machine's state directory. The
- * operator may not know of that file, so it yields when all voters are restored (raft/rollback.c).
+ * operator may not know of that file, so it yields when all voters are restored (raft/rollback.c). An only
+ * voter has a SOLE COPY there, which stops nothing. `cairn doctor` reports a rollback that either shows.
  *
  * A snapshot of the whole machine takes the copies back too. So a copy has a second line, which is valid only
  * in that very file and until the machine reboots. A voter that finds none is unverified (raft/unverified.c),
@@ -32,6 +33,8 @@ void committed_copies_free(struct committed_copies *copies);
 struct batch_mark committed_copies_latest(const struct committed_copies *copies, const char **path);
 /* The same for the default copy, which the former leaves out. */
 struct batch_mark committed_copies_default(const struct committed_copies *copies, const char **path);
+/* Whether the default or the sole copy named a batch from this offset on at the start. It says so once. */
+bool committed_copies_take_rollback(struct committed_copies *copies, int64_t end_offset);
 /* Whether a copy had a valid second line at the start. */
 bool committed_copies_are_current(const struct committed_copies *copies);
 void committed_copies_save(struct committed_copies *copies, struct batch_mark mark);

@@ -349,6 +349,7 @@ static void start_controller(struct quorum *quorum)
         bootstrap_users(quorum);
     }
     make_secret(quorum);
+    committed_batch_on_controller_start(quorum);
     quorum_append_decided(quorum, &end);
     timer_set(&quorum->runtime->timers, &quorum->controller_timer, env_now(quorum->runtime->env));
     watchman_look_around(quorum);

@@ -123,6 +123,7 @@ static void set_verified(struct partition *partition, bool is_verified)
 {
     struct log_end *entry = partition->end.entry;
     partition->end.is_verified = is_verified;
+    partition->end.lost_end = !is_verified && entry && entry->offset < INT64_MAX ? entry->offset : 0;
 
     if (entry && is_verified)
         store_end(entry, partition->log);

@@ -35,6 +35,7 @@ typedef VEC(struct log_ends *) log_ends_list;
 
 struct partition_end {
     struct log_end *entry; /* NULL: the machine keeps no memory, or has no room. */
+    int64_t lost_end;      /* The end that an unverified log is known to have had; 0: it is not known. */
     bool is_verified;
 };
 

@@ -305,6 +305,30 @@ def test_all_voters_are_restored_without_touching_their_default_copies(clusters,
     wait_for(nodes[-1].answers, "a quorum of two")
 
 
+@pytest.mark.parametrize("count", [1, 3])
+def test_doctor_fails_after_a_rollback_of_all_nodes_until_it_is_confirmed(clusters, count):
+    cluster = clusters(count, **SETTINGS)
+    nodes = list(cluster.nodes.values())
+    for node in nodes:
+        copy_stopped(node, node.disks[0])
+    cluster.start()
+    cluster.create("later", partitions=50, replicas=count)
+    assert "older copy" not in cluster.run("doctor").stdout
+    for node in nodes:
+        assert node.stop() == 0
+        roll_back(node.disks[0])
+
+    cluster.start()
+    wait_for(lambda: "older copy of its metadata" in cluster.run("doctor").stdout, "doctor to name the rollback")
+    assert cluster.run("doctor").returncode == 1
+    cluster.cairn("cluster", "confirm-recovery")
+
+    for node in nodes:
+        assert node.stop() == 0
+    cluster.start()
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
+
+
 def test_a_voter_without_a_place_for_the_default_copy_says_so(clusters):
     cluster = clusters(environment={"XDG_STATE_HOME": "/dev/null"}, **SETTINGS)
     cluster.create("t")

@@ -2,10 +2,11 @@
 import json
 import pathlib
 import shutil
+import signal
 
 import pytest
 from support.blank_replicas import hide, put_back, start
-from support.cluster import OneController, wait_for
+from support.cluster import PATIENT, OneController, wait_for
 from support.shared_memory import log_end_table
 
 EARLY, LATE = ["one", "two"], ["three", "four", "five"]
@@ -73,17 +74,83 @@ def test_a_crash_of_the_processes_needs_no_confirmation(written):
         wait_until_healthy(written)
 
 
+def take_snapshot(node):
+    shutil.copytree(node.disks[0], f"{node.directory}/snapshot", ignore=shutil.ignore_patterns("*.tmp", "*.next"))
+
+
+def roll_back_with_last_stamp(node):
+    shutil.copy(f"{node.disks[0]}/directory-stamp", f"{node.directory}/snapshot")
+    hide(node.disks[0])
+    pathlib.Path(node.directory, "snapshot").rename(node.disks[0])
+
+
+def test_a_log_that_has_gone_back_loses_to_a_replica_that_left_the_isr_earlier(clusters):
+    cluster = clusters()
+    cluster.place("t", "1:2", "min.insync.replicas=1")
+    cluster.wait_in_sync("t")
+    write(cluster, EARLY)
+    take_snapshot(cluster.nodes[2])
+    write(cluster, LATE)
+    cluster.nodes[1].kill()
+    wait_for(lambda: cluster.partition("t")["isr"] == [2], "broker 1 to leave the ISR")
+    cluster.nodes[2].kill()
+
+    roll_back_with_last_stamp(cluster.nodes[2])
+    start(*replicas(cluster))
+    assert read(cluster) == EARLY + LATE
+
+
+def test_an_uncommitted_tail_is_not_set_aside_after_a_verified_recovery(clusters):
+    cluster = clusters(4, **PATIENT)
+    cluster.place("t", "1:2:3", "min.insync.replicas=2")
+    cluster.wait_in_sync("t")
+    write(cluster, EARLY)
+    former, *others = (cluster.nodes[id] for id in (1, 2, 3))
+    for node in others:
+        node.signal(signal.SIGSTOP)
+    for value in LATE:
+        cluster.cairn("produce", "t", "--acks", "1", text=value + "\n")
+    for node in former, *others:
+        node.kill()
+
+    start(*others)
+    write(cluster, ["six"])
+    start(former)
+    assert read(cluster) == [*EARLY, "six"]
+    assert "set aside" not in cluster.run("doctor").stdout
+
+
+def test_a_schema_id_that_may_be_lost_is_not_given_again(clusters, tmp_path):
+    cluster = clusters(1, start=False)
+    node = cluster.nodes[1]
+    cluster.settings["schema.registry.listeners"] = f"http://{node.host}:8081"
+    cluster.start()
+
+    def register(name):
+        path = tmp_path / f"{name}.avsc"
+        path.write_text(json.dumps({"type": "record", "name": name, "fields": []}))
+        return cluster.ask("schema", "register", name, path)[0]["id"]
+
+    assert register("First") == 1
+    node.kill()
+    cluster.start()
+    assert register("Second") == 2
+
+    node.kill()
+    table_of(node).unlink()
+    cluster.start()
+    assert register("Third") > 100000
+
+
 @pytest.mark.parametrize("reboots", [False, True], ids=["same_boot", "rebooted"])
 def test_snapshots_that_have_the_last_stamp_fail_doctor(written, reboots):
     for node in replicas(written):
-        shutil.copytree(node.disks[0], f"{node.directory}/snapshot", ignore=shutil.ignore_patterns("*.tmp"))
+        take_snapshot(node)
     write(written, LATE)
     crash(written, reboots)
 
     for node in replicas(written):
-        shutil.copy(f"{node.disks[0]}/directory-stamp", f"{node.directory}/snapshot")
-        hide(node.disks[0])
-        pathlib.Path(node.directory, "snapshot").rename(node.disks[0])
+        roll_back_with_last_stamp(node)
     start(*replicas(written))
     assert read(written) == EARLY
     assert [finding.split(": ")[-1] for finding in doubts(written)] == ["t"]
