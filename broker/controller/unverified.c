@@ -21,7 +21,10 @@ static bool has_topic(const struct image *image, struct uuid topic_id)
     return image_config(image, RESOURCE_DIRECTORIES, STR(SET_NAME), uuid_print(topic_id, key)) != NULL;
 }
 
-/* Without eligible leader replicas, the last member of the ISR stays in it when it crashes. */
+/*
+ * Without eligible leader replicas, the last member of the ISR stays in it when it crashes. A blank replica
+ * counts, as it has nothing to set aside when unclean.leader.election.enable elects another one.
+ */
 static bool follows_crash(const struct controller *controller, const struct meta_partition *before,
                           int32_t leader)
 {
@@ -30,9 +33,11 @@ static bool follows_crash(const struct controller *controller, const struct meta
     if (ids_has(&before->isr, leader))
         return before->leader < 0 && ids_has(&before->last_eligible, leader);
 
-    for (int32_t i = 0; i < before->last_eligible.count; i++)
-        if (controller_is_able(controller, before, before->last_eligible.ids[i]))
+    for (int32_t i = 0; i < before->last_eligible.count; i++) {
+        int32_t id = before->last_eligible.ids[i];
+        if (controller_is_able(controller, before, id) || ids_has(&before->blank, id))
             return true;
+    }
     return false;
 }
 
@@ -73,7 +78,7 @@ bool unverified_on_election(struct controller *controller, const struct meta_par
                           str_of(uuid_print(before->topic_id, key)), str_of(value));
 
     log_event(controller->logger, LOG_WARN, "controller",
-              "all replicas of a partition crashed, and none can show that it still has its last records, as "
+              "no replica of a partition can show that it still has its last records, as "
               "after a power failure or a rollback; see cairn doctor",
               "topic=%s partition=%d", topic->name, before->index);
     return false;

@@ -72,9 +72,9 @@ static void describe_unverified(const struct image *image, struct arena *arena,
     if (count > 0)
         node_health_add_finding(
             arena, response,
-            arena_printf(arena,
-                         "topics may have lost their last records when all their replicas crashed: %.*s",
-                         (int)names.size, (const char *)names.data),
+            arena_printf(
+                arena, "topics may have lost their last records when all their in-sync replicas failed: %.*s",
+                (int)names.size, (const char *)names.data),
             STR("No replica could show that it still has all it had. A power failure loses what was not "
                 "flushed, and a rollback of the volumes what came after the snapshot."),
             STR("if volumes were rolled back, keep the newer ones, and see \"All replicas crashed\" in "

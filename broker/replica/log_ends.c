@@ -49,10 +49,19 @@ static void index_entries(struct log_ends *ends, size_t from_pos)
     }
 }
 
-static void open_table(struct env *env, struct log_ends *ends)
+static void open_table(const struct replicas *replicas, struct log_ends *ends)
 {
-    if (!env->kept || !env->kept->grow(env, ends->dir->id, GROWTH_SIZE, &ends->memory))
+    struct env *env = replicas->env;
+    if (!env->kept)
         return;
+
+    if (!env->kept->grow(env, ends->dir->id, GROWTH_SIZE, &ends->memory)) {
+        log_event(replicas->logger, LOG_WARN, "replica",
+                  "cannot keep the end offsets of a log directory in /dev/shm, so a crash of all replicas "
+                  "will need `cairn cluster confirm-recovery`. Check that it is writable and not full",
+                  "dir=%s", ends->dir->path);
+        return;
+    }
 
     struct table *table = table_of(ends);
     if (table->version != TABLE_VERSION || table->stamp < ends->dir->stamp.stamp) {
@@ -71,7 +80,7 @@ static struct log_ends *ends_of(struct replicas *replicas, const struct log_dir 
 
     struct log_ends *ends = mem_zalloc(sizeof *ends);
     ends->dir = dir;
-    open_table(replicas->env, ends);
+    open_table(replicas, ends);
     vec_push(&replicas->log_ends, ends);
     return ends;
 }

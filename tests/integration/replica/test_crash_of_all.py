@@ -120,6 +120,22 @@ def test_an_uncommitted_tail_is_not_set_aside_after_a_verified_recovery(clusters
     assert "set aside" not in cluster.run("doctor").stdout
 
 
+def test_an_election_by_config_beside_a_blank_replica_fails_doctor(clusters):
+    cluster = clusters()
+    lagging, complete = replicas(cluster)
+    cluster.place("t", "1:2", "min.insync.replicas=1", "unclean.leader.election.enable=true")
+    write(cluster, EARLY)
+    cluster.wait_in_sync("t")
+    assert lagging.stop() == 0
+    write(cluster, LATE)
+    assert complete.stop() == 0
+
+    hide(complete.disks[0])
+    start(complete, lagging)
+    assert read(cluster) == EARLY
+    assert len(doubts(cluster)) == 1
+
+
 def test_a_schema_id_that_may_be_lost_is_not_given_again(clusters, tmp_path):
     cluster = clusters(1, start=False)
     node = cluster.nodes[1]
