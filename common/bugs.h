@@ -231,21 +231,23 @@ enum bug {
     BUG_DISK_OVERFILLED, /* B4 with only,balancer: moves start whether or not their target has room. */
 
     /* The backup. */
-    BUG_COMPACTION_UNHELD, /* V3 with only,backup,compaction: compaction may overtake the uploads. */
-    BUG_BASE_TOO_NEW,      /* V3 with only,backup,compaction: a restore takes a base from after its cut. */
-    BUG_COMMIT_UNCUT,      /* V4 with only,backup,transactions: commits after the cut stay in a backup. */
-    BUG_OFFSETS_UNCUT,     /* V5 with only,backup,transactions: offsets of commits after the cut return. */
-    BUG_START_TOO_NEW,     /* V6 with only,backup,delete-records: deletions after the cut are restored. */
-    BUG_PURGE_UNHELD,      /* V7 with only,backup,delete-records: DeleteRecords waits for no upload. */
-    BUG_BASE_SWEPT,        /* V9 with only,backup,compaction: the older base is deleted at once. */
-    BUG_BASE_UNFINISHED,   /* V11 with only,backup,compaction: a base ends at batches that are not cached. */
-    BUG_OPEN_COMMITTED,    /* V1 with only,backup,transactions: a restore commits open transactions. */
-    BUG_ONE_RUN_COPIED,    /* V2 with only,backup: a restore copies only the first list of segments. */
-    BUG_LISTED_SWEPT,      /* V8 with only,backup,compaction: a sweep deletes the newer base. */
-    BUG_UPLOADED_UNNAMED,  /* V10 with only,backup: a closing leaves out partitions that need no upload. */
-    BUG_SHARES_UNCUT,      /* V12 with only,backup,share-groups: the newest start offsets are restored. */
-    BUG_OLD_SCHEMAS_KEPT,  /* V13 with only,backup,schemas: checkpoints renew schemas that have changed. */
-    BUG_EPOCHS_REUSED,     /* V14 with only,backup: leader epochs go on from those of the records. */
+    BUG_COMPACTION_UNHELD,  /* V3 with only,backup,compaction: compaction may overtake the uploads. */
+    BUG_BASE_TOO_NEW,       /* V3 with only,backup,compaction: a restore takes a base from after its cut. */
+    BUG_COMMIT_UNCUT,       /* V4 with only,backup,transactions: commits after the cut stay in a backup. */
+    BUG_OFFSETS_UNCUT,      /* V5 with only,backup,transactions: offsets of commits after the cut return. */
+    BUG_START_TOO_NEW,      /* V6 with only,backup,delete-records: deletions after the cut are restored. */
+    BUG_PURGE_UNHELD,       /* V7 with only,backup,delete-records: DeleteRecords waits for no upload. */
+    BUG_BASE_SWEPT,         /* V9 with only,backup,compaction: the older base is deleted at once. */
+    BUG_BASE_UNFINISHED,    /* V11 with only,backup,compaction: a base ends at batches that are not cached. */
+    BUG_OPEN_COMMITTED,     /* V1 with only,backup,transactions: a restore commits open transactions. */
+    BUG_ONE_RUN_COPIED,     /* V2 with only,backup: a restore copies only the first list of segments. */
+    BUG_LISTED_SWEPT,       /* V8 with only,backup,compaction: a sweep deletes the newer base. */
+    BUG_UPLOADED_UNNAMED,   /* V10 with only,backup: a closing leaves out partitions that need no upload. */
+    BUG_SHARES_UNCUT,       /* V12 with only,backup,share-groups: the newest start offsets are restored. */
+    BUG_OLD_SCHEMAS_KEPT,   /* V13 with only,backup,schemas: checkpoints renew schemas that have changed. */
+    BUG_CHECKPOINTED_AHEAD, /* V15 with only,backup,groups: a checkpoint has each offset plus one. */
+    BUG_CHECKPOINTED_UNCUT, /* V15 with only,backup,transactions: the newest checkpoint's offsets return. */
+    BUG_EPOCHS_REUSED,      /* V14 with only,backup: leader epochs go on from those of the records. */
 
     BUG_MARKER_DECIDES,  /* G8 with only,mixed-commits: a transaction's offset replaces a later one. */
     BUG_LOAD_REORDERS,   /* G8 with only,mixed-commits,aimed-faults: it does so only while loading. */

@@ -10,6 +10,7 @@
 #include "broker/replica/ownership.h"
 #include "broker/replica/wall_clock.h"
 #include "broker/restore/cut.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 
 /* In one remote.log.upload.interval.ms: */
@@ -98,9 +99,10 @@ static void add_offsets(const struct image *image, const struct group *group, st
         if (!topic_partition(topic, offset->partition) || strlen(offset->metadata) > INT16_MAX ||
             (!uuid_is_zero(offset->topic_id) && !uuid_eq(offset->topic_id, topic->id)))
             continue;
-        vec_push(&out->offsets,
-                 ((struct checkpoint_offset){str_of(group->id), str_of(offset->metadata), topic->id,
-                                             offset->partition, offset->offset, offset->transactional}));
+        vec_push(&out->offsets, ((struct checkpoint_offset){str_of(group->id), str_of(offset->metadata),
+                                                            topic->id, offset->partition,
+                                                            offset->offset + has_bug(BUG_CHECKPOINTED_AHEAD),
+                                                            offset->transactional}));
     }
 }
 

@@ -5,6 +5,8 @@
  */
 #include "broker/restore/plan.h"
 
+#include "common/bugs.h"
+
 struct groups_version {
     const struct checkpoint_groups *groups; /* NULL: none. */
     int64_t written_ms;
@@ -60,7 +62,7 @@ static void add_checkpointed(struct restore_draft *draft, const struct groups_ch
 
     for (size_t i = 0; i < choice->newest.groups->offsets.count; i++) {
         const struct checkpoint_offset *found = &choice->newest.groups->offsets.items[i];
-        if (found->transactional)
+        if (found->transactional && !has_bug(BUG_CHECKPOINTED_UNCUT))
             found = map_get_str(&before, key_of(&arena, found));
         if (!found ||
             !topic_partition(image_topic_by_id(draft->cut.settings.image, found->topic_id), found->index))

@@ -1,5 +1,5 @@
 /*
- * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V14).
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V15).
  *
  *     backup_truth.c    when each batch was committed and each log start offset reached
  *     backup_objects.c  the objects that the committed states list
@@ -8,6 +8,7 @@
  *     backup_cluster.c  the share groups, schemas, leader epochs and producer ids that it has restored
  *     backup_records.c  what it has restored of one partition
  *     backup_offsets.c  the group offsets that it has restored
+ *     backup_checkpointed.c  the group offsets that it would restore without their backup
  *     backup_admin.c    switches the backup on and off
  *     backup_ending.c   what a healed cluster has to achieve
  *
@@ -168,5 +169,9 @@ void backup_check_records(struct restored_log *log);
 bool backup_batch_counts(const struct restored_log *log, size_t index);
 void backup_note_commits(struct noted_log *noted, const struct record_batch *batch);
 void backup_check_offsets(const struct restored_log *log);
+/* The key of a `commits` entry. */
+struct str backup_commits_name(struct arena *arena, struct str group, struct str topic, int32_t index);
+/* It changes the draft, so it comes last. */
+void backup_check_checkpointed(struct restoring *self, struct restore_draft *draft);
 
 #endif

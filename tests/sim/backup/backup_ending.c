@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/tier/store.h"
 
 enum { STEP_US = 200000, APART_US = 5000, WRITING_US = 1500000, PATIENCE_US = 120000000 };
 enum { SEGMENT_BYTES_MIN = 1000, LAST_PROGRESS_MS = 1000 };
@@ -169,6 +170,8 @@ static bool stop_all(struct world *world, struct prng *prng)
     for (int i = 0; i < nodes; i++) {
         struct machine *machine = &world->machines[1 + (first + i) % nodes];
         machine->stays_down = true;
+        if (world->plan.backup.seed >> 1 & 1) /* A single error must not cost a shutdown its records. */
+            store_fail_last_upload(machine);
         broker_stop(machine);
         if (is_at_once)
             world_run(world, world->now_us + (int64_t)prng_below(prng, APART_US));

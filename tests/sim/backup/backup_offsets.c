@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-static struct str name_of(struct arena *arena, struct str group, struct str topic, int32_t index)
+struct str backup_commits_name(struct arena *arena, struct str group, struct str topic, int32_t index)
 {
     return arena_printf(arena, "%.*s %.*s %d", STR_ARG(group), STR_ARG(topic), index);
 }
@@ -27,7 +27,7 @@ static void note_commit(struct noted_log *noted, const struct record *record, st
     const struct offset_commit_value *value =
         record->value.size > 0 ? coordinator_decode(&offset_commit_value_message, record->value, arena)
                                : NULL;
-    struct str name = name_of(arena, key->group, key->topic, key->partition);
+    struct str name = backup_commits_name(arena, key->group, key->topic, key->partition);
     struct noted_commits *commits = map_get_str(&noted->commits, name);
     if (!commits) {
         commits = mem_zalloc(sizeof *commits);
@@ -111,7 +111,7 @@ static void check_written(void *context, const struct record *record)
     const struct offset_commit_key *key = coordinator_decode(&offset_commit_key_message, record->key, arena);
     const struct offset_commit_value *value =
         coordinator_decode(&offset_commit_value_message, record->value, arena);
-    struct str name = name_of(arena, key->group, key->topic, key->partition);
+    struct str name = backup_commits_name(arena, key->group, key->topic, key->partition);
     const struct checkpoint_offset *at_cut = map_get_str(self->at_cut, name);
     const struct cut_partition *known =
         cut_partition_of(self->restoring->cut, value->topic_id, key->partition);
@@ -137,7 +137,8 @@ void backup_check_offsets(const struct restored_log *log)
     for (size_t i = 0; i < groups.offsets.count; i++) {
         struct checkpoint_offset *offset = &groups.offsets.items[i];
         const struct topic *topic = image_topic_by_id(self->cut->settings.image, offset->topic_id);
-        struct str name = name_of(&self->arena, offset->group, str_of(topic->name), offset->index);
+        struct str name =
+            backup_commits_name(&self->arena, offset->group, str_of(topic->name), offset->index);
         if (!map_get_str(&log->noted->commits, name))
             world_fail(self->world, "V5", "\"%.*s\" gets an offset, and never committed one", STR_ARG(name));
         map_put_str(&restored, name, offset);

@@ -181,7 +181,7 @@ static void set_due_time(struct restoring *self)
     self->due_ms = INT64_MAX;
 }
 
-static void check_restore(struct restoring *self)
+static void check_restore(struct restoring *self, struct restore_draft *draft)
 {
     const struct cut *cut = self->cut;
     const struct topic *topic;
@@ -200,6 +200,7 @@ static void check_restore(struct restoring *self)
     if (!excused(self->demand == RESTORE_DAMAGED, "V9: a script has taken objects from the store"))
         check_point(self);
     backup_check_cluster(self);
+    backup_check_checkpointed(self, draft);
 
     backup_disk_free(self->disk);
     map_free(&self->transactions);
@@ -261,7 +262,8 @@ void backup_restore(struct world *world, enum restore_demand demand)
     struct restore_draft draft = {0};
     if (restore_draft_make(&restore, &source, &draft) && restore_plan_make(&restore, &draft))
         check_restore(
-            &(struct restoring){.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut});
+            &(struct restoring){.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut},
+            &draft);
     else
         check_refusal(world, generation, &findings);
 

@@ -26,6 +26,7 @@ struct store_client {
     struct world *world;
     struct machine *machine; /* NULL: a checker. */
     int64_t down_until_us;
+    bool fails_last_upload;
 };
 
 struct sim_store {
@@ -158,6 +159,17 @@ static bool is_hidden(const struct store_client *client, const struct object *ob
            (text_ends_with(object->key, ".log") || text_ends_with(object->key, ".index"));
 }
 
+/* An error of the store is aimed at one call of a broker that makes its last uploads. */
+static bool strikes_last_upload(struct store_client *client)
+{
+    const struct node *node = client->fails_last_upload ? broker_node(client->machine) : NULL;
+    if (!node || list_empty(&node->remote->backups.closing.running))
+        return false;
+
+    client->fails_last_upload = false;
+    return true;
+}
+
 static enum err begin_call(struct store_client *client, struct buf *why)
 {
     static const enum err errors[] = {ERR_IO, ERR_TIMEOUT, ERR_CLOSED, ERR_SCARCE};
@@ -168,7 +180,8 @@ static enum err begin_call(struct store_client *client, struct buf *why)
     bool down = self->dead || (!self->world->mended && client->down_until_us > self->world->now_us);
     bool slow = down ? draw(self, 2) : strikes(self, plan->slow_percent);
     self->spent_us += draw(self, slow ? SLOW_US : plan->call_us);
-    if (!down && !client->machine->process->dead && !strikes(self, plan->error_percent))
+    if (!down && !client->machine->process->dead && !strikes(self, plan->error_percent) &&
+        !strikes_last_upload(client))
         return OK;
     buf_printf(why, "%s does not answer", client->store.url);
     return errors[draw(self, countof(errors))];
@@ -295,6 +308,11 @@ void store_set_dead(struct world *world, bool dead)
     world->store->dead = dead;
 }
 
+void store_fail_last_upload(const struct machine *machine)
+{
+    machine->world->store->clients[machine->number].fails_last_upload = true;
+}
+
 void store_set_view(struct world *world, enum store_view view)
 {
     world_say(world, "--- the store %s its objects", view ? "hides" : "shows");
@@ -335,7 +353,8 @@ void store_begin(struct world *world)
     self->world = world;
     self->prng.state = world->plan.tier.seed;
     for (int i = 0; i <= world->plan.nodes; i++)
-        self->clients[i] = (struct store_client){{&ops, "sim://"}, world, i ? &world->machines[i] : NULL, 0};
+        self->clients[i] =
+            (struct store_client){{&ops, "sim://"}, world, i ? &world->machines[i] : NULL, 0, false};
     self->tick.fire = on_tick;
     timer_set(&world->events, &self->tick, 1);
 }

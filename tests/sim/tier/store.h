@@ -22,8 +22,9 @@ int64_t store_wait_us(const struct process *process, const struct job *job);
 int64_t store_spent_us(const struct world *world); /* By the calls since it was last asked. */
 
 void store_set_dead(struct world *world, bool dead); /* For all nodes, also after the faults have ended. */
-bool store_is_settled(const struct world *world);    /* No failed call is still to take effect. */
-void store_settle(struct world *world);              /* Those that are do so now. */
+void store_fail_last_upload(const struct machine *machine); /* One call of its next controlled shutdown. */
+bool store_is_settled(const struct world *world);           /* No failed call is still to take effect. */
+void store_settle(struct world *world);                     /* Those that are do so now. */
 
 enum store_view {
     STORE_WHOLE,
