@@ -181,6 +181,9 @@ static bool stop_all(struct world *world, struct prng *prng)
 
     for (int i = 1; i <= nodes; i++)
         could_upload &= await_stop(world, &world->machines[i]);
+
+    /* A failed upload that arrived after the next leader's sweep would stay for a day. */
+    store_settle(world);
     return could_upload;
 }
 
