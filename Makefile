@@ -171,7 +171,7 @@ SIM_LINK := $(CC) $(LDFLAGS) $(SIM_HEAP:%=-Wl,--wrap=%) -Wl,--wrap=turns_go_on -
 	-Wl,--wrap=peer_call -Wl,--wrap=partition_retain -Wl,--wrap=mirrored_cut -Wl,--wrap=partition_write \
 	-Wl,--wrap=local_call -Wl,--wrap=local_calls_deliver -Wl,--wrap=image_is_large -Wl,--wrap=image_snapshot_is_large \
 	$(patsubst %,-Wl$(comma)--wrap=%,plog_cut_end plog_restart plog_open plog_save plog_flush_now segment_begin plog_resume \
-		plog_learn_producers)
+		plog_learn_producers state_writer_lower_now)
 SEED ?= 1
 SECONDS ?= 60
 
@@ -198,6 +198,7 @@ hashes: ## Check that simulations are identical with gcc and clang, with and wit
 	@tests/sim/hashes.sh $(or $(COUNT),50) $(B)/sim $(COMPILERS:%=build/%/sim)
 
 swarm: ## Simulate clusters from random seeds on every core (SECONDS=60), or from the first seeds (COUNT=500)
+	$(if $(filter command line,$(origin SEED)),$(error A swarm does not use SEED: run make sim SEED=$(SEED), or give FROM and COUNT))
 	@deploy/progress.sh $(MAKE) $(B)/swarm
 	@$(B)/swarm $(if $(COUNT),--first $(COUNT),--swarm $(SECONDS))
 

@@ -299,8 +299,8 @@ static void prepared_path(const struct log_dir *dir, enum checkpoint which, char
 }
 
 /*
- * Where logs begin is written down at once when records are deleted, and without a sync. The name can reach
- * the platter before the bytes do: an empty file, with which all that was ever deleted would come back.
+ * Releases up to 1.1.0 write the log start offsets without a sync. The name can reach the platter before the
+ * bytes do: an empty file, with which all that was ever deleted would come back.
  */
 static enum err sync_starts(const struct log_dir *dir)
 {
@@ -388,7 +388,7 @@ static enum err supersede(struct log_dir *dir, enum checkpoint which)
 }
 
 enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
-                            const struct checkpoint_entry *entries, size_t count, bool sync)
+                            const struct checkpoint_entry *entries, size_t count)
 {
     char path[SEGMENT_PATH_MAX];
     path_in(dir, checkpoint_names[which], path);
@@ -397,8 +397,7 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
         return err;
     struct buf text = {0};
     checkpoint_text_put(entries, count, &text);
-    err = sync ? plog_write_safely(dir->disk, path, text.data, text.size)
-               : plog_write_file(dir->disk, path, text.data, text.size, NULL);
+    err = plog_write_safely(dir->disk, path, text.data, text.size);
     buf_free(&text);
     return err;
 }

@@ -47,8 +47,7 @@ struct log_dir {
     bool cordoned;          /* It is to get no new replicas. */
     bool saving;            /* It is on its way to an orderly end. */
     bool preparing;         /* A round of checkpoints is under way: see replica/offset_checkpoints.h. */
-    bool starts_unsaved;    /* The last checkpoints could not be written, */
-    bool points_unsaved;    /* or the last with recovery points: those on disk may be too high. */
+    bool points_unsaved;    /* The last checkpoints failed: the recovery points on disk may be too high. */
     _Atomic bool full;      /* No records are taken in until there is room again... */
     int64_t room;           /* ...for so many bytes. */
     int64_t writing;        /* See log_dir_begin_write(). Atomic. */
@@ -60,6 +59,7 @@ struct log_dir {
     bool is_final;          /* The last checkpoints of this process are written, or being written. */
     unsigned superseded;    /* A bit for each file that log_dir_checkpoint() has written during the round. */
     unsigned adopting;      /* A bit for each file that another thread may be renaming. */
+    uint64_t saved_round;   /* The last round that has made all four files durable. */
     enum ballast ballast;
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */
@@ -82,9 +82,9 @@ void log_dir_forget(struct log_dir *dir,
                     const char *partition); /* What was checkpointed is not about its next log. */
 
 NODISCARD enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
-                                      const struct checkpoint_entry *entries, size_t count, bool sync);
+                                      const struct checkpoint_entry *entries, size_t count);
 /*
- * The same with sync in two steps, for any thread. The first leaves alone a file that has this `text`, which
+ * The same in two steps, for any thread. The first leaves alone a file that has this `text`, which
  * is by checkpoint_text_put(). Until the second the last checkpoints hold; `files` has a bit for each
  * prepared one.
  */

@@ -166,16 +166,6 @@ void plog_begin_epoch(struct plog *log, int32_t epoch)
     log->epochs_stale |= epochs_note(&log->epochs, epoch, log->end_offset);
 }
 
-void plog_save_aborted(struct plog *log, struct segment *segment)
-{
-    struct file *file = NULL;
-    enum err err = segment_save_aborted(segment, &file);
-    if (!err)
-        vec_push(&log->dirty, file);
-    segment->aborted_unsaved = err != OK;
-    log->behind = err ? err : log->behind;
-}
-
 enum err plog_catch_up(struct plog *log)
 {
     plog_collect_changes(log);
@@ -266,12 +256,12 @@ bool plog_is_saved(const struct plog *log)
 /*
  * A power failure can undo the truncation of a segment and keep the segment after it. If the old records end
  * where that one begins, recovery cannot tell, and the replica differs from its leader for good. So a segment
- * does not roll at an offset that truncated records reached until the truncation is on disk. That is rare
- * enough to wait for here.
+ * does not roll at an offset that truncated records reached until the truncation is on disk. The owner's next
+ * flush sees to that, and only a roll that comes sooner waits here.
  */
 static enum err sync_truncation(struct plog *log)
 {
-    if ((log->end_offset > log->truncated_end && !log->may_be_truncated) || has_bug(BUG_TRUNCATE_UNSYNCED))
+    if (!plog_roll_needs_flush(log) || has_bug(BUG_TRUNCATE_UNSYNCED))
         return OK;
     enum err err = plog_flush_now(log, true);
     if (err == ERR_IO)
@@ -339,29 +329,6 @@ static bool is_halfway_to_roll(const struct plog *log, const struct record_batch
     return segment->size >= config->segment_bytes / 2 ||
            (int64_t)segment->index.count >= config->segment_index_bytes / 16 ||
            age_ms(segment, last, now_ms) > config->segment_ms / 2;
-}
-
-void plog_note_aborted(struct plog *log, struct segment *segment, const struct ended_txn *ended)
-{
-    enum err err = segment_load_aborted(segment);
-    if (err) {
-        log_event(log->logger, LOG_ERROR, "storage", "cannot read the transaction index",
-                  "dir=%s error=\"%s\"", log->dir, err_text(err));
-        log->behind = err;
-        return;
-    }
-    vec_push(&segment->aborted, ((struct aborted_txn){ended->producer_id, ended->first_offset,
-                                                      ended->last_offset, ended->stable_offset}));
-    if (segment->aborted_unsaved) /* All of the list is written when the log catches up. */
-        return;
-    err = segment_append_aborted(segment);
-    segment->aborted_unsaved = err != OK;
-    log->behind = err ? err : log->behind;
-    for (size_t i = 0; i < log->dirty.count; i++)
-        if (log->dirty.items[i] == segment->aborted_file)
-            return;
-    if (!err)
-        vec_push(&log->dirty, file_ref(segment->aborted_file));
 }
 
 /* ---- appending ---- */
@@ -468,6 +435,8 @@ enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t
     struct record_batch first = {0};
     int64_t last_offset;
     enum err err = check_run(log, data, size, &first, &last_offset);
+    if (!err && log->is_truncating && !has_bug(BUG_TRUNCATION_PASSED))
+        err = plog_finish_changes(log);
     if (err)
         return err;
     if (must_roll(log, &first, last_offset, size, now_ms)) {

@@ -120,6 +120,8 @@ struct plog {
     bool is_preparing;     /* It has been asked for. */
     int64_t closed_from; /* The indexes and snapshots from this base on are not synced; INT64_MAX: all are. */
     bool closed_unsaved; /* One of them could not be written. */
+    bool is_truncating;  /* Its files are behind a truncation: see plog_begin_cut(). */
+    bool is_roll_due;    /* Retention has stopped at the active segment: see plog_prepare_roll(). */
 };
 
 struct plog_how {
@@ -193,6 +195,13 @@ NODISCARD enum err plog_read_raw(struct plog *log, const struct plog_want *want,
 NODISCARD enum err plog_cut_end(struct plog *log, int64_t offset);
 /* Drops everything and goes on at `offset`. */
 NODISCARD enum err plog_restart(struct plog *log, int64_t offset);
+/*
+ * The same two for an event loop. Readers see the result at once, and the files follow on a background
+ * thread. They wait for the disk if plog_has_changes(), and an append does if plog_is_truncating().
+ */
+NODISCARD enum err plog_begin_cut(struct plog *log, int64_t offset);
+NODISCARD enum err plog_begin_restart(struct plog *log, int64_t offset);
+bool plog_is_truncating(struct plog *log);
 /* After plog_restart(): it continues a log with these epochs and this producer snapshot. */
 NODISCARD enum err plog_resume(struct plog *log, const struct epochs *epochs, const struct buf *snapshot);
 /* Rebuilds the producers from this snapshot of `offset` and the batches that follow it. */
@@ -239,6 +248,8 @@ struct plog_flush {
     uint32_t known_failures; /* Of those changes, when it began. */
     VEC(int64_t) closed;     /* The bases of the segments from log->closed_from on. */
     uint32_t cuts;           /* Of the log, when it began. */
+    bool has_active;         /* It syncs the active segment too. */
+    VEC(int64_t) aborted;    /* The bases of the segments whose .txnindex a change is writing. */
     enum err err;
 };
 /* `active`: the segment that is being written as well; otherwise what was completed before it. */
@@ -273,7 +284,6 @@ NODISCARD enum err plog_drop_from(struct plog *log, size_t number); /* That segm
 /* What was rotten in [from, to) is gone. */
 void plog_forget_rot(struct plog *log, int64_t from, int64_t to);
 void plog_save_epochs(struct plog *log);
-void plog_save_aborted(struct plog *log, struct segment *segment);
 /*
  * A full disk can have room for a batch and none for what the small files beside it have to say of it. They
  * are written once there is room, and no recovery point passes them: behind it nobody looks at the records.
@@ -348,7 +358,10 @@ NODISCARD enum err plog_write_safely(struct disk *disk, const char *path, const 
 NODISCARD enum err plog_sync_parent(struct disk *disk,
                                     const char *path); /* The name itself is on the platter. */
 NODISCARD enum err plog_read_file(struct disk *disk, const char *path, struct buf *out);
+
+/* plog_txn_index.c: each segment's .txnindex. */
 void plog_note_aborted(struct plog *log, struct segment *segment, const struct ended_txn *ended);
+void plog_save_aborted(struct plog *log, struct segment *segment);
 /* Forgets those whose markers stand at or above `end`. */
 NODISCARD enum err plog_cut_aborted(struct plog *log, struct segment *segment, int64_t end);
 

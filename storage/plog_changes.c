@@ -187,10 +187,15 @@ void plog_collect_changes(struct plog *log)
     }
 }
 
+bool plog_changes_are_pending(const struct plog *log)
+{
+    return log->changes && log->changes->pending_size > 0;
+}
+
 bool plog_has_changes(struct plog *log)
 {
     plog_collect_changes(log);
-    return log->changes && log->changes->pending_size > 0;
+    return plog_changes_are_pending(log);
 }
 
 static void wait_for_changes(struct plog *log)

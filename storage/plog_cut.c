@@ -92,30 +92,103 @@ static void end_at(struct plog *log, int64_t offset)
         plog_save_epochs(log);
 }
 
-enum err plog_restart(struct plog *log, int64_t offset)
+/* As plog_drop_from(). No change may be pending. */
+static void drop_later(struct plog *log, size_t number)
+{
+    log->cuts++;
+    if (number == log->segments.count)
+        return;
+
+    plog_drop_prepared_later(log);
+    segment_range_save(log, segment_range_of(log, 0, number));
+    while (log->segments.count > number) {
+        struct segment *segment = vec_last(&log->segments);
+        log->segments.count--;
+        plog_discard_later(log, segment, true);
+    }
+}
+
+static enum err do_nothing(struct plog_change *change)
+{
+    (void)change;
+    return OK;
+}
+
+/* After a change that has failed for good, every append has to fail. */
+static void on_truncated(struct plog *log, struct plog_change *change)
+{
+    log->is_truncating = change->err != OK;
+}
+
+/* No append may pass the changes so far: a crash would leave new records beside files about the old ones. */
+static void end_truncation(struct plog *log)
+{
+    log->is_truncating = true;
+    plog_change_later(log, &(struct plog_change){.work = do_nothing, .done = on_truncated, .path = log->dir});
+}
+
+bool plog_is_truncating(struct plog *log)
+{
+    if (log->is_truncating)
+        plog_collect_changes(log);
+    return log->is_truncating && plog_changes_are_pending(log);
+}
+
+/* Without room or descriptors, the first append creates the file. */
+static enum err create_segment(struct plog_change *change)
+{
+    struct segment *segment = segment_new(change->disk, change->path, change->first);
+    enum err err = segment_begin(segment);
+    if (!err)
+        change->file = file_ref(segment->file);
+
+    bool lacks_only_file = err_may_pass(err) && segment->indexed;
+    segment_free(segment);
+    return lacks_only_file ? OK : err;
+}
+
+static void on_segment_created(struct plog *log, struct plog_change *change)
+{
+    struct segment *segment = plog_active(log);
+    if (change->file && !segment->file) {
+        segment->file = file_ref(change->file);
+        segment->used = true;
+    }
+}
+
+enum err plog_begin_restart(struct plog *log, int64_t offset)
 {
     enum err err = plog_finish_changes(log);
-    if (!err)
-        err = plog_drop_prepared(log);
     if (!err)
         err = plog_limit_gaps(log, 0);
     if (err)
         return err;
-    err = plog_drop_from(log, 0);
+    drop_later(log, 0);
     producers_clear(&log->producers);
     log->producers.unknown_before = offset;
     struct segment *segment = segment_new(log->disk, log->dir, offset);
+    segment->indexed = segment->aborted_loaded = true;
     vec_push(&log->segments, segment);
     end_at(log, offset);
     log->recovery_point = 0; /* Not even the names are on the platter. */
     log->start_offset = offset;
     epochs_free(&log->epochs);
     plog_save_epochs(log);
-    err = err_worse(err, plog_finish_changes(log));
-    enum err begun = segment_begin(segment);
-    return err                   ? plog_halfway(err)
-           : err_may_pass(begun) ? OK
-                                 : begun; /* The first record can make its file as well. */
+
+    plog_change_later(log, &(struct plog_change){.work = create_segment,
+                                                 .done = on_segment_created,
+                                                 .failure = CHANGE_FINAL,
+                                                 .complaint = "cannot create the first segment of a log",
+                                                 .path = log->dir,
+                                                 .first = offset});
+    end_truncation(log);
+    return OK;
+}
+
+enum err plog_restart(struct plog *log, int64_t offset)
+{
+    enum err err = plog_begin_restart(log, offset);
+    return err ? err : plog_finish_changes(log);
 }
 
 /*
@@ -150,17 +223,6 @@ static enum err find_cut(struct plog *log, struct segment *segment, int64_t from
     return err == ERR_RANGE ? OK : err;
 }
 
-enum err plog_cut_aborted(struct plog *log, struct segment *segment, int64_t end)
-{
-    enum err err = segment_load_aborted(segment);
-    size_t before = segment->aborted.count;
-    while (!err && segment->aborted.count && vec_last(&segment->aborted).last_offset >= end)
-        segment->aborted.count--;
-    if (segment->aborted.count != before)
-        plog_save_aborted(log, segment);
-    return err;
-}
-
 /* Which transactions ended a moment ago no snapshot tells: see plog_find_unreplicated(). */
 static void keep_unreplicated(const struct producers *old, int64_t end, struct producers *producers)
 {
@@ -169,7 +231,12 @@ static void keep_unreplicated(const struct producers *old, int64_t end, struct p
         vec_push(&producers->unreplicated, old->unreplicated.items[i]);
 }
 
-enum err plog_cut_end(struct plog *log, int64_t offset)
+static enum err truncate_file(struct plog_change *change)
+{
+    return change->file->ops->truncate(change->file, change->last);
+}
+
+enum err plog_begin_cut(struct plog *log, int64_t offset)
 {
     if (offset >= log->end_offset) {
         /* An epoch that began here and never had a record goes all the same. */
@@ -177,7 +244,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
         return OK;
     }
     if (offset < log->start_offset || (offset == log->start_offset && !log->config.tiered))
-        return plog_restart(log, offset);
+        return plog_begin_restart(log, offset);
     size_t number = plog_segment_at(log, offset);
     struct segment *segment = log->segments.items[number];
     int64_t pos, end;
@@ -185,7 +252,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err && pos > 0 && end == segment->base) /* The index has led to nothing good. */
         err = find_cut(log, segment, INT64_MIN, offset, &pos, &end);
     if (!err && end < log->start_offset)
-        return plog_restart(log, log->start_offset);
+        return plog_begin_restart(log, log->start_offset);
     /* The producers of the new end come first: if they cannot be had, the log stays as it is. */
     struct producers producers = {.ends_known = true};
     if (!err)
@@ -199,27 +266,37 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err)
         err = segment_file(segment, false, &file);
     if (!err)
+        err = plog_finish_changes(log);
+    if (!err)
         err = plog_limit_gaps(log, segment->base);
-    if (!err)
-        err = plog_halfway(plog_drop_from(log, number + 1));
-    if (!err)
-        err = plog_halfway(file->ops->truncate(file, pos));
     if (err) {
         producers_clear(&producers);
         return err;
     }
+    drop_later(log, number + 1);
+    plog_change_later(log, &(struct plog_change){.work = truncate_file,
+                                                 .failure = CHANGE_FINAL,
+                                                 .complaint = "cannot truncate a log segment",
+                                                 .path = segment->path,
+                                                 .file = file_ref(file),
+                                                 .last = pos});
     segment->size = pos;
     log->truncated_end = log->end_offset > log->truncated_end ? log->end_offset : log->truncated_end;
     producers_clear(&log->producers);
     log->producers = producers;
     end_at(log, end);
-    err = plog_finish_changes(log);
-    if (!err)
-        err = plog_cut_aborted(log, segment, has_bug(BUG_STALE_ABORTED) ? INT64_MAX : end);
+    err = plog_cut_aborted(log, segment, has_bug(BUG_STALE_ABORTED) ? INT64_MAX : end);
     if (!err)
         err = segment_cut_index(segment, end, log->config.index_interval_bytes);
+    end_truncation(log);
     plog_check(log);
     return err ? err : plog_close_final_gap(log);
+}
+
+enum err plog_cut_end(struct plog *log, int64_t offset)
+{
+    enum err err = plog_begin_cut(log, offset);
+    return log->is_truncating ? err_worse(err, plog_finish_changes(log)) : err;
 }
 
 /* A rotten batch is known by the end of the good one before it, which may be far in front of the start. */
@@ -302,6 +379,12 @@ static bool has_lost_all(const struct plog *log, struct segment *segment)
     return segment_check_end(segment, segment->base, log->config.index_interval_bytes) != OK;
 }
 
+static bool roll_expired(struct plog *log)
+{
+    log->is_roll_due = !plog_prepare_roll(log);
+    return !log->is_roll_due && plog_roll(log) == OK;
+}
+
 static int64_t pass_expired(struct plog *log, int64_t wall_ms, int64_t limit, bool rolls)
 {
     int64_t before = log->start_offset, start = before, size = plog_size(log);
@@ -316,7 +399,7 @@ static int64_t pass_expired(struct plog *log, int64_t wall_ms, int64_t limit, bo
         if (end > limit ||
             !(end <= before || too_large || expired(log, segment, wall_ms, log->config.retention_ms)))
             break;
-        if (last && rolls && plog_roll(log))
+        if (last && rolls && !roll_expired(log))
             break;
         size -= segment->size;
         start = end;

@@ -35,7 +35,8 @@ void plog_flush_begin(struct plog *log, struct plog_flush *flush, bool active)
 {
     *flush = (struct plog_flush){.disk = log->disk,
                                  .dir = mem_copy_text(log->dir, strlen(log->dir)),
-                                 .end_offset = active ? log->end_offset : plog_active(log)->base};
+                                 .end_offset = active ? log->end_offset : plog_active(log)->base,
+                                 .has_active = active};
     flush->written_end = log->end_offset > log->dirty_end ? log->end_offset : log->dirty_end;
     struct file *file = NULL;
     flush->err = plog_catch_up(log);
@@ -81,7 +82,8 @@ static void sync_files(struct plog_flush *flush)
     beside[0] = flush->epochs ? open_beside(flush, "leader-epoch-checkpoint") : NULL;
     beside[1] = flush->tally ? open_beside(flush, plog_tally_name) : NULL;
     beside[2] = flush->is_new ? open_beside(flush, "partition.metadata") : NULL;
-    if (!flush->err && (flush->files.count || flush->closed.count || beside[0] || beside[1] || beside[2]))
+    bool has_files = flush->files.count || flush->closed.count || flush->aborted.count;
+    if (!flush->err && (has_files || beside[0] || beside[1] || beside[2]))
         flush->err = plog_doubt_begin(flush, &note);
     flush->unsynced = flush->err != OK;
     for (size_t i = 0; i < flush->files.count && !flush->err; i++)
@@ -137,6 +139,7 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush)
     if (log && !flush->err)
         plog_closed_end_flush(log, flush);
     vec_free(&flush->closed);
+    vec_free(&flush->aborted);
     plog_changes_unref(flush->changes);
     mem_free(flush->dir);
     if (log) {
@@ -146,6 +149,8 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush)
     if (!log || flush->err)
         return;
     log->may_be_truncated &= !flush->is_new; /* The first flush after recovery has all unflushed segments. */
+    if (flush->has_active && flush->cuts == log->cuts)
+        log->truncated_end = 0;
     /* What was cut meanwhile may have been written anew since. */
     int64_t end = flush->end_offset < log->cut_since_flush ? flush->end_offset : log->cut_since_flush;
     if (end > log->recovery_point)

@@ -4,6 +4,7 @@
 #include "protocol/record_iter.h"
 #include "storage/plog_changes.h"
 #include "storage/plog_recent.h"
+#include "storage/plog_rolling.h"
 #include "storage/proof.h"
 
 struct located { /* A batch in its segment. */
@@ -396,8 +397,10 @@ static void forget_index(struct plog *log, struct segment *segment)
         return; /* Its files may have to be written again. */
     if (segment->flawed && segment->next < 0)
         return; /* Made of damaged records. From its files it would pass for a good one. */
-    if (segment->indexed && !segment->index_saved && plog_save_index(log, segment))
-        return; /* No room. It stays in memory for now. */
+    if (segment->indexed && !segment->index_saved)
+        plog_save_rebuilt_index(log, segment);
+    if (plog_has_changes(log) || (segment->indexed && !segment->index_saved))
+        return; /* It stays in memory until it is written. */
     segment_forget_index(segment);
 }
 

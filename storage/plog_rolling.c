@@ -43,6 +43,22 @@ void plog_prepare_segment(struct plog *log)
     plog_change_later(log, &(struct plog_change){.work = create_prepared, .done = on_prepared, .path = path});
 }
 
+bool plog_roll_needs_flush(const struct plog *log)
+{
+    return (log->truncated_end > 0 && log->end_offset <= log->truncated_end) || log->may_be_truncated;
+}
+
+bool plog_prepare_roll(struct plog *log)
+{
+    if (!log->disk->ops->defer || plog_active(log)->base == log->end_offset)
+        return true;
+
+    /* If the file could not be created, the roll tries that itself and reports the error. */
+    plog_prepare_segment(log);
+    bool is_pending = plog_has_changes(log) && !log->prepared;
+    return !is_pending && !plog_roll_needs_flush(log);
+}
+
 static struct file *take_prepared(struct plog *log)
 {
     struct file *file = log->prepared;
@@ -113,6 +129,25 @@ enum err plog_drop_prepared(struct plog *log)
     return err == ERR_MISSING ? OK : err;
 }
 
+static enum err remove_prepared(struct plog_change *change)
+{
+    enum err err = change->disk->ops->remove(change->disk, change->path);
+    return err == ERR_MISSING ? OK : err;
+}
+
+/* A file that stays is empty, and the next start deletes it. */
+void plog_drop_prepared_later(struct plog *log)
+{
+    verify(!log->is_preparing || !plog_has_changes(log));
+    struct file *file = take_prepared(log);
+    if (!file)
+        return;
+
+    char path[SEGMENT_PATH_MAX];
+    segment_path(plog_active(log), PREPARED, path);
+    plog_change_later(log, &(struct plog_change){.work = remove_prepared, .path = path, .file = file});
+}
+
 /* ---- after a crash ---- */
 
 bool plog_is_prepared_name(const char *name)
@@ -179,7 +214,8 @@ static void write_later(struct plog *log, enum err (*write)(struct plog_change *
             .work = write, .done = on_closed_file, .failure = CHANGE_REPEATED, .path = path, .bytes = bytes});
 }
 
-static void write_indexes(struct plog *log, struct segment *segment)
+/* `how` has all of each change but the file and its bytes. */
+static void write_indexes_as(struct plog *log, struct segment *segment, struct plog_change how)
 {
     static const struct {
         const char *ending;
@@ -190,13 +226,33 @@ static void write_indexes(struct plog *log, struct segment *segment)
     bool has_digest = segment->next >= 0 || segment->size > 0;
     for (size_t i = has_digest ? 0 : 1; segment->indexed && i < countof(files); i++) {
         char path[SEGMENT_PATH_MAX];
-        struct buf bytes = {0};
+        struct plog_change change = how;
+        change.work = change_write_file;
+        change.path = path;
         segment_path(segment, files[i].ending, path);
-        files[i].put(segment, &bytes);
-
-        segment->index_saved = true;
-        write_later(log, change_write_file, path, bytes);
+        files[i].put(segment, &change.bytes);
+        plog_change_later(log, &change);
     }
+}
+
+static void write_indexes(struct plog *log, struct segment *segment)
+{
+    segment->index_saved |= segment->indexed;
+    write_indexes_as(log, segment, (struct plog_change){.done = on_closed_file, .failure = CHANGE_REPEATED});
+}
+
+static void on_rebuilt_file(struct plog *log, struct plog_change *change)
+{
+    struct segment *segment = log->segments.items[plog_segment_at(log, change->first)];
+    if (change->err && segment->base == change->first)
+        segment->index_saved = false;
+}
+
+void plog_save_rebuilt_index(struct plog *log, struct segment *segment)
+{
+    verify(segment->indexed);
+    segment->index_saved = true;
+    write_indexes_as(log, segment, (struct plog_change){.done = on_rebuilt_file, .first = segment->base});
 }
 
 static void write_snapshot(struct plog *log, const struct segment *segment)
@@ -260,6 +316,10 @@ void plog_closed_begin_flush(const struct plog *log, struct plog_flush *flush)
     flush->cuts = log->cuts;
     for (size_t i = first_unsynced(log); i < log->segments.count; i++)
         vec_push(&flush->closed, log->segments.items[i]->base);
+
+    for (size_t i = 0; plog_changes_are_pending(log) && i < log->segments.count; i++)
+        if (log->segments.items[i]->aborted_writes > 0)
+            vec_push(&flush->aborted, log->segments.items[i]->base);
 }
 
 /* A file may be missing, as its segment may have been deleted since. */
@@ -291,6 +351,9 @@ enum err plog_closed_sync(const struct plog_flush *flush)
         if (!err && !is_active)
             err = sync_file(flush, base, ".timeindex");
     }
+
+    for (size_t i = 0; !err && i < flush->aborted.count; i++)
+        err = sync_file(flush, flush->aborted.items[i], ".txnindex");
     return err;
 }
 

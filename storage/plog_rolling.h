@@ -15,10 +15,14 @@
 #include "storage/plog.h"
 
 void plog_prepare_segment(struct plog *log); /* At most once for each active segment. */
+/* For a roll that can wait: begins what it needs. false: plog_roll() would wait for the disk. */
+bool plog_prepare_roll(struct plog *log);
+bool plog_roll_needs_flush(const struct plog *log); /* Of the active segment, after a truncation. */
 /* Gives `next` its file: the prepared one, or else a new one. On an error the log is unchanged. */
 NODISCARD enum err plog_begin_segment(struct plog *log, struct segment *next);
 /* Before the active segment is dropped, and at a clean shutdown. No change may be pending. */
 NODISCARD enum err plog_drop_prepared(struct plog *log);
+void plog_drop_prepared_later(struct plog *log);
 
 bool plog_is_prepared_name(const char *name);
 /*
@@ -30,9 +34,12 @@ NODISCARD enum err plog_recover_prepared(struct plog *log, const struct plog_how
 
 /* After a roll: writes the files of the segment before the active one. */
 void plog_close_segment(struct plog *log, bool with_producers);
+/* The same for indexes that were rebuilt. They are not synced: their digest shows if a power failure tears
+ * them. */
+void plog_save_rebuilt_index(struct plog *log, struct segment *segment);
 void plog_rewrite_closed(struct plog *log); /* All that no flush has synced, after a failed write. */
 
-/* The three steps of a flush, for those files. */
+/* The three steps of a flush, for those files and for each .txnindex that is not written yet. */
 void plog_closed_begin_flush(const struct plog *log, struct plog_flush *flush);
 NODISCARD enum err plog_closed_sync(const struct plog_flush *flush);
 void plog_closed_end_flush(struct plog *log, const struct plog_flush *flush); /* Only if it succeeded. */

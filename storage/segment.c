@@ -147,35 +147,14 @@ static void put_aborted(const struct aborted_txn *txn, struct buf *out)
     buf_put_u64(out, (uint64_t)txn->stable_offset);
 }
 
+int64_t segment_put_aborted_from(const struct segment *segment, size_t index, struct buf *out)
+{
+    for (size_t i = index; i < segment->aborted.count; i++)
+        put_aborted(&segment->aborted.items[i], out);
+    return (int64_t)index * ABORTED_ENTRY;
+}
+
 void segment_put_aborted(const struct segment *segment, struct buf *out)
 {
-    for (size_t i = 0; i < segment->aborted.count; i++)
-        put_aborted(&segment->aborted.items[i], out);
-}
-
-enum err segment_append_aborted(struct segment *segment)
-{
-    char path[SEGMENT_PATH_MAX];
-    struct buf bytes = {0};
-    segment_path(segment, ".txnindex", path);
-    enum err err = segment->aborted_file
-                       ? OK
-                       : segment->disk->ops->open(segment->disk, path, FILE_CREATE, &segment->aborted_file);
-    if (err)
-        return err;
-    struct file *file = segment->aborted_file;
-    put_aborted(&vec_last(&segment->aborted), &bytes);
-    err =
-        file->ops->write(file, (int64_t)(segment->aborted.count - 1) * ABORTED_ENTRY, bytes.data, bytes.size);
-    buf_free(&bytes);
-    return err;
-}
-
-enum err segment_save_aborted(struct segment *segment, struct file **file)
-{
-    struct buf bytes = {0};
-    segment_put_aborted(segment, &bytes);
-    enum err err = segment_write_beside(segment, ".txnindex", &bytes, file);
-    buf_free(&bytes);
-    return err;
+    segment_put_aborted_from(segment, 0, out);
 }

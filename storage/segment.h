@@ -63,6 +63,7 @@ struct segment {
     int64_t unindexed; /* Bytes since the last entry. */
     bool aborted_loaded;
     bool aborted_unsaved; /* Its file is older than the list: see plog_catch_up(). */
+    int aborted_writes;   /* Pending changes that write to that file. */
     aborted_list aborted;
     uint32_t aborted_crc;     /* Of that list at the last plog_tally(); 0: it was empty. */
     struct buf base_snapshot; /* The producers at its base, until a flush has synced their file. */
@@ -129,9 +130,6 @@ NODISCARD enum err segment_cut_index(struct segment *segment, int64_t end, int64
 NODISCARD enum err segment_save_index(struct segment *segment, struct file **index, struct file **times);
 
 NODISCARD enum err segment_load_aborted(struct segment *segment);
-NODISCARD enum err segment_save_aborted(struct segment *segment, struct file **file);
-/* Adds the last one to segment->aborted_file, which must have all the others. */
-NODISCARD enum err segment_append_aborted(struct segment *segment);
 void segment_close_files(struct segment *segment); /* They are opened again when they are needed. */
 
 /* What the other files consist of. */
@@ -139,6 +137,8 @@ void segment_put_index(const struct segment *segment, struct buf *out);
 void segment_put_times(const struct segment *segment, struct buf *out);
 void segment_put_digest(const struct segment *segment, struct buf *out);
 void segment_put_aborted(const struct segment *segment, struct buf *out);
+/* Only the entries from this index on. Returns their position in the file. */
+int64_t segment_put_aborted_from(const struct segment *segment, size_t index, struct buf *out);
 
 /* A position at or before the batch that holds `offset`. */
 int64_t segment_floor(const struct segment *segment, int64_t offset);

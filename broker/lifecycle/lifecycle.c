@@ -427,12 +427,24 @@ static void report(struct registration *registration, bool shuts_down)
     arena_free(&arena);
 }
 
+/* The other voters hear of a resignation once it is in quorum-state. */
+static bool awaits_resignation(const struct quorum *quorum, int64_t now)
+{
+    enum { WAIT_MS_MAX = 1000 };
+    return quorum->raft.outbox.count > 0 && state_writer_is_awaited(quorum) &&
+           now - quorum->writer.begun_ms < WAIT_MS_MAX;
+}
+
 static void on_timer(struct timer *timer)
 {
     struct registration *registration = container_of(timer, struct registration, heartbeat);
     int64_t now = env_now(registration->runtime->env);
     if (registration->runtime->state == NODE_STOPPED)
         return;
+    if (registration->parting && awaits_resignation(registration->quorum, now)) {
+        again_in(registration, PARTING_MS);
+        return;
+    }
     if (registration->parting) {
         registration->runtime->state = NODE_STOPPED;
         return;
@@ -459,7 +471,8 @@ static void on_timer(struct timer *timer)
         registration->dirs_untold) /* Before the controller might count on them. */
         dirs_report(registration);
     /* Without heartbeats the controller fences this broker, and other replicas take over. */
-    if (registration->replicas->loops->is_stuck && registration->runtime->state != NODE_LEAVING) {
+    bool is_stuck = registration->replicas->loops->is_stuck || state_writer_hangs(registration->quorum);
+    if (is_stuck && registration->runtime->state != NODE_LEAVING) {
         again_in(registration, SOON_MS);
         return;
     }

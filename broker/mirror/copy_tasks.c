@@ -252,11 +252,11 @@ bool copies_do_tasks(struct mirrors *mirrors)
     struct mirror *mirror;
     each_copy(mirrors, &prepared, prepare_cut);
     if (prepared) { /* The recovery points come down first, or a restart would take the logs for damaged. */
-        replicas_checkpoint(mirrors->replicas, true);
+        replicas_checkpoint(mirrors->replicas);
         each_copy(mirrors, &cut, do_cut);
     }
     if (cut)
-        replicas_checkpoint(mirrors->replicas, true);
+        replicas_checkpoint(mirrors->replicas);
     each_copy(mirrors, &left, close_final_gap);
     each_copy(mirrors, &left, abort_open_txns);
     each_copy(mirrors, &left, review);

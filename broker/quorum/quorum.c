@@ -65,8 +65,9 @@ static void flush_done(struct job *job)
 void quorum_flush(struct quorum *quorum)
 {
     if (quorum->flushing || quorum->log->recovery_point >= quorum->log->end_offset ||
-        env_now(quorum->runtime->env) < quorum->flush_ms)
+        env_now(quorum->runtime->env) < quorum->flush_ms || quorum->writer.truncation == TRUNCATION_DUE)
         return;
+    state_writer_end_truncation(quorum);
     struct quorum_flush *job = mem_zalloc(sizeof *job);
     job->job = (struct job){.work = flush_work, .done = flush_done, .lane = quorum};
     job->quorum = quorum;
@@ -264,7 +265,7 @@ static void note_role(struct quorum *quorum)
 static void begin_epoch(struct quorum *quorum)
 {
     int64_t watermark = quorum->raft.high_watermark;
-    if (!quorum->change_due || !quorum_keeps_its_word(quorum))
+    if (!quorum->change_due || !state_writer_settle(quorum))
         return;
     quorum->change_due = false;
     if (has_bug(BUG_LEADER_TIDIES) && watermark > 0 && plog_cut_end(quorum->log, watermark))
@@ -487,7 +488,7 @@ void quorum_settle(struct quorum *quorum)
         log_event(&quorum->runtime->logger, LOG_INFO, "raft",
                   "this controller has heard from all other voters and can vote again", "epoch=%d",
                   raft->durable.epoch);
-    if (!quorum_keeps_its_word(quorum))
+    if (!state_writer_settle(quorum))
         return;
     node_note_vote(quorum);
     voters_complete(quorum);

@@ -11,6 +11,7 @@
  *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   applying.c      committed records reach the image; spare_image.c keeps a second one on a standby
+ *   quorum_state.c  the file with the epoch and the vote; state_writer.c writes it
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
  *   leader_probe.c  a follower detects a leader that hangs
@@ -31,6 +32,7 @@
 #include "broker/quorum/leader_probe.h"
 #include "broker/quorum/quorum_stats.h"
 #include "broker/quorum/spare_image.h"
+#include "broker/quorum/state_writer.h"
 #include "raft/raft.h"
 #include "storage/plog.h"
 
@@ -126,11 +128,8 @@ struct quorum {
     int64_t portion;     /* Bytes that the next one asks for; 0: the least. See quorum_note_portion(). */
     struct map known;    /* Node id -> the watermark that it has heard of, plus one. */
     int64_t saved_flush; /* What the state file says is on the platter. */
-    int64_t saved_ms;
-    uint64_t saves;           /* Counts what makes an earlier text of that file untrue. */
-    bool renewing;            /* A helper writes the next one. */
+    struct state_writer writer;
     int64_t flushing_ms;      /* When the last flush of the log began. */
-    int64_t unsaved_ms;       /* When it was last told that this file cannot be written; 0: it can. */
     int64_t flush_ms;         /* Not before: there was no room for what a flush needs. */
     struct timer timer;       /* Raft's. */
     struct timer fetch_timer; /* The pause after a failure. */
@@ -157,6 +156,8 @@ struct quorum {
     struct timer controller_timer;
     struct spare_image spare;
     struct timer replay_timer; /* It is set between two slices of the log that a starting follower applies. */
+    struct timer
+        backlog_timer;         /* Ends the delay of a fetch for replicas that are being created or deleted. */
     struct balancer *balancer; /* It exists while `controller` does. */
     struct timer balancer_timer;
     struct channel channel;
@@ -267,24 +268,15 @@ void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what t
 void quorum_answer_overdue(struct quorum *quorum);
 void quorum_answer_all(struct quorum *quorum); /* Also those without news, so that followers fetch again. */
 void quorum_drop_fetches(struct quorum *quorum);
-/* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
- * soon. */
-NODISCARD enum err quorum_save_state(struct quorum *quorum);
-struct buf quorum_state_text(const struct raft *raft); /* What it writes. The caller frees it. */
-/*
- * Writes the state down if that is due. false: it could not be done, and nothing may leave that builds on it.
- * Who leads lets others do it meanwhile.
- */
-bool quorum_keeps_its_word(struct quorum *quorum);
+struct buf quorum_state_text(const struct raft *raft, int64_t flushed); /* The caller frees it. */
+void quorum_state_path(const struct quorum *quorum, char path[SEGMENT_PATH_MAX]);
 /* ERR_MISSING: this directory has never been part of a quorum, or the file is lost. ERR_CORRUPT: nobody knows
  * what it has promised. */
 NODISCARD enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable);
 /* The log in `dir` is on the platter up to `offset`. On any thread. */
 void quorum_note_flushed(struct disk *disk, const char *dir, int64_t offset);
 int64_t quorum_flushed(const struct quorum *quorum); /* As far as the last process knew. */
-/* Before the log is cut to `offset`: the state must not claim more, or the next start takes it for damaged.
- */
-NODISCARD enum err quorum_lower_flushed(struct quorum *quorum, int64_t offset);
+NODISCARD enum err quorum_forget_flushed(struct disk *disk, const char *dir); /* On any thread. */
 void quorum_flush(struct quorum *quorum);
 void quorum_caught_up(struct quorum *quorum); /* It has all that the leader has. */
 /* The latest good one, at the start. An error: it may be good, and could not be read. */

@@ -15,6 +15,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/voter_removal.h"
+#include "broker/replica/replicas.h"
 #include "common/bugs.h"
 
 enum { FRESH_MS = 3 * FETCH_WAIT_MS };
@@ -335,10 +336,6 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     int64_t end = mine.epoch == common.epoch && mine.offset < common.offset ? mine.offset : common.offset;
     if (mine.epoch >= 0 && mine.epoch < common.epoch)
         end = mine.offset;
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft",
-              "Truncating the metadata log to match the quorum leader", "from=%lld to=%lld",
-              (long long)quorum->log->end_offset, (long long)end);
-    enum err err = OK;
     /* A leader has all that he wrote himself. Unless he is another one, of a cluster that was begun anew. */
     bool his_own = end < quorum->log->end_offset &&
                    epochs_at(&quorum->log->epochs, quorum->log->end_offset - 1) == quorum->raft.durable.epoch;
@@ -347,9 +344,14 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
         return;
     }
     /* `end` may be amid a batch, and then all of it goes; but nothing that is committed. */
-    err = quorum_lower_flushed(quorum, quorum->raft.high_watermark < end ? quorum->raft.high_watermark : end);
-    if (!err)
-        err = plog_cut_end(quorum->log, end);
+    int64_t least = quorum->raft.high_watermark < end ? quorum->raft.high_watermark : end;
+    if (!state_writer_allows_truncation(quorum, least))
+        return;
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft",
+              "Truncating the metadata log to match the quorum leader", "from=%lld to=%lld",
+              (long long)quorum->log->end_offset, (long long)end);
+    enum err err = plog_begin_cut(quorum->log, end);
+    state_writer_end_truncation(quorum);
     if (err_may_pass(err)) {
         quorum_pause_fetching(quorum);
     } else if (err) {
@@ -470,11 +472,41 @@ static bool awaits_applying(struct quorum *quorum)
     return true;
 }
 
+static void on_backlog_timer(struct timer *timer)
+{
+    (void)timer; /* The fetch is sent at the end of this loop iteration. */
+}
+
+/* Likewise for the replicas that those records create or delete. */
+static bool awaits_backlog(struct quorum *quorum)
+{
+    int64_t until_ms = backlog_oldest_ms(quorum->replicas) + UNAPPLIED_FETCH_DELAY_MS;
+    if (env_now(quorum->runtime->env) >= until_ms)
+        return false;
+
+    quorum->backlog_timer.fire = on_backlog_timer;
+    timer_set(&quorum->runtime->timers, &quorum->backlog_timer, until_ms);
+    return true;
+}
+
+/* The records that a fetch brings could not be appended at once. */
+static bool awaits_truncation(struct quorum *quorum)
+{
+    enum { LOOK_MS = 2 };
+    int64_t now = env_now(quorum->runtime->env);
+    if (!plog_is_truncating(quorum->log))
+        return false;
+
+    raft_excuse_leader(&quorum->raft, now);
+    timer_set(&quorum->runtime->timers, &quorum->fetch_timer, now + LOOK_MS);
+    return true;
+}
+
 void quorum_fetch_next(struct quorum *quorum)
 {
     /* The offset that is asked for says what is on disk here: so the flush comes first. */
     if (quorum->fetching || quorum->incoming || timer_is_set(&quorum->fetch_timer) ||
-        quorum->runtime->failed ||
+        quorum->runtime->failed || quorum->raft.save || quorum->writer.truncation == TRUNCATION_DUE ||
         (quorum->log->recovery_point < quorum->log->end_offset && !has_bug(BUG_UNFLUSHED_ACKED)))
         return;
     struct quorum_peer *peer = whom_to_ask(quorum);
@@ -483,7 +515,7 @@ void quorum_fetch_next(struct quorum *quorum)
             quorum_pause_fetching(quorum);
         return;
     }
-    if (awaits_applying(quorum))
+    if (awaits_applying(quorum) || awaits_backlog(quorum) || awaits_truncation(quorum))
         return;
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);

@@ -16,8 +16,8 @@
 
 /* More than the configuration, the voters, a leader and this node can be together. */
 enum { PEERS_MANY = 3 * QUORUM_SERVERS_MAX };
-/* Fetch time-outs for a flush. Who takes longer gives up its role and halts as it writes that down: so it is
- * fenced. */
+/* Fetch time-outs for a flush. A leader that takes longer resigns, and is fenced: see state_writer_hangs().
+ */
 enum { HUNG_DISK = 10 };
 
 static void on_raft_timer(struct timer *timer)
@@ -25,6 +25,8 @@ static void on_raft_timer(struct timer *timer)
     struct quorum *quorum = container_of(timer, struct quorum, timer);
     struct raft *raft = &quorum->raft;
     int64_t now = env_now(quorum->runtime->env);
+    if (state_writer_is_awaited(quorum)) /* The timer is set again after the write. */
+        return;
     /* If this process slept, the end of the flush may wait to be heard of. */
     bool hangs = quorum->flushing && !raft_is_late(raft, now) &&
                  now - quorum->flushing_ms >= (int64_t)HUNG_DISK * raft->config.fetch_ms;
@@ -367,7 +369,7 @@ static enum err start_over(struct quorum *quorum, struct raft_durable *durable)
     if (quorum->log)
         plog_close(quorum->log);
     quorum->log = NULL;
-    enum err err = quorum_save_state(quorum);
+    enum err err = state_writer_save_now(quorum);
     if (!err)
         err = disk->ops->list(disk, quorum->dir, move_aside, &moving);
     quorum->snapshot = (struct metadata_snapshot){0};
@@ -519,7 +521,9 @@ void quorum_close(struct quorum *quorum)
     }
     spare_image_drop(quorum);
     timer_cancel(&quorum->runtime->timers, &quorum->replay_timer);
+    timer_cancel(&quorum->runtime->timers, &quorum->backlog_timer);
     quorum_drop_fetches(quorum);
+    state_writer_free(quorum);
     voter_removal_free(quorum);
     clocks_free(&quorum->clocks);
     leader_probe_stop(quorum);

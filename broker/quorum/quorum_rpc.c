@@ -18,12 +18,6 @@ static int16_t error_of(enum raft_verdict verdict)
     }
 }
 
-/* R2: what was promised is on disk before the promise leaves. */
-static bool written(struct quorum *quorum)
-{
-    return (!quorum->raft.save || !quorum_save_state(quorum)) && !quorum->runtime->failed;
-}
-
 /* ---- sending ---- */
 
 struct sent {
@@ -258,10 +252,7 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
                                              .leader_epoch = raft->durable.epoch,
                                              .vote_granted = granted};
     }
-    if (written(quorum))
-        request_reply(request, response);
-    else
-        request_abort(request);
+    state_writer_reply(quorum, request, response);
 }
 
 /*
@@ -305,10 +296,7 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
                                                            .leader_id = raft->durable.leader_id,
                                                            .leader_epoch = raft->durable.epoch};
     }
-    if (written(quorum))
-        request_reply(request, response);
-    else
-        request_abort(request);
+    state_writer_reply(quorum, request, response);
 }
 
 void quorum_on_end(struct quorum *quorum, struct request *request)

@@ -14,23 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { STATE_EVERY_MS = 5000, SAVE_AGAIN_MS = 100, COMPLAIN_MS = 10000 };
-
 /* Of all before it. With one wrong bit a digit is another one, and a node would vote twice in an epoch. */
 #define CHECKSUM ",\"crc\":"
 
-static void complain(struct quorum *quorum, enum err err)
-{
-    int64_t now = env_now(quorum->runtime->env);
-    if (quorum->unsaved_ms && now - quorum->unsaved_ms < COMPLAIN_MS)
-        return;
-    quorum->unsaved_ms = now;
-    log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
-              "cannot write quorum-state; this node will not vote or lead until it can",
-              "file=%s/quorum-state error=\"%s\"", quorum->dir, err_text(err));
-}
-
-struct buf quorum_state_text(const struct raft *raft)
+struct buf quorum_state_text(const struct raft *raft, int64_t flushed)
 {
     char id[UUID_TEXT];
     struct buf text = {0};
@@ -39,7 +26,7 @@ struct buf quorum_state_text(const struct raft *raft)
                "\"lostDisk\":%d,\"lostRecords\":%d,\"lostVote\":%d,\"flushed\":%lld,\"voters\":[",
                raft->durable.leader_id, raft->durable.epoch, raft->durable.voted_id,
                uuid_print(raft->durable.voted_directory, id), raft->durable.lost_disk,
-               raft->durable.lost_records, raft->durable.lost_vote, (long long)raft->flushed_offset);
+               raft->durable.lost_records, raft->durable.lost_vote, (long long)flushed);
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(&text, "%s{\"id\":%d,\"directory\":\"%s\"}", i ? "," : "", raft->voters.items[i].id,
                    uuid_print(raft->voters.items[i].directory, id));
@@ -48,136 +35,9 @@ struct buf quorum_state_text(const struct raft *raft)
     return text;
 }
 
-static void state_path(const struct quorum *quorum, const char *ending, char path[SEGMENT_PATH_MAX])
+void quorum_state_path(const struct quorum *quorum, char path[SEGMENT_PATH_MAX])
 {
-    snprintf(path, SEGMENT_PATH_MAX, "%s/quorum-state%s", quorum->dir, ending);
-}
-
-/* Afterwards the background thread has either renamed its older copy already, or will not find it. */
-static enum err cancel_renewal(const struct quorum *quorum)
-{
-    char path[SEGMENT_PATH_MAX];
-    struct disk *disk = quorum->runtime->env->disk;
-    if (!quorum->renewing)
-        return OK;
-
-    state_path(quorum, ".next", path);
-    enum err err = disk->ops->remove(disk, path);
-    return err == ERR_MISSING ? OK : err;
-}
-
-enum err quorum_save_state(struct quorum *quorum)
-{
-    struct raft *raft = &quorum->raft;
-    char path[SEGMENT_PATH_MAX];
-    struct buf text = quorum_state_text(raft);
-    int64_t begun_ms = env_now(quorum->runtime->env);
-    state_path(quorum, "", path);
-    quorum->saves++;
-    enum err err = cancel_renewal(quorum);
-    if (!err)
-        err = plog_write_safely(quorum->runtime->env->disk, path, text.data, text.size);
-    buf_free(&text);
-    quorum->saved_ms = env_now(quorum->runtime->env);
-    if (err_may_pass(err) && !raft->save && raft->flushed_offset >= quorum->saved_flush)
-        return OK; /* The old one is still true. */
-    if (err_may_pass(err))
-        complain(quorum, err);
-    else if (err)
-        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
-    if (err)
-        return err;
-    quorum->saved_flush = raft->flushed_offset;
-    quorum->unsaved_ms = 0;
-    raft_on_saved(raft, quorum->saved_ms - begun_ms);
-    quorum->raft.save = false;
-    return OK;
-}
-
-/* Nothing waits for a higher `flushed`, so one job writes the file and a second one renames it. */
-struct renewal {
-    struct job job; /* First. */
-    struct quorum *quorum;
-    struct disk *disk;
-    char path[SEGMENT_PATH_MAX], final_path[SEGMENT_PATH_MAX];
-    struct buf text;
-    int64_t flushed;
-    uint64_t saves; /* When it began. */
-    enum err err;
-};
-
-static void renewal_work(struct job *job)
-{
-    struct renewal *renewal = (struct renewal *)(void *)job;
-    renewal->err = plog_write_safely(renewal->disk, renewal->path, renewal->text.data, renewal->text.size);
-}
-
-static void renewal_rename(struct job *job)
-{
-    struct renewal *renewal = container_of(job, struct renewal, job);
-    enum err err = renewal->disk->ops->rename(renewal->disk, renewal->path, renewal->final_path);
-    renewal->err = err == ERR_MISSING ? OK : err;
-}
-
-static void renewal_done(struct job *job)
-{
-    struct renewal *renewal = (struct renewal *)(void *)job;
-    struct quorum *quorum = renewal->quorum;
-    enum err err = renewal->err;
-    bool is_current =
-        renewal->saves == quorum->saves && !quorum->runtime->failed && !quorum->runtime->closing;
-    if (!err && job->work == renewal_work && is_current) {
-        /* From here on the file may claim this much, so a truncation below it has to write the file. */
-        quorum->saved_flush = renewal->flushed;
-        quorum->saved_ms = env_now(quorum->runtime->env);
-        job->work = renewal_rename;
-        quorum->runtime->env->ops->submit(quorum->runtime->env, job);
-        return;
-    }
-
-    quorum->renewing = false;
-    if (err && !err_may_pass(err)) /* Otherwise the old one is still true. */
-        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
-    buf_free(&renewal->text);
-    mem_free(renewal);
-}
-
-static void renew_if_due(struct quorum *quorum)
-{
-    const struct raft *raft = &quorum->raft;
-    struct env *env = quorum->runtime->env;
-    if (raft->flushed_offset == quorum->saved_flush || raft->role == RAFT_FORMING || quorum->renewing ||
-        quorum->runtime->failed || env_now(env) - quorum->saved_ms < STATE_EVERY_MS)
-        return;
-    struct renewal *renewal = mem_alloc(sizeof *renewal);
-    *renewal = (struct renewal){.job = {.work = renewal_work, .done = renewal_done, .lane = quorum},
-                                .quorum = quorum,
-                                .disk = env->disk,
-                                .text = quorum_state_text(raft),
-                                .flushed = raft->flushed_offset,
-                                .saves = quorum->saves};
-    state_path(quorum, ".next", renewal->path);
-    state_path(quorum, "", renewal->final_path);
-    quorum->renewing = true;
-    quorum->saved_ms = env_now(env);
-    env->ops->submit(env, &renewal->job);
-}
-
-bool quorum_keeps_its_word(struct quorum *quorum)
-{
-    struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->runtime->env);
-    bool pauses = quorum->unsaved_ms && now - quorum->saved_ms < SAVE_AGAIN_MS;
-    if (!raft->save)
-        renew_if_due(quorum);
-    if (!raft->save || (!pauses && !quorum_save_state(quorum)))
-        return !quorum->runtime->failed;
-    if (raft_majority(raft) > 1)
-        raft_resign(raft, now);
-    raft->outbox.count = 0;
-    if (!quorum->runtime->failed)
-        timer_set(&quorum->runtime->timers, &quorum->timer, now + SAVE_AGAIN_MS);
-    return false;
+    snprintf(path, SEGMENT_PATH_MAX, "%s/quorum-state", quorum->dir);
 }
 
 /* What follows `name`; NULL: it is not there. */
@@ -245,7 +105,7 @@ static enum err read_state(struct quorum *quorum, const char *text, struct raft_
 enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable)
 {
     char path[SEGMENT_PATH_MAX];
-    state_path(quorum, "", path);
+    quorum_state_path(quorum, path);
     struct buf bytes = {0};
     enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
     buf_put_u8(&bytes, 0);
@@ -292,25 +152,12 @@ int64_t quorum_flushed(const struct quorum *quorum)
 }
 
 /* Before the log is cut, or the next start would miss what was never there. */
-static enum err forget_note(const struct quorum *quorum)
+enum err quorum_forget_flushed(struct disk *disk, const char *dir)
 {
     char path[SEGMENT_PATH_MAX];
-    struct disk *disk = quorum->runtime->env->disk;
-    note_path(quorum->dir, path);
+    note_path(dir, path);
     enum err err = disk->ops->remove(disk, path);
-    return err && err != ERR_MISSING ? err : disk->ops->sync_dir(disk, quorum->dir);
-}
-
-enum err quorum_lower_flushed(struct quorum *quorum, int64_t offset)
-{
-    verify(!quorum->flushing); /* It would write the note again. */
-    quorum->saves++;           /* What a helper is writing may claim more. */
-    enum err err = forget_note(quorum);
-    if (err || offset >= quorum->saved_flush)
-        return err;
-    if (offset < quorum->raft.flushed_offset)
-        raft_on_flushed(&quorum->raft, offset);
-    return quorum_save_state(quorum);
+    return err && err != ERR_MISSING ? err : disk->ops->sync_dir(disk, dir);
 }
 
 void node_note_vote(struct quorum *quorum)

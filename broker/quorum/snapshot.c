@@ -18,6 +18,7 @@
 #include "common/bugs.h"
 #include "protocol/record_iter.h"
 #include "storage/plog_changes.h"
+#include "storage/plog_rolling.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -432,6 +433,8 @@ void snapshot_make_if_due(struct quorum *quorum)
     if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
         env_now(quorum->runtime->env) < quorum->snapshot_ms)
         return;
+    if (!quorum_wants_snapshot(quorum) && !plog_prepare_roll(quorum->log))
+        return;
     if (due && quorum->latecomers.count)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "the metadata log exceeds metadata.max.retention.bytes; nodes that are still catching up "
@@ -529,7 +532,7 @@ enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, st
     path_of(quorum, id, "", path);
     enum err err = file->ops->sync(file);
     if (!err) /* Once it has its name the old log goes, be it at the next start: see open_log(). */
-        err = quorum_lower_flushed(quorum, id.offset);
+        err = state_writer_lower_now(quorum, id.offset);
     if (!err)
         err = disk->ops->rename(disk, part, path);
     if (!err)

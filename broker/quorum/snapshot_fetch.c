@@ -67,7 +67,7 @@ static bool role_has_changed(const struct quorum *quorum)
 void snapshot_fetch_settle(struct quorum *quorum)
 {
     struct incoming *incoming = quorum->incoming;
-    if (incoming && incoming->complete && !role_has_changed(quorum) &&
+    if (incoming && incoming->complete && !role_has_changed(quorum) && !quorum->writer.write &&
         loops_try_pause(quorum->replicas->loops, ALL_LOOPS))
         finish(quorum, snapshot_install(quorum, incoming->id, incoming->file, &incoming->content));
 }

@@ -13,7 +13,9 @@ enum { JOB_MAX = 64 }; /* Replicas. The loop takes them over in one iteration. *
 struct backlog_entry {
     struct list link;
     int64_t offset; /* Of the metadata batch that caused it. */
+    int64_t added_ms;
     bool is_deletion;
+    bool has_waited;          /* For a checkpoint without its name. */
     struct partition_key key; /* Of a creation. */
     uint32_t rank;            /* Likewise: see ownership.h. */
     char *name;               /* TOPIC-N. A creation gets this and `dir` when it joins the job. */
@@ -57,14 +59,14 @@ static const struct backlog_entry *oldest(const struct backlog *backlog)
     return backlog->job ? backlog->job->entries[0] : first_queued(backlog);
 }
 
-bool backlog_admit(struct replicas *replicas)
+bool backlog_admit(struct replicas *replicas, bool is_urgent)
 {
     struct backlog *backlog = &replicas->backlog;
     if (!replicas->settled)
         return true;
     if (!timer_is_set(&backlog->timer))
         timer_set(replicas->timers, &backlog->timer, env_now(replicas->env));
-    return !oldest(backlog) && slice_take(&backlog->slice, replicas);
+    return is_urgent && !oldest(backlog) && slice_take(&backlog->slice, replicas);
 }
 
 static struct backlog_entry *add_entry(struct replicas *replicas)
@@ -72,6 +74,7 @@ static struct backlog_entry *add_entry(struct replicas *replicas)
     struct backlog_entry *entry = mem_zalloc(sizeof *entry);
     verify(replicas->settled);
     entry->offset = replicas->settings->image->next_offset;
+    entry->added_ms = env_now(replicas->env);
     list_push(&replicas->backlog.queue, &entry->link);
     return entry;
 }
@@ -242,6 +245,34 @@ static bool begin_creation(struct replicas *replicas, struct backlog_entry *entr
     return true;
 }
 
+static void on_checkpoint(struct checkpoint_wait *wait, enum err err)
+{
+    struct replicas *replicas = container_of(wait, struct replicas, backlog.checkpoint);
+    struct backlog_entry *entry = first_queued(&replicas->backlog);
+
+    /* Then the creation writes the checkpoints itself, and reports what it finds. */
+    if (err && entry)
+        entry->has_waited = true;
+    start_job(replicas);
+}
+
+/* An older replica's offsets must leave the checkpoints first: see replicas_note_gone(). */
+static bool awaits_checkpoint(struct replicas *replicas, const struct backlog_entry *entry)
+{
+    char name[PARTITION_NAME];
+    const struct topic *topic = replicas_assigned_topic(replicas, entry->key.id, entry->key.index);
+    struct log_dir *dir = topic ? replicas_choose_dir(replicas, topic->name, entry->key.index) : NULL;
+    if (!dir || entry->has_waited)
+        return false;
+
+    snprintf(name, sizeof name, "%s-%d", topic->name, entry->key.index);
+    if (replicas_name_is_free(replicas, dir, name))
+        return false;
+
+    checkpoint_await(replicas, dir, &replicas->backlog.checkpoint);
+    return true;
+}
+
 static void fill(struct backlog_job *job)
 {
     struct replicas *replicas = job->replicas;
@@ -250,6 +281,8 @@ static void fill(struct backlog_job *job)
     list_each_safe(&backlog->queue, link) {
         struct backlog_entry *entry = container_of(link, struct backlog_entry, link);
         if (job->count == count_max || (job->count && entry->is_deletion != job->entries[0]->is_deletion))
+            return;
+        if (!entry->is_deletion && awaits_checkpoint(replicas, entry))
             return;
         list_unlink(link);
         if (entry->is_deletion) {
@@ -265,7 +298,8 @@ static void fill(struct backlog_job *job)
 
 static void start_job(struct replicas *replicas)
 {
-    if (list_empty(&replicas->backlog.queue) || replicas->backlog.job || replicas->backlog.stopping)
+    if (list_empty(&replicas->backlog.queue) || replicas->backlog.job || replicas->backlog.stopping ||
+        checkpoint_is_awaited(&replicas->backlog.checkpoint))
         return;
     if (loops_defer_timer(replicas->loops, ALL_LOOPS, &replicas->backlog.timer))
         return;
@@ -295,7 +329,8 @@ static void on_timer(struct timer *timer)
 
 void backlog_init(struct replicas *replicas)
 {
-    replicas->backlog = (struct backlog){.timer.fire = on_timer, .slice_max = SLICE_MAX};
+    replicas->backlog =
+        (struct backlog){.timer.fire = on_timer, .checkpoint.done = on_checkpoint, .slice_max = SLICE_MAX};
     list_init(&replicas->backlog.queue);
 }
 
@@ -303,6 +338,7 @@ void backlog_free(struct replicas *replicas)
 {
     verify(!replicas->backlog.job);
     timer_cancel(replicas->timers, &replicas->backlog.timer);
+    list_unlink(&replicas->backlog.checkpoint.link);
     list_each_safe(&replicas->backlog.queue, link)
         entry_free(container_of(link, struct backlog_entry, link));
     map_free(&replicas->backlog.creations);
@@ -329,6 +365,12 @@ bool backlog_has_work_below(const struct replicas *replicas, int64_t offset)
     return entry && entry->offset < offset && !replicas->backlog.stopping;
 }
 
+int64_t backlog_oldest_ms(const struct replicas *replicas)
+{
+    const struct backlog_entry *entry = oldest(&replicas->backlog);
+    return entry && !replicas->backlog.stopping ? entry->added_ms : INT64_MIN;
+}
+
 bool backlog_has_creation(const struct replicas *replicas, struct uuid topic_id, int32_t index)
 {
     struct partition_key key = {topic_id, index};
@@ -346,5 +388,7 @@ void backlog_check(const struct replicas *replicas)
     for (size_t at = 0; map_next(&backlog->creations, &at, &entry);)
         verify(!replicas_find(replicas, entry->key.id, entry->key.index));
     verify(implies(oldest(backlog) != NULL, replicas->settled));
-    verify(list_empty(&backlog->queue) || backlog->job || backlog->stopping || timer_is_set(&backlog->timer));
+    verify(list_empty(&backlog->queue) || backlog->job || backlog->stopping ||
+           timer_is_set(&backlog->timer) || checkpoint_is_awaited(&backlog->checkpoint));
+    checkpoint_waits_check(replicas);
 }

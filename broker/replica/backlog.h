@@ -1,10 +1,11 @@
 /*
- * backlog.h - replicas that are created or deleted in large numbers, off the event loop.
+ * backlog.h - replicas are created and deleted off the event loop.
  *
  * WHY. One metadata batch can create or delete thousands of replicas. Each takes a dozen system calls, and on
- * a busy disk any of them can block. The batch is applied to the image at once, but only one slice of the
- * file system work is done along with it. The rest waits here and is done by a background job, a few dozen
- * replicas at a time, while the loop serves heartbeats, votes and clients.
+ * a busy disk any of them can block. The batch is applied to the image at once. The file system work waits
+ * here and is done by a background job, a few dozen replicas at a time, while the loop serves heartbeats,
+ * votes and clients. Only the first replicas of an internal topic are created at once: see
+ * replicas_apply_update().
  *
  * A replica that waits for its creation has no struct partition. To clients, leaders and the controller the
  * broker looks as if it had not applied that record yet: requests get NOT_LEADER_OR_FOLLOWER, and nothing is
@@ -41,14 +42,16 @@ struct backlog {
     struct slice slice;
     struct timer timer; /* In the next iteration: ends the slice, and starts the job if there is work. */
     int32_t slice_max;  /* Steps in any slice or job, however little time they take. Tests lower it. */
-    bool stopping;      /* The broker is shutting down, so no job is started. */
+    struct checkpoint_wait checkpoint; /* For the first creation in the queue. */
+    bool stopping;                     /* The broker is shutting down, so no job is started. */
 };
 
 void backlog_init(struct replicas *replicas);
 void backlog_free(struct replicas *replicas);
 
-/* May the caller create or delete one replica at once? Then that counts towards the current slice. */
-bool backlog_admit(struct replicas *replicas);
+/* May the caller create or delete one replica at once? After the start only urgent ones may, a slice of them.
+ */
+bool backlog_admit(struct replicas *replicas, bool is_urgent);
 /* Otherwise it calls one of these. A creation that waits already keeps its place. */
 void backlog_add_creation(struct replicas *replicas, struct uuid topic_id, int32_t index, uint32_t rank);
 /* `name` is TOPIC-N. Takes `log`, which may be NULL. */
@@ -60,6 +63,7 @@ void backlog_finish_deletions(struct replicas *replicas);
 bool backlog_is_creating(const struct replicas *replicas);
 /* Is any work left that metadata records below `offset` have caused? */
 bool backlog_has_work_below(const struct replicas *replicas, int64_t offset);
+int64_t backlog_oldest_ms(const struct replicas *replicas); /* When its oldest work came; INT64_MIN: none. */
 bool backlog_has_creation(const struct replicas *replicas, struct uuid topic_id, int32_t index);
 void backlog_check(const struct replicas *replicas);
 

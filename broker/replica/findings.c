@@ -317,6 +317,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->touched);
     list_init(&replicas->isr_queue);
     backlog_init(replicas);
+    checkpoint_waits_init(replicas);
     assignments_init(replicas);
     scrubbing_init(replicas);
     replicas->lag_ms = span_of(config_int(replicas->settings->config, "replica.lag.time.max.ms"));

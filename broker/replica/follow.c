@@ -2,6 +2,7 @@
 #include "broker/replica/mirrored.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "storage/plog_rolling.h"
 
 /*
  * How much of `data` is whole batches. Each is checked: a leader's rotten disk must not become ours.
@@ -65,7 +66,7 @@ static enum err return_to_end(struct partition *partition, int64_t end, enum err
 
 enum err partition_begin_at(struct partition *partition, int64_t offset)
 {
-    enum err err = plog_restart(partition->log, offset);
+    enum err err = plog_begin_restart(partition->log, offset);
     partition->isr.high_watermark = offset;
     partition->flushed_end = partition->log->recovery_point;
     partition_touch(partition);
@@ -80,16 +81,19 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
     size_t whole;
     enum err err = find_whole(data, intake->size, partition->state.leader_epoch, &whole);
     intake->ask_again = !err && mirrored_awaits_repeat(partition, data, whole);
+    /*
+     * The leader has deleted all that this log has. It may have been another history, which nobody can tell
+     * any more, so no file keeps it: a power failure could take the log back to an earlier start.
+     */
+    bool rolls = intake->leader_start == end && log->start_offset < end && plog_active(log)->size > 0;
+    intake->awaits_disk = !err && !intake->ask_again && rolls && !plog_prepare_roll(log);
+    intake->ask_again |= intake->awaits_disk;
     if (intake->ask_again)
         return OK;
     if (!err && whole)
         err = log_dir_begin_write(partition->dir, whole);
     bool writes = !err && whole;
-    /*
-     * The leader has deleted all that this log has. It may have been another history, which nobody can tell
-     * any more, so no file keeps it: a power failure could take the log back to an earlier start.
-     */
-    if (!err && intake->leader_start == end && log->start_offset < end && plog_active(log)->size > 0)
+    if (!err && rolls)
         err = plog_roll(log);
     if (!err && whole)
         err = begin_with_batch(partition, data, whole);

@@ -245,6 +245,7 @@ static struct plog *close_but_log(struct partition *partition)
     partition_fail_waits(partition, KE_NOT_LEADER_OR_FOLLOWER);
     partition_end_watches(partition);
     list_unlink(&partition->report.link);
+    list_unlink(&partition->checkpoint.start.link);
     list_unlink(&partition->owned);
     list_unlink(&partition->touched);
     list_unlink(&partition->pending_isr);
@@ -362,7 +363,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     partition->number = ++replicas->next_number; /* A flush of the old log says nothing of this one. */
     partition->flushing = false;
     partition->flushed_end = log->recovery_point;
-    replicas_checkpoint(replicas, true); /* Until then only the old one knows what was deleted: keep_one(). */
+    replicas_checkpoint(replicas); /* Until then only the old one knows what was deleted: keep_one(). */
     if (!replicas_set_aside(replicas, left, name,
                             false)) /* The metadata is about to name the new one alone. */
         replicas_note_failure(replicas, left, left->disk->ops->sync_dir(left->disk, left->path));
@@ -386,7 +387,7 @@ static void put_away(struct partition *partition, bool keep)
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
-    if (!keep && !backlog_admit(replicas)) {
+    if (!keep && !backlog_admit(replicas, false)) {
         backlog_add_deletion(replicas, dir, name, log);
         return;
     }

@@ -5,9 +5,12 @@ struct checkpoint_round {
     struct job job;
     struct replicas *replicas;
     struct log_dir *dir;
+    uint64_t number;
     struct arena names; /* The entries' topics, which may be deleted during the round. */
     VEC(struct checkpoint_entry) entries[CHECKPOINT_COUNT];
-    unsigned prepared; /* A bit for each file that has a durable NAME.next. */
+    VEC(const char *) changing; /* The directories of logs whose pending changes it waits for. */
+    unsigned prepared;          /* A bit for each file that has a durable NAME.next. */
+    bool is_adopted;
     enum err err;
 };
 
@@ -23,18 +26,39 @@ static void submit(struct checkpoint_round *round, void (*work)(struct job *), v
     round->replicas->env->ops->submit(round->replicas->env, &round->job);
 }
 
+/* 0: it has ended well, but a later copy has replaced one of its files, and may have failed. */
+static uint64_t decided_round(const struct checkpoint_round *round)
+{
+    return round->err || (round->is_adopted && !round->dir->superseded) ? round->number : 0;
+}
+
 static void end_round(struct job *job)
 {
     struct checkpoint_round *round = round_of(job);
-    verify(round->dir->preparing);
-    round->dir->preparing = false;
-    round->dir->adopting = 0;
+    struct replicas *replicas = round->replicas;
+    struct log_dir *dir = round->dir;
+    uint64_t decided = decided_round(round);
+    bool needs_pause = dir->points_unsaved || checkpoint_waits_are_due(replicas, dir, decided);
+    if (needs_pause && loops_defer_job(replicas->loops, ALL_LOOPS, job))
+        return;
 
-    round->replicas->checkpoint_due |= round->err && round->err != ERR_IO;
-    replicas_note_failure(round->replicas, round->dir, round->err);
+    verify(dir->preparing);
+    dir->preparing = false;
+    dir->adopting = 0;
+    if (decided && !round->err) {
+        dir->saved_round = decided;
+        if (dir->points_unsaved)
+            dir->points_unsaved = false;
+        replicas_forget_saved_names(replicas);
+    }
+
+    replicas->checkpoint_due |= round->err && round->err != ERR_IO;
+    replicas_note_failure(replicas, dir, round->err);
+    checkpoint_waits_end(replicas, dir, decided, round->err);
 
     for (int which = 0; which < CHECKPOINT_COUNT; which++)
         vec_free(&round->entries[which]);
+    vec_free(&round->changing);
     arena_free(&round->names);
     mem_free(round);
 }
@@ -52,11 +76,13 @@ static void on_prepared(struct job *job)
     verify(dir->preparing);
     verify(dir->adopting == 0);
     if (round->err == ERR_IO || dir->failed || dir->is_final) {
+        job->done = end_round;
         end_round(job);
         return;
     }
 
     round->prepared &= ~dir->superseded;
+    round->is_adopted = true;
     dir->adopting = round->prepared;
     submit(round, adopt, end_round);
 }
@@ -64,6 +90,9 @@ static void on_prepared(struct job *job)
 static void prepare(struct job *job)
 {
     struct checkpoint_round *round = round_of(job);
+    for (size_t i = 0; i < round->changing.count; i++)
+        disk_finish(round->dir->disk, round->changing.items[i]);
+
     for (enum checkpoint which = 0; which < CHECKPOINT_COUNT && round->err != ERR_IO; which++) {
         struct buf text = {0};
         bool is_prepared;
@@ -83,13 +112,22 @@ static void add_partition(struct checkpoint_round *round, struct partition *part
         if (value >= 0)
             vec_push(&round->entries[which], ((struct checkpoint_entry){topic, partition->index, value}));
     }
+
+    if (!partition->checkpoint.has_new_start)
+        return;
+
+    partition->checkpoint.has_new_start = false;
+    if (partition->log)
+        vec_push(&round->changing, arena_str(&round->names, str_of(partition->log->dir)).data);
 }
 
-static void begin_round(struct replicas *replicas, struct log_dir *dir)
+void offset_checkpoints_begin_in(struct replicas *replicas, struct log_dir *dir)
 {
+    verify(!dir->preparing);
     struct checkpoint_round *round = mem_zalloc(sizeof *round);
     round->replicas = replicas;
     round->dir = dir;
+    round->number = ++replicas->checkpoint_waits.rounds;
 
     struct partition *partition;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
@@ -113,6 +151,6 @@ void offset_checkpoints_begin(struct replicas *replicas)
         if (dir->preparing)
             replicas->checkpoint_due = true;
         else
-            begin_round(replicas, dir);
+            offset_checkpoints_begin_in(replicas, dir);
     }
 }

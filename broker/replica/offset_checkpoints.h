@@ -8,8 +8,8 @@
  *   PREPARING --> ADOPTING: those that are not superseded get their names, and the directory is synced
  *   ADOPTING --> idle
  *
- * An offset that must not wait, such as a recovery point that comes down, is written by
- * replicas_checkpoint(). That supersedes the round's older copy of the file: see log_dir_checkpoint().
+ * checkpoint_waits.h begins a round for what depends on one. The repair of a replica does not wait, and calls
+ * replicas_checkpoint(). That supersedes the round's older copy of each file: see log_dir_checkpoint().
  *
  * THREAD: the control loop.
  */
@@ -20,6 +20,7 @@
 
 /* Begins a round in each directory. One whose last round has not ended leaves the checkpoint due. */
 void offset_checkpoints_begin(struct replicas *replicas);
+void offset_checkpoints_begin_in(struct replicas *replicas, struct log_dir *dir); /* It must be idle. */
 
 /* The value for a checkpoint that is about to be written. -1: there is none. */
 int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which);

@@ -215,6 +215,7 @@ struct plog *partition_release_log(struct partition *partition)
     if (!log)
         return NULL;
     replicas_pause_all(partition->replicas);
+    follower_drop_limits(partition);
     partition_stop_move(partition);
     compaction_leave(partition);
     scrubbing_stop_reading(partition);

@@ -13,6 +13,7 @@
 
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
+#include "broker/replica/checkpoint_waits.h"
 #include "broker/replica/figures.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/log_ends.h"
@@ -202,6 +203,7 @@ struct partition {
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_assignment assignment;
     struct partition_end end;
+    struct follower_checkpoint checkpoint;
     struct partition_mirror mirror;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
     struct backed_up *backup;      /* See backed_up.h; NULL: the topic is tiered, or has no backup. */
@@ -392,7 +394,8 @@ struct intake {          /* Of what the leader has sent. */
     int64_t leader_watermark, leader_start;
     size_t taken_size; /* What the log has grown by. */
     int64_t taken_count;
-    bool ask_again; /* See mirrored_awaits_repeat(). */
+    bool ask_again;   /* See mirrored_awaits_repeat(). */
+    bool awaits_disk; /* It has to ask again because the log is not ready to roll. */
 };
 
 /* The log takes them in. ERR_CORRUPT: they are damaged. */

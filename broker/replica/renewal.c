@@ -143,7 +143,7 @@ void partition_salvage(struct partition *partition)
     snprintf(path, sizeof path, "%s/%s", partition->dir->path, name);
     map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
     map_remove_str(&partition->dir->offsets[CHECKPOINT_WATERMARK], str_of(name));
-    replicas_checkpoint(partition->replicas, true);
+    replicas_checkpoint(partition->replicas);
     if (partition->dir->points_unsaved || partition->dir->failed || aside_open_corrupt(partition, name, path))
         return;
     log_event(partition->replicas->logger, LOG_WARN, "replica",

@@ -43,6 +43,7 @@ void replicas_free(struct replicas *replicas)
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
     backlog_free(replicas);
+    checkpoint_waits_free(replicas);
     assignments_free(replicas);
     log_ends_free(replicas);
     replicas_stop_jobs(replicas);
@@ -144,6 +145,8 @@ static void take_state(struct partition *partition, const struct meta_partition 
     const struct meta_partition before = partition->state;
     bool moved_in = partition->moves_in;
     partition->state = *state;
+    if (!same_leader)
+        follower_drop_limits(partition);
     if (!known)
         partition->retry_ms = 0; /* An ISR change may have been refused for lack of this state. */
     bool renewed = assignment_take_state(partition);
@@ -232,7 +235,9 @@ void replicas_apply_update(struct replicas *replicas, const struct replica_updat
     const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
     bool is_absent = directory_is_recorded(replica_directory_of(state, replicas->node_id)) &&
                      !backlog_has_creation(replicas, state->topic_id, state->index);
-    if (is_absent || backlog_admit(replicas) || completes_internal_topic(replicas, topic, state->index))
+    bool is_internal = topic_is_internal(str_of(topic->name));
+    if (is_absent || backlog_admit(replicas, is_internal) ||
+        completes_internal_topic(replicas, topic, state->index))
         partition = create(replicas, topic, state->index);
     else
         backlog_add_creation(replicas, state->topic_id, state->index, rank);

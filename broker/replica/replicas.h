@@ -104,9 +104,10 @@ struct replicas {
     VEC(struct freed_replica) freed; /* See moving.h. */
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
+    struct checkpoint_waits checkpoint_waits;
     int64_t complain_ms; /* Not before is it told again that records cannot be written... */
     int64_t slow_ms;     /* ...and that a disk does not answer. */
-    struct map gone;     /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
+    struct map gone;     /* "NAME-N" that a checkpoint may still have -> the first round without it. */
     struct map missing;  /* "NAME-N" -> the directory that had it before this start; until `settled`. */
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
@@ -212,24 +213,25 @@ void partition_retain(
     struct partition *partition); /* Applies retention, now or when the disk has answered. */
 void replicas_take_garbage(struct replicas *replicas, struct partition *partition);
 /*
- * ERR_FULL and others that may pass: some of it is as old as it was. A directory that fails is given up.
- * Without `sync` only the log start offsets are written, and the next round of offset_checkpoints.h syncs
- * them.
+ * Waits for the disk, unlike checkpoint_waits.h. ERR_FULL and others that may pass: some of it is as old as
+ * it was. A directory that fails is given up.
  */
-enum err replicas_checkpoint(struct replicas *replicas, bool sync);
+enum err replicas_checkpoint(struct replicas *replicas);
 void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum err err); /* Of one, or OK. */
 /* The same for one directory, on any thread while the node's own stands still. It is not given up here. */
-NODISCARD enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir, bool sync);
+NODISCARD enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir);
 /* May a checkpoint say, now or after a power failure, that its log was flushed further than this? */
 bool partition_is_noted_beyond(const struct partition *partition, int64_t offset);
 /*
  * Checkpoints go by name. An old one would claim that a new log with the same name was flushed further than
  * it reaches, and after a restart that log would count as damaged. So a name is noted when its replica goes,
- * and forgotten before there is another one. All wait for the disk then, which is why it is not done for new
- * names.
+ * and forgotten before there is another one. replicas_forget_name() waits for the disk if it has to.
  */
 void replicas_note_gone(struct replicas *replicas, const char *name);
 NODISCARD enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, const char *name);
+bool replicas_name_is_free(struct replicas *replicas, struct log_dir *dir,
+                           const char *name);                /* Without that. */
+void replicas_forget_saved_names(struct replicas *replicas); /* After a round of checkpoints. */
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms);
 void replicas_remove_garbage(struct replicas *replicas, int64_t now); /* Whatever is due. */
 void replicas_start_jobs(struct replicas *replicas);

@@ -134,7 +134,7 @@ static int64_t checkpoint_value(struct partition *partition, enum checkpoint whi
 
 int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which)
 {
-    int64_t value = checkpoint_value(partition, which);
+    int64_t value = follower_limit_value(partition, which, checkpoint_value(partition, which));
     if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
         partition->noted_point = value;
     return value;
@@ -171,52 +171,72 @@ void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum 
                   "dir=%s error=\"%s\"", dir->path, err_text(err));
 }
 
-enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir, bool sync)
+enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir)
 {
     enum err worst = OK;
     entry_list entries = {0};
     for (int which = 0; which < CHECKPOINT_COUNT && worst != ERR_IO; which++) {
-        if (!sync && which != CHECKPOINT_START)
-            continue;
         take_entries(replicas, dir, (enum checkpoint)which, &entries);
-        worst = err_worse(
-            worst, log_dir_checkpoint(dir, (enum checkpoint)which, entries.items, entries.count, sync));
+        worst =
+            err_worse(worst, log_dir_checkpoint(dir, (enum checkpoint)which, entries.items, entries.count));
     }
     vec_free(&entries);
     return worst;
 }
 
-enum err replicas_checkpoint(struct replicas *replicas, bool sync)
+enum err replicas_checkpoint(struct replicas *replicas)
 {
     enum err first = OK;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
-        enum err err = dir->failed ? OK : replicas_checkpoint_dir(replicas, dir, sync);
-        dir->starts_unsaved = err || dir->failed;
-        dir->points_unsaved = sync ? err != OK : dir->points_unsaved;
+        enum err err = dir->failed ? OK : replicas_checkpoint_dir(replicas, dir);
+        dir->points_unsaved = err != OK;
         replicas_note_failure(replicas, dir, err);
         if (err != ERR_IO && !first)
             first = err;
     }
-    replicas->checkpoint_due |= first != OK || !sync;
+    replicas->checkpoint_due |= first != OK;
     return first;
 }
 
 void replicas_note_gone(struct replicas *replicas, const char *name)
 {
-    map_put_str(&replicas->gone, str_of(name), replicas);
+    map_put_str(&replicas->gone, str_of(name), (void *)(uintptr_t)(replicas->checkpoint_waits.rounds + 1));
+    replicas->checkpoint_due = true;
 }
 
-enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, const char *name)
+void replicas_forget_saved_names(struct replicas *replicas)
 {
-    enum { GONE_MOST = 10000 };
+    uint64_t saved = UINT64_MAX;
+    for (size_t i = 0; i < replicas->dirs.count; i++)
+        if (!replicas->dirs.items[i]->failed && replicas->dirs.items[i]->saved_round < saved)
+            saved = replicas->dirs.items[i]->saved_round;
+
+    struct map left = {0};
+    struct str name;
+    void *round;
+    for (size_t at = 0; map_next_key(&replicas->gone, &at, &name, &round);)
+        if ((uintptr_t)round > saved)
+            map_put_str(&left, name, round);
+
+    map_free(&replicas->gone);
+    replicas->gone = left;
+}
+
+bool replicas_name_is_free(struct replicas *replicas, struct log_dir *dir, const char *name)
+{
     for (enum checkpoint which = 0; which < CHECKPOINT_COUNT; which++)
         if (log_dir_offset(dir, which, name, -1) >= 0) /* The last process had one. */
             replicas_note_gone(replicas, name);
     log_dir_forget(dir, name);
-    if (!map_get_str(&replicas->gone, str_of(name)) && replicas->gone.count < GONE_MOST)
+    return (uintptr_t)map_get_str(&replicas->gone, str_of(name)) <= dir->saved_round;
+}
+
+enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, const char *name)
+{
+    if (replicas_name_is_free(replicas, dir, name))
         return dir->failed ? ERR_IO : OK;
-    enum err err = replicas_checkpoint(replicas, true);
+    enum err err = replicas_checkpoint(replicas);
     if (!err)
         map_free(&replicas->gone);
     return dir->failed ? ERR_IO : dir->points_unsaved ? err : OK;

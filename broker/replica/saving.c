@@ -92,7 +92,7 @@ static void save_work(struct job *job)
     saving->err = save_logs(dir, &list);
     vec_free(&list);
     if (saving->err != ERR_IO)
-        saving->err = err_worse(saving->err, replicas_checkpoint_dir(saving->replicas, dir, true));
+        saving->err = err_worse(saving->err, replicas_checkpoint_dir(saving->replicas, dir));
     if (!saving->err && saving->known)
         saving->err = log_dir_mark_clean(dir, saving->replicas->broker_epoch);
 }

@@ -327,7 +327,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     /* The recovery point comes down first, or a restart would take the log for damaged. */
     log->recovery_point = 0;
     if (partition_is_noted_beyond(partition, 0) || partition->dir->points_unsaved)
-        replicas_checkpoint(replicas, true);
+        replicas_checkpoint(replicas);
     if (partition->dir->points_unsaved || partition->dir->failed)
         return false;
     enum err err = partition_begin_at(partition, offset);
@@ -346,7 +346,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     }
     partition->tier->resume_at = 0;
     if (offset < start)
-        replicas_checkpoint(replicas, true);
+        replicas_checkpoint(replicas);
     tiered_take_state(partition);
     partition_tell_role(partition);
     return true;

@@ -4,6 +4,7 @@
 #include "broker/metadata/rules.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/wall_clock.h"
+#include "storage/plog_rolling.h"
 
 enum { IDLE_TURNS = 64 };
 
@@ -90,6 +91,12 @@ static bool has_files_to_sync(const struct partition *partition)
     return (log->dirty.count && !unused) || log->behind;
 }
 
+/* What a tiered partition may delete depends on the control loop's state, so that applies its retention. */
+static bool applies_retention(const struct partition *partition)
+{
+    return !partition->tier || partition->loop == CONTROL_LOOP;
+}
+
 void partition_visit(struct partition *partition, struct regular_pass *pass, int64_t now)
 {
     struct replicas *replicas = partition->replicas;
@@ -103,11 +110,16 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     replicas_take_garbage(replicas, partition);
     bool late = partition->log->recovery_point < partition->log->end_offset &&
                 now - partition->flushed_ms >= partition->flush_after_ms;
+    late |= plog_roll_needs_flush(partition->log);
     if (late || has_files_to_sync(partition))
         replicas_flush(replicas, partition, partition->durable || late);
     else if (partition->durable && partition->flushed_end < partition->log->end_offset)
         partition_touch(partition);
     pass->producers += partition->log->producers.by_id.count;
+    if (partition->log->is_roll_due && applies_retention(partition)) {
+        partition->log->is_roll_due = false;
+        partition_retain(partition);
+    }
     if (((uint64_t)second + partition->number) % IDLE_TURNS == 0) {
         plog_close_idle(partition->log);
         expiry_hurry(partition, now);
@@ -124,14 +136,13 @@ void partition_review_flush(struct partition *partition)
     look_for_slow_disk(partition, env_now(partition->replicas->env));
 }
 
-/* What a tiered partition may delete depends on the control loop's state, so that applies its retention. */
 void partition_expire(struct partition *partition, int64_t producer_expiration_ms)
 {
     const struct replicas *replicas = partition->replicas;
     producers_expire(&partition->log->producers,
                      wall_clock_for_retention(replicas, producer_expiration_ms) - producer_expiration_ms,
                      env_now(replicas->env) - producer_expiration_ms);
-    if (!partition->tier || partition->loop == CONTROL_LOOP)
+    if (applies_retention(partition))
         partition_retain(partition);
 }
 

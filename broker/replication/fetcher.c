@@ -259,6 +259,8 @@ void fetcher_flushed(struct replicas *replicas, struct partition *partition)
     if (fetched->awaits_flush)
         fetched->pause_until_ms = 0;
     fetched->awaits_flush = false;
+    if (partition->log && fetched->start_offset != follower_saved_start(partition))
+        fetched_set_rest(fetched, false);
     fetch(fetched->fetcher);
 }
 
@@ -268,6 +270,18 @@ void fetched_pause(struct fetched *fetched, int64_t ms)
 {
     fetched->pause_until_ms = env_now(fetched->fetcher->replication->runtime->env) + ms;
     wake_by(fetched->fetcher, fetched->pause_until_ms);
+}
+
+/* Nothing reports the end of a log's changes. The pauses grow with the wait, so a slow disk costs little. */
+void fetched_await_disk(struct fetched *fetched)
+{
+    enum { LOOKS = 4 };
+    int64_t now = env_now(fetched->fetcher->replication->runtime->env);
+    if (now > fetched->pause_until_ms + RETRY_MS || !fetched->disk_wait_ms)
+        fetched->disk_wait_ms = now;
+
+    int64_t ms = 1 + (now - fetched->disk_wait_ms) / LOOKS;
+    fetched_pause(fetched, ms < RETRY_MS ? ms : RETRY_MS);
 }
 
 static void forget_session(struct fetcher *fetcher)
@@ -363,7 +377,7 @@ static bool has_changed(const struct fetched *fetched)
     const struct partition *partition = fetched->partition;
     return !fetched->in_session || fetched->full != partition->dir->full ||
            fetched->offset != partition->log->end_offset ||
-           fetched->start_offset != partition->log->start_offset ||
+           fetched->start_offset != follower_saved_start(partition) ||
            fetched->last_epoch != epochs_last(&partition->log->epochs) ||
            fetched->leader_epoch != partition->state.leader_epoch ||
            fetched->broker_epoch != fetched->fetcher->replication->replicas->broker_epoch;
@@ -376,7 +390,7 @@ static void put_partition(struct fetched *fetched, struct arena *arena, struct f
     fetched->in_session = true;
     fetched->named_in = fetched->fetcher->asked + 1;
     fetched->offset = partition->log->end_offset;
-    fetched->start_offset = partition->log->start_offset;
+    fetched->start_offset = follower_saved_start(partition);
     fetched->leader_epoch = partition->state.leader_epoch;
     fetched->broker_epoch = fetched->fetcher->replication->replicas->broker_epoch;
     fetched->last_epoch = epochs_last(&partition->log->epochs);
@@ -431,6 +445,10 @@ static bool is_pausing(struct fetched *fetched, bool needs_reservation)
     int64_t now = env_now(replication->runtime->env), flush_ms = flush_limit_ms(fetched->partition, now);
     if (fetched->pause_until_ms > now)
         return true;
+    if (plog_is_truncating(fetched->partition->log) && !has_bug(BUG_TRUNCATION_PASSED)) {
+        fetched_await_disk(fetched);
+        return true;
+    }
     if (flush_ms && flush_ms <= now) {
         fetched->awaits_flush = true;
         fetched_pause(fetched, STORAGE_RETRY_MS);

@@ -58,8 +58,9 @@ struct fetched {                  /* A partition as its leader last heard of it.
     int64_t broker_epoch; /* Of this node: the leader counts only on who has the present one (KIP-903). */
     bool full;            /* It asked for no bytes. */
     int64_t pause_until_ms;
-    int64_t retry_ms;  /* How long it paused last; 0: all is well. */
-    bool awaits_flush; /* That is why it pauses. */
+    int64_t retry_ms;     /* How long it paused last; 0: all is well. */
+    bool awaits_flush;    /* That, or a checkpoint, is why it pauses. */
+    int64_t disk_wait_ms; /* When fetched_await_disk() was first called for the current changes. */
     struct move_pace pace;
 };
 
@@ -67,6 +68,7 @@ struct fetched {                  /* A partition as its leader last heard of it.
 
 void fetched_set_rest(struct fetched *fetched, bool rests);
 void fetched_pause(struct fetched *fetched, int64_t ms);
+void fetched_await_disk(struct fetched *fetched); /* A short pause, for a change of its log's files. */
 /* For a good response whose partitions are taken before fetcher_on_response(). */
 void fetcher_begin_response(struct fetcher *fetcher, const struct fetch_response *response);
 void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fetch_response *response);

@@ -5,6 +5,7 @@
 #include "broker/replica/tiered.h"
 #include "broker/replication/fetcher.h"
 #include "common/bugs.h"
+#include "storage/plog_changes.h"
 
 /* Mostly one of the two has heard of a new epoch a moment before the other. */
 static void try_again(struct fetched *fetched)
@@ -50,7 +51,7 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
     bool keeps_producers = log->config.tiered && end == log->start_offset;
     if (end < log->end_offset && end <= log->start_offset && !keeps_producers)
         return partition_begin_at(partition, end);
-    enum err err = plog_cut_end(log, end);
+    enum err err = plog_begin_cut(log, end);
     if (partition->isr.high_watermark > log->end_offset)
         partition->isr.high_watermark = log->end_offset;
     if (partition->flushed_end > log->recovery_point)
@@ -66,7 +67,7 @@ static bool is_awaited(const struct fetched *fetched)
     if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
         return false; /* The question was asked in another epoch. */
     if (partition_dir_failed(partition))
-        return false; /* Perhaps just now, and its checkpoint has not come down: see lower_checkpoints(). */
+        return false;
     /* With two requests under way the leader will hear, or has heard, of another offset. */
     return fetched->named_in <= fetched->fetcher->answered && fetched->offset == partition->log->end_offset;
 }
@@ -84,6 +85,8 @@ static enum err follow(struct fetched *fetched, const struct fetch_response_part
     struct partition *partition = fetched->partition;
     struct intake intake = intake_of(answer);
     enum err err = partition_copy(partition, &intake, env_now(partition->replicas->env));
+    if (intake.awaits_disk)
+        fetched_await_disk(fetched);
     if (intake.ask_again)
         fetched->offset = -1; /* So the next request names it, and only its response counts. */
     else if (!err)
@@ -112,21 +115,73 @@ static bool needs_whole_log(struct partition *partition, const struct fetch_resp
                                                                        answer->diverging_epoch.end_offset));
 }
 
-/* For a response that asks for a truncation. false: the records that would go are not set aside yet. */
-static bool may_cut(struct partition *partition, const struct fetch_response_partition *answer)
+/* For a response that asks for a truncation: the records that the log keeps at least. */
+static int64_t kept_end(const struct plog *log, const struct fetch_response_partition *answer)
 {
-    const struct plog *log = partition->log;
     int64_t start = answer->log_start_offset;
     int32_t epoch = answer->diverging_epoch.epoch;
-    if (start >= log->end_offset)
-        return aside_allows_restart(partition);
-
     int64_t end = epoch >= 0 ? common_end(log, epoch, answer->diverging_epoch.end_offset) : log->end_offset;
     if (answer->error_code == KE_OFFSET_OUT_OF_RANGE && start >= 0) {
         int64_t kept = epochs_last(&log->epochs) < 0 ? 0 : common_end(log, 0, start);
         end = kept < end ? kept : end;
     }
-    return aside_allows_truncation(partition, end);
+    return end;
+}
+
+/* false: the records that would go are not set aside yet. */
+static bool is_set_aside(struct partition *partition, const struct fetch_response_partition *answer)
+{
+    if (answer->log_start_offset >= partition->log->end_offset)
+        return aside_allows_restart(partition);
+    return aside_allows_truncation(partition, kept_end(partition->log, answer));
+}
+
+/* The checkpoints have to come down before the log does: see checkpoint_waits.h. */
+static bool checkpoints_allow(const struct fetched *fetched, const struct fetch_response_partition *answer)
+{
+    struct partition *partition = fetched->partition;
+    const struct plog *log = partition->log;
+    int32_t epoch = answer->diverging_epoch.epoch;
+    int64_t start = answer->log_start_offset;
+    if (epoch < 0 && start < 0)
+        return true;
+
+    int64_t end = start;
+    if (epoch >= 0)
+        end = common_end(log, epoch, answer->diverging_epoch.end_offset);
+    else if (start <= log->end_offset && fetched->last_epoch >= 0)
+        end = common_end(log, 0, start);
+
+    /* All of it goes, and the power may fail before its new start is written down. */
+    bool restarts = epoch < 0 && start > log->end_offset;
+    int64_t recovery_point = restarts ? 0 : end;
+    if (!follower_may_truncate(partition, end, recovery_point))
+        return false;
+
+    if (recovery_point < log->recovery_point)
+        partition->log->recovery_point = recovery_point;
+    partition_publish(partition);
+    return true;
+}
+
+/* false: it pauses, and asks again later. */
+static bool may_cut(struct fetched *fetched, const struct fetch_response_partition *answer)
+{
+    struct partition *partition = fetched->partition;
+    if (!is_set_aside(partition, answer)) {
+        try_again(fetched);
+        return false;
+    }
+    if (plog_has_changes(partition->log)) {
+        fetched_await_disk(fetched);
+        return false;
+    }
+    if (!checkpoints_allow(fetched, answer)) {
+        fetched->awaits_flush = true;
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return false;
+    }
+    return true;
 }
 
 static void take(struct fetched *fetched, const struct fetch_response_partition *answer)
@@ -144,18 +199,12 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         fetched_pause(fetched, TIER_RETRY_MS);
         return;
     }
-    if (asks_for_cut(answer) && partition->dir->points_unsaved) { /* See lower_checkpoints(). */
-        fetched_pause(fetched, STORAGE_RETRY_MS);
-        return;
-    }
     if (needs_whole_log(partition, answer) || partition->replicas->is_frozen) {
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }
-    if (asks_for_cut(answer) && !may_cut(partition, answer)) {
-        try_again(fetched);
+    if (asks_for_cut(answer) && !may_cut(fetched, answer))
         return;
-    }
     switch (answer->error_code) {
     case KE_NONE: fetched->retry_ms = 0; break;
     case KE_OFFSET_OUT_OF_RANGE:
@@ -201,77 +250,63 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     fetched_pause(fetched, STORAGE_RETRY_MS);
 }
 
-/*
- * The checkpoint says how far a log was flushed. It has to come down before the log does, or a restart soon
- * afterwards would take the log for damaged. Once for all that this answer will cut; where it fails nothing
- * may be. The whole node waits for it, but what is cut is mostly younger than the last checkpoint.
- */
-static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
-{
-    bool any = false;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
-            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
-            bool diverged = answer->diverging_epoch.epoch >= 0;
-            if (!asks_for_cut(answer))
-                continue;
-            struct fetched *fetched =
-                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
-            struct plog *log = fetched ? fetched->partition->log : NULL;
-            int64_t end = !log       ? INT64_MAX
-                          : diverged ? common_end(log, answer->diverging_epoch.epoch,
-                                                  answer->diverging_epoch.end_offset)
-                                     : answer->log_start_offset;
-            if (log && !diverged && end > log->end_offset)
-                end = 0; /* All of it goes, and the power may fail before its new start is written down. */
-            if (!log || end < 0 || (is_awaited(fetched) && !may_cut(fetched->partition, answer)))
-                continue;
-            any |= (end < log->recovery_point && partition_is_noted_beyond(fetched->partition, end)) ||
-                   fetched->partition->dir->points_unsaved;
-            if (end < log->recovery_point)
-                log->recovery_point = end;
-            partition_publish(fetched->partition);
-        }
-    if (any)
-        replicas_checkpoint(fetcher->replication->replicas, true);
-}
-
 /* ---- all of an answer ---- */
 
-struct shift { /* What a restart would undo without a checkpoint. */
-    bool fell; /* A log begins earlier, or is less far compacted or committed: what is copied next would be
-                  hidden, or be taken for compacted or committed. */
-    bool rose; /* One begins later, within a segment: the leader is about to hear that the rest is deleted. */
+struct offsets { /* Those that the checkpoints have. */
+    int64_t start, clean, watermark;
 };
 
-static void take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
-                             struct shift *shift)
+static struct offsets offsets_of(const struct partition *partition)
 {
-    const struct partition *partition = fetched->partition;
-    int64_t start = partition->log ? partition->log->start_offset : 0,
-            clean = partition->log ? partition->log->clean_offset : 0;
-    int64_t watermark = partition->isr.high_watermark, old_watermark = partition->old_watermark;
-    take(fetched, answer);
+    return (struct offsets){partition->log->start_offset, partition->log->clean_offset,
+                            partition->isr.high_watermark};
+}
 
+/* A log that begins or ends with a whole batch may come down further than its leader has said. */
+static bool has_passed_limits(const struct partition *partition, struct offsets before, bool is_cut)
+{
+    struct offsets now = offsets_of(partition);
+    return (now.start < before.start && !follower_is_limited_to(partition, now.start)) ||
+           (now.clean < before.clean && !follower_is_limited_to(partition, now.clean)) ||
+           (is_cut && now.watermark < before.watermark && !follower_is_limited_to(partition, now.watermark));
+}
+
+/* true: the checkpoints must be written before the next append. */
+static bool take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer)
+{
+    struct partition *partition = fetched->partition;
+    if (!partition->log) {
+        take(fetched, answer);
+        return false;
+    }
+
+    struct offsets before = offsets_of(partition);
+    uint32_t cuts = partition->log->cuts;
+    take(fetched, answer);
     const struct plog *log = partition->log;
-    shift->fell |= log && asks_for_cut(answer) &&
-                   (partition->isr.high_watermark < watermark || partition->old_watermark < old_watermark);
-    shift->fell |= log && (log->start_offset < start || log->clean_offset < clean);
-    shift->rose |= log && log->start_offset > start && log->start_offset > log->segments.items[0]->base;
+    if (!log)
+        return false;
+
+    bool is_due = has_passed_limits(partition, before, asks_for_cut(answer));
+    if (log->cuts != cuts)
+        follower_drop_limits(partition);
+
+    if (log->start_offset > before.start)
+        follower_save_start(partition, before.start);
+    return is_due;
 }
 
 void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response)
 {
-    lower_checkpoints(fetcher, response);
-    struct shift shift = {0};
+    bool needs_checkpoint = false;
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
             struct fetched *fetched =
                 find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
             if (fetched)
-                take_and_compare(fetched, answer, &shift);
+                needs_checkpoint |= take_and_compare(fetched, answer);
         }
-    if (shift.fell || shift.rose)
-        replicas_checkpoint(fetcher->replication->replicas, shift.fell);
+    if (needs_checkpoint)
+        replicas_checkpoint(fetcher->replication->replicas);
 }

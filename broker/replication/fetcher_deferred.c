@@ -2,7 +2,7 @@
  * fetcher_deferred.c - responses that a data loop leaves to the control loop.
  *
  * To truncate a log or to move its start takes a checkpoint of all partitions, which only the control loop
- * can write. It handles such a response as a whole, with that data loop paused, and every later one of that
+ * can begin. It handles such a response as a whole, with that data loop paused, and every later one of that
  * fetcher until none is left: so they keep their order. A fetcher has two requests in flight at most.
  */
 #include "broker/replica/ownership.h"

@@ -306,12 +306,11 @@ static bool write_offsets_files(struct restore *restore, const struct target *ta
 {
     struct log_dir dir = {.disk = target->disk, .path = mem_copy_str(str_of(target->path))};
     const struct meta_broker *broker = image_broker(restore->plan.metadata.image, restore->node_id);
-    enum err err =
-        log_dir_checkpoint(&dir, CHECKPOINT_RECOVERY, target->ends.items, target->ends.count, true);
+    enum err err = log_dir_checkpoint(&dir, CHECKPOINT_RECOVERY, target->ends.items, target->ends.count);
     if (!err)
-        err = log_dir_checkpoint(&dir, CHECKPOINT_WATERMARK, target->ends.items, target->ends.count, true);
+        err = log_dir_checkpoint(&dir, CHECKPOINT_WATERMARK, target->ends.items, target->ends.count);
     if (!err)
-        err = log_dir_checkpoint(&dir, CHECKPOINT_START, target->starts.items, target->starts.count, true);
+        err = log_dir_checkpoint(&dir, CHECKPOINT_START, target->starts.items, target->starts.count);
     if (!err)
         err = log_dir_mark_clean(&dir, broker->epoch);
     mem_free(dir.path);

@@ -105,6 +105,7 @@ def main():
         for system in list(systems)[::-1 if pair % 2 else 1]:
             for name, figures in measure_system(systems[system], rows, options.seconds):
                 runs[name, system].append(figures)
+                print(f"  pair {pair + 1}, {system}, {name}: ack p99 {figures['ack p99']:.2f} ms", flush=True)
 
     print_table(runs, rows, systems)
     write_chart("tail", "Produce p99 in ms, beside each neighbour",

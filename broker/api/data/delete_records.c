@@ -12,11 +12,17 @@
 
 struct deleting;
 
+/* However short the request's timeout is, the checkpoints get this long. */
+enum { CHECKPOINT_TIMEOUT_MS = 10000 };
+
 struct deleted {            /* In one partition. */
     struct start_wait wait; /* First. */
+    struct checkpoint_wait saving;
     struct deleting *deleting;
-    struct partition *partition;
-    const struct log_dir *delayed_dir; /* Where a start that waits for the backup has to be saved. */
+    struct partition *partition; /* Valid while `wait` is linked. */
+    bool is_delayed;       /* Its start waits for the backup, and so moves after the first checkpoint. */
+    bool needs_checkpoint; /* Its log begins within a segment. */
+    int16_t save_error;
     struct delete_records_response_partition *result;
 };
 
@@ -27,38 +33,44 @@ struct deleting { /* In the request's arena. */
     int32_t waiting; /* And one more while partitions are still being added. */
     int32_t count;   /* Whoever may delete nothing shall not make us write to the disk. */
     struct deleted *list;
-    bool is_delayed; /* A start waits for the backup, and so moves after write_down(). */
+    bool is_overdue; /* The request's timeout has passed. */
 };
 
-static void on_delayed_starts(struct timer *timer)
+static void end_one(struct deleting *deleting)
 {
-    struct deleting *deleting = container_of(timer, struct request, timer)->context;
-    replicas_checkpoint(deleting->api->replicas, false);
+    if (--deleting->waiting > 0)
+        return;
 
     for (int32_t i = 0; i < deleting->count; i++) {
         const struct deleted *deleted = &deleting->list[i];
-        if (deleted->delayed_dir && deleted->delayed_dir->starts_unsaved && !deleted->result->error_code) {
-            deleted->result->error_code = KE_KAFKA_STORAGE_ERROR;
+        if (deleted->save_error) {
+            deleted->result->error_code = deleted->save_error;
             deleted->result->low_watermark = -1;
         }
     }
     request_reply(deleting->request, deleting->response);
 }
 
-static void end_one(struct deleting *deleting)
+static void on_saved(struct checkpoint_wait *wait, enum err err)
 {
-    struct request *request = deleting->request;
-    if (--deleting->waiting > 0)
-        return;
-
-    if (!deleting->is_delayed) {
-        request_reply(request, deleting->response);
-        return;
+    struct deleted *deleted = container_of(wait, struct deleted, saving);
+    if (err && deleted->needs_checkpoint) {
+        deleted->save_error = KE_KAFKA_STORAGE_ERROR;
+        deleted->deleting->waiting -= deleted->wait.link.next != NULL;
+        list_unlink(&deleted->wait.link);
     }
+    end_one(deleted->deleting);
+}
 
-    /* A checkpoint that fails closes partitions, which must not happen while one of them calls this. */
-    request->timer.fire = on_delayed_starts;
-    timer_set(&deleting->api->runtime->timers, &request->timer, env_now(deleting->api->runtime->env));
+/* What was deleted must not come back with a restart. Whole segments can do without a checkpoint for that. */
+static void write_down(struct deleted *deleted)
+{
+    struct partition *partition = deleted->partition;
+    const struct plog *log = partition->log;
+    deleted->needs_checkpoint = !log || log->start_offset > log->segments.items[0]->base;
+
+    deleted->deleting->waiting += !checkpoint_is_awaited(&deleted->saving);
+    checkpoint_await_start(partition, &deleted->saving);
 }
 
 static void on_started(struct start_wait *wait, int16_t error)
@@ -66,21 +78,33 @@ static void on_started(struct start_wait *wait, int16_t error)
     struct deleted *deleted = (struct deleted *)(void *)wait;
     deleted->result->error_code = error;
     deleted->result->low_watermark = error ? -1 : partition_low_watermark(deleted->partition);
+    if (deleted->is_delayed && !error)
+        write_down(deleted);
     end_one(deleted->deleting);
 }
 
 static void on_timeout(struct timer *timer)
 {
     struct deleting *deleting = container_of(timer, struct request, timer)->context;
+    struct runtime *runtime = deleting->api->runtime;
     deleting->waiting++;
     for (int32_t i = 0; i < deleting->count; i++) {
         struct deleted *deleted = &deleting->list[i];
+        if (deleting->is_overdue && checkpoint_is_awaited(&deleted->saving)) {
+            list_unlink(&deleted->saving.link);
+            deleted->save_error = KE_REQUEST_TIMED_OUT;
+            end_one(deleting);
+        }
         if (!deleted->wait.link.next)
             continue;
         list_unlink(&deleted->wait.link);
         deleted->result->error_code = KE_REQUEST_TIMED_OUT;
         end_one(deleting);
     }
+
+    deleting->is_overdue = true;
+    if (deleting->waiting > 1)
+        timer_set(&runtime->timers, timer, env_now(runtime->env) + CHECKPOINT_TIMEOUT_MS);
     end_one(deleting);
 }
 
@@ -135,36 +159,17 @@ static void delete_one(struct fetch_api *api, struct deleting *deleting, struct 
     result->low_watermark = partition_low_watermark(partition);
     struct deleted *deleted = &deleting->list[deleting->count++];
     *deleted = (struct deleted){.wait = {.offset = offset, .done = on_started},
+                                .saving.done = on_saved,
                                 .deleting = deleting,
                                 .partition = partition,
                                 .result = result};
+    write_down(deleted);
     if (result->low_watermark >= offset)
         return;
-    if (!partition->tier && partition->log->start_offset < offset) {
-        deleted->delayed_dir = partition->dir;
-        deleting->is_delayed = true;
-    }
+    deleted->is_delayed = !partition->tier && partition->log->start_offset < offset;
     deleting->waiting++;
     list_push(&partition->start_waits, &deleted->wait.link);
     partition->observed = true;
-}
-
-/* What was deleted must not come back with a restart. Whole segments need no checkpoint for that. */
-static void write_down(struct fetch_api *api, struct deleting *deleting)
-{
-    if (deleting->count)
-        replicas_checkpoint(api->replicas, false);
-    for (int32_t i = 0; i < deleting->count; i++) {
-        struct deleted *deleted = &deleting->list[i];
-        const struct plog *log = deleted->partition->log;
-        if (!deleted->partition->dir->starts_unsaved ||
-            (log && log->start_offset == log->segments.items[0]->base))
-            continue;
-        deleting->waiting -= deleted->wait.link.next != NULL;
-        list_unlink(&deleted->wait.link);
-        deleted->result->error_code = KE_KAFKA_STORAGE_ERROR;
-        deleted->result->low_watermark = -1;
-    }
 }
 
 void handle_delete_records(struct fetch_api *api, struct request *request)
@@ -193,7 +198,6 @@ void handle_delete_records(struct fetch_api *api, struct request *request)
                 delete_one(api, deleting, topic->name, &topic->partitions.items[p],
                            &out->partitions.items[p]);
     }
-    write_down(api, deleting);
     request->context = deleting;
     request->timer.fire = on_timeout;
     if (deleting->waiting > 1)

@@ -370,7 +370,7 @@ static bool write_metadata(struct import *import, const char *target)
     struct raft raft = {.durable = {.epoch = plan->quorum_epoch + 1, .leader_id = -1, .voted_id = -1}};
     for (int32_t i = 0; i < plan->voter_count; i++)
         vec_push(&raft.voters, ((struct raft_voter){.id = plan->voters[i]}));
-    struct buf state = quorum_state_text(&raft);
+    struct buf state = quorum_state_text(&raft, raft.flushed_offset);
     bool good = report(import, shell_disk.ops->make_dir(&shell_disk, dir), dir) &&
                 write_file(import, join(import, dir, name), &plan->snapshot) &&
                 write_file(import, join(import, dir, "quorum-state"), &state);

@@ -85,11 +85,15 @@ def test_a_checkpoint_that_hangs_stops_no_broker(clusters, tmp_path, loops):
     append(node, "t")
     wait_for(lambda: os.path.exists(draft + ".fault.waits"), "the checkpoint to hang")
 
-    cluster.create("other")
-    append(node, "t")
-    assert delete_records(node, "t", 1)[0] == 0
+    with ThreadPoolExecutor(1) as pool:
+        deletion = pool.submit(delete_records, node, "t", 1)
+        wait_for(lambda: list_offset(node, "t", EARLIEST) == 1, "the log to begin later")
+        cluster.create("other")
+        append(node, "t")
+        assert not deletion.done(), "its offset is in no checkpoint"
 
-    mend_disk(draft)
+        mend_disk(draft)
+        assert deletion.result() == (0, 1)
     wait_checkpointed(node, "t", 2)
     node.kill()
     cluster.start()

@@ -107,7 +107,7 @@ def test_retention_waits_alone(old):
         wait_for(lambda: not os.path.exists(node.disks[1] + "/t-0/%020d.log" % 0), "retention")
 
     alone(cluster, node, expire)
-    assert cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", -2).split() == ["t:0:2000"]
+    wait_for(lambda: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", -2).split() == ["t:0:2000"], "the last segment to roll")
 
 
 def test_compaction_waits_alone(clusters, layer):

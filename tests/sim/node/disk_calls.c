@@ -5,7 +5,7 @@
 #include "tests/sim/excuses.h"
 
 /* What a loop is in the middle of, where the names of the files do not tell. */
-enum activity { SERVING, IN_TASK, TRUNCATING, OPENING, SAVING, SYNCING, ROLLING, RESUMING };
+enum activity { SERVING, IN_TASK, TRUNCATING, OPENING, SAVING, SYNCING, ROLLING, RESUMING, INSTALLING };
 
 static enum activity activity; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 
@@ -26,30 +26,30 @@ static bool is_partition_dir(const struct machine *machine, const char *path)
 
 static bool is_excused_activity(void)
 {
-    return excused(activity == TRUNCATING, "E4: a log is truncated or begins again") ||
-           excused(activity == OPENING, "E4: a log is created or opened") ||
+    return excused(activity == TRUNCATING,
+                   "E4: a log is truncated for a mirror, a move or a snapshot, or within a batch") ||
+           excused(activity == OPENING, "E4: a log is opened for an internal topic, a repair or a move") ||
            excused(activity == SAVING, "E4: a move between log directories ends") ||
-           excused(activity == SYNCING, "E4: a log is synced before its first roll after a truncation") ||
-           excused(activity == ROLLING, "E4: a segment rolls before the next one is prepared") ||
+           excused(activity == SYNCING, "E4: an append rolls a segment before its truncation is flushed") ||
+           excused(activity == ROLLING, "E4: an append rolls a segment before the next one is prepared") ||
+           excused(activity == INSTALLING, "E4: a fetched metadata snapshot replaces the log") ||
            excused(activity == RESUMING, "E4: a tiered log takes its producers from the store");
 }
 
 static bool is_excused_file(const struct machine *machine, enum disk_call call, const char *path)
 {
-    return excused(is_in_file(path, "quorum-state"), "E4: a vote or an epoch is made durable") ||
-           excused(is_in_file(path, "quorum-flushed"), "E4: the metadata log is truncated") ||
-           excused(call == DISK_TRUNCATE && machine->flaw.struck, "E4: a failed append is taken back") ||
+    return excused(call == DISK_TRUNCATE && machine->flaw.struck, "E4: a failed append is taken back") ||
            excused(call == DISK_CREATE && text_ends_with(path, ".log") && machine->flaw.struck,
                    "E4: an append creates the segment that a failed call has not") ||
            excused(is_in_file(path, ".checkpoint"), "E4: a fetched metadata snapshot is stored") ||
-           excused(is_in_file(path, "-offset-checkpoint"), "E4: a request waits for an offset checkpoint") ||
+           excused(is_in_file(path, "-offset-checkpoint"),
+                   "E4: a repair, a move or a mirror writes the checkpoints") ||
            excused(is_in_file(path, "meta.properties") || is_in_file(path, "committed-batch"),
                    "E4: a node records its identity") ||
            excused(is_in_file(path, "set-aside.properties"), "E4: records are set aside") ||
-           excused(is_in_file(path, ".txnindex"), "E4: the first abort in a segment creates its index") ||
            excused(is_in_file(path, "partition.metadata") || call == DISK_MAKE_DIR ||
                        (call == DISK_RENAME && is_partition_dir(machine, path)),
-                   "E4: a replica's directory is created or renamed");
+                   "E4: a directory is created or renamed for an internal topic, a repair or a move");
 }
 
 static void check_call(struct machine *machine, enum disk_call call, const char *path)
@@ -189,6 +189,7 @@ void disk_calls_attach(struct machine *machine)
 /* clang-format off */
 DURING(TRUNCATING, plog_cut_end, (struct plog *log, int64_t offset), (log, offset))
 DURING(TRUNCATING, plog_restart, (struct plog *log, int64_t offset), (log, offset))
+DURING(INSTALLING, state_writer_lower_now, (struct quorum *quorum, int64_t offset), (quorum, offset))
 DURING(OPENING, plog_open, (const struct plog_how *how, struct plog **log), (how, log))
 DURING(SAVING, plog_save, (struct plog *log), (log))
 DURING(SYNCING, plog_flush_now, (struct plog *log, bool active), (log, active))

@@ -200,6 +200,7 @@ void quorum_watch_after(struct world *world, const struct machine *machine, cons
     const struct raft *raft = &quorum->raft;
     struct last_turn *last = sight.last;
     watch_sets(&sight);
+    quorum_votes_time_writes(&sight);
     quorum_image_watch(&sight);
     last->seen = true;
     last->role = raft->role;

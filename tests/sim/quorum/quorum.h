@@ -66,6 +66,8 @@ struct last_turn { /* How a process was after it. */
     int64_t unled_us;     /* When it last did not. */
     int64_t asked_us;     /* No answer that it counts as a prospective is to an earlier question. */
     int64_t awake_ms;     /* As a leader it has listened to the same voters since. */
+    int64_t writing_ms;   /* Since when it writes quorum-state, plus one; 0: it does not. */
+    int64_t slowest_write_ms;
 };
 
 struct bookmark { /* Where a platter was read last. */
@@ -113,6 +115,7 @@ struct sight { /* One node, after a turn. */
 };
 
 void quorum_votes_watch(const struct sight *sight);
+void quorum_votes_time_writes(const struct sight *sight); /* After each iteration. */
 struct oath *quorum_votes_oath(struct quorum_truth *truth, int machine, struct uuid directory);
 void quorum_log_watch(const struct sight *sight);
 const struct written *quorum_log_find(const struct quorum_truth *truth, int32_t epoch, int64_t base);

@@ -151,25 +151,52 @@ static void check_candidate(const struct sight *sight)
                    raft->voters.count);
 }
 
-/* It waits one and a half fetch time-outs and looks four times in one. While it was halted does not count. */
+void quorum_votes_time_writes(const struct sight *sight)
+{
+    struct last_turn *last = sight->last;
+    int64_t now_ms = process_now_ms(sight->machine->process) + 1;
+    if (last->writing_ms && now_ms - last->writing_ms > last->slowest_write_ms)
+        last->slowest_write_ms = now_ms - last->writing_ms;
+
+    if (!sight->quorum->writer.write)
+        last->writing_ms = 0;
+    else if (!last->writing_ms)
+        last->writing_ms = now_ms;
+}
+
+static size_t count_heard(const struct sight *sight, int64_t within_ms)
+{
+    const struct raft *raft = sight->raft;
+    int64_t now_ms = process_now_ms(sight->machine->process);
+    size_t present = 0;
+    for (size_t i = 0; i < raft->voters.count; i++)
+        present += raft->voters.items[i].id == sight->machine->number ||
+                   (now_ms - raft->voters.items[i].fetched_ms <= within_ms &&
+                    sight->machine->heard_us[raft->voters.items[i].id] >=
+                        in_world_us(sight, now_ms - within_ms - FETCH_WAIT_MS_MAX));
+    return present;
+}
+
+/*
+ * It waits one and a half fetch time-outs and looks four times in one. While it was halted does not count. It
+ * also allows for three writes of quorum-state on the other voters, by the time that its own took.
+ */
 static void check_following(const struct sight *sight)
 {
     const struct raft *raft = sight->raft;
     struct last_turn *last = sight->last;
     int64_t now_ms = process_now_ms(sight->machine->process),
             most_ms = 2 * (int64_t)sight->world->plan.leader_ms;
-    size_t present = 0;
     if (last->role != RAFT_LEADER ||
         excused(now_ms - last->deadline_ms > sight->world->plan.leader_ms / 8, "R8: a leader was paused"))
         last->awake_ms = now_ms;
     if (now_ms - last->awake_ms <= most_ms)
         return;
-    for (size_t i = 0; i < raft->voters.count; i++)
-        present += raft->voters.items[i].id == sight->machine->number ||
-                   (now_ms - raft->voters.items[i].fetched_ms <= most_ms &&
-                    sight->machine->heard_us[raft->voters.items[i].id] >=
-                        in_world_us(sight, now_ms - most_ms - FETCH_WAIT_MS_MAX));
-    if (present <= raft->voters.count / 2)
+
+    size_t present = count_heard(sight, most_ms);
+    if (present <= raft->voters.count / 2 &&
+        !excused(count_heard(sight, most_ms + 3 * last->slowest_write_ms) > raft->voters.count / 2,
+                 "R8: a leader whose disk is slow waits longer for its followers"))
         world_fail(sight->world, "R8", "%s goes on leading, and has heard %zu of %zu voters in %lld ms",
                    sight->machine->host, present, raft->voters.count, (long long)most_ms);
 }

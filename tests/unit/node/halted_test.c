@@ -151,16 +151,34 @@ Test(halted, what_a_deposed_leader_acknowledged_alone_is_counted)
 }
 
 static enum err (*rename_file)(struct disk *disk, const char *from, const char *to);
-static int urgent_checkpoints;
+static struct checkpoint_watch {
+    int by_loop;
+    int early_lowerings; /* Of the recovery point, while the log still had its records. */
+    long recovery_point;
+    size_t log_size;
+} watch;
 
-/* Those that helpers write have another name at first. */
 static enum err watch_renames(struct disk *disk, const char *from, const char *to)
 {
-    urgent_checkpoints += strstr(to, "recovery-point") && !strstr(from, ".next");
-    return rename_file(disk, from, to);
+    enum err err = rename_file(disk, from, to);
+    if (err || !text_ends_with(to, "recovery-point-offset-checkpoint"))
+        return err;
+
+    const struct buf *file = lab_file(1, to);
+    char *text = mem_copy_text((const char *)file->data, file->size);
+    const char *line = strstr(text, "\nt 0 ");
+    long recovery_point = line ? strtol(line + strlen("\nt 0 "), NULL, 10) : 0;
+    size_t log_size = lab_file(1, "/data/t-0/00000000000000000000.log")->size;
+    mem_free(text);
+
+    watch.by_loop += !lab_is_in_job;
+    watch.early_lowerings += recovery_point < watch.recovery_point && log_size == watch.log_size;
+    watch.recovery_point = recovery_point;
+    watch.log_size = log_size;
+    return OK;
 }
 
-Test(halted, a_cut_waits_for_the_disk_only_if_a_checkpoint_has_to_come_down)
+Test(halted, a_cut_waits_for_a_job_if_a_checkpoint_has_to_come_down)
 {
     struct incremental_alter_configs_request_config durable = {.name = STR("flush.messages"),
                                                                .value = STR("1")};
@@ -173,9 +191,11 @@ Test(halted, a_cut_waits_for_the_disk_only_if_a_checkpoint_has_to_come_down)
         rename_file = ops.rename;
         ops.rename = watch_renames;
         lab_disk(1)->ops = &ops;
-        urgent_checkpoints = 0;
+        watch = (struct checkpoint_watch){0};
         write_when_deposed(noted ? 7000 : 10);
-        cr_expect_eq(urgent_checkpoints, noted);
+        cr_expect_eq(watch.by_loop, 0);
+        cr_expect_eq(watch.early_lowerings, noted);
+        cr_expect_eq(metric("\ncairn_log_truncated_records_total "), 2);
         lab_end();
     }
 }

@@ -50,7 +50,7 @@ Test(quorum_state, comes_back_as_it_was_written)
     cr_assert_eq(quorum_load_state(quorum, &read), ERR_MISSING);
     quorum->raft.durable = (struct raft_durable){7, -1, 2, disks[2], true, true, true};
     quorum->raft.flushed_offset = 1234567890123;
-    cr_assert_eq(quorum_save_state(quorum), OK);
+    cr_assert_eq(state_writer_save_now(quorum), OK);
     for (size_t i = 0; i < 3; i++)
         quorum->raft.voters.items[i].directory = UUID_ZERO;
     quorum->saved_flush = 0;
@@ -68,7 +68,7 @@ Test(quorum_state, no_wrong_bit_and_no_cut_makes_another_promise_of_it)
     struct quorum *quorum = begin();
     struct buf text = {0};
     quorum->raft.durable = (struct raft_durable){.epoch = 7, .leader_id = 3, .voted_id = 2};
-    cr_assert(!quorum_save_state(quorum) && !plog_read_file(env.disk, "/quorum-state", &text));
+    cr_assert(!state_writer_save_now(quorum) && !plog_read_file(env.disk, "/quorum-state", &text));
     buf_put_u8(&text, 0);
     for (size_t bit = 0; bit < 8 * (text.size - 1); bit++) {
         struct raft_durable read = {0};
@@ -122,33 +122,95 @@ static void keep_job(struct env *from, struct job *job)
     pending = job;
 }
 
-/* A renewal has four steps: the work and the end of each of its two jobs. */
-Test(quorum_state, a_renewal_never_replaces_a_later_vote)
+static struct quorum *begin_with_jobs(void)
 {
-    enum { STEPS = 4 };
     static const struct env_ops with_jobs = {.now_ms = no_time, .wall_ms = no_time, .submit = keep_job};
     env.ops = &with_jobs;
+    pending = NULL;
 
-    for (int vote_at = 0; vote_at <= STEPS; vote_at++) {
-        struct quorum *quorum = begin();
-        quorum->raft.role = RAFT_UNATTACHED;
-        quorum->raft.flushed_offset = 7;
-        quorum->saved_ms = -60000;
-        cr_assert(quorum_keeps_its_word(quorum));
+    struct quorum *quorum = begin();
+    quorum->raft.role = RAFT_UNATTACHED;
+    quorum->raft.flushed_offset = 7;
+    return quorum;
+}
 
-        for (int step = 0; quorum->renewing; step++) {
-            if (step == vote_at) {
-                quorum->raft.durable.voted_id = 2;
-                cr_assert_eq(quorum_save_state(quorum), OK);
-            }
-            (step % 2 ? pending->done : pending->work)(pending);
-        }
+static void end_job(void)
+{
+    struct job *job = pending;
+    pending = NULL;
+    job->work(job);
+    job->done(job);
+}
 
-        struct raft_durable read;
-        quorum->saved_flush = 0;
-        cr_assert_eq(quorum_load_state(quorum, &read), OK);
-        cr_assert_eq(read.voted_id, vote_at < STEPS ? 2 : 0, "a vote before step %d", vote_at);
-        cr_assert_eq(quorum->saved_flush, 7);
-        end(quorum);
-    }
+static void vote_for(struct quorum *quorum, int32_t id)
+{
+    quorum->raft.durable.epoch++;
+    quorum->raft.durable.voted_id = id;
+    quorum->raft.save = true;
+}
+
+/* Also sets quorum->saved_flush from the file. */
+static int32_t stored_vote(struct quorum *quorum)
+{
+    struct raft_durable read;
+    cr_assert_eq(quorum_load_state(quorum, &read), OK);
+    return read.voted_id;
+}
+
+Test(quorum_state, nothing_builds_on_a_vote_until_a_job_has_written_it)
+{
+    struct quorum *quorum = begin_with_jobs();
+    vote_for(quorum, 2);
+    cr_assert_not(state_writer_settle(quorum));
+    cr_assert_null(disk_file("/quorum-state"));
+
+    vote_for(quorum, 3);
+    end_job();
+    cr_assert_eq(stored_vote(quorum), 2);
+    cr_assert_not(state_writer_settle(quorum));
+
+    end_job();
+    cr_assert(state_writer_settle(quorum));
+    disk_restart(true);
+    cr_assert_eq(stored_vote(quorum), 3);
+    end(quorum);
+}
+
+Test(quorum_state, a_renewal_holds_nothing_up_and_never_replaces_a_later_vote)
+{
+    struct quorum *quorum = begin_with_jobs();
+    quorum->writer.ended_ms = -60000;
+    cr_assert(state_writer_settle(quorum));
+    struct job *renewal = pending;
+    cr_assert_not_null(renewal);
+
+    vote_for(quorum, 2);
+    cr_assert_not(state_writer_settle(quorum));
+    cr_assert_eq(pending, renewal, "two writes are in progress");
+    end_job();
+    cr_assert_not(state_writer_settle(quorum));
+
+    end_job();
+    cr_assert_eq(stored_vote(quorum), 2);
+    cr_assert_eq(quorum->saved_flush, 7);
+    end(quorum);
+}
+
+Test(quorum_state, a_truncation_waits_until_no_file_claims_its_records)
+{
+    struct quorum *quorum = begin_with_jobs();
+    cr_assert_eq(state_writer_save_now(quorum), OK);
+    quorum_note_flushed(env.disk, quorum->dir, 9);
+    cr_assert_not(state_writer_allows_truncation(quorum, 4));
+    cr_assert_not(state_writer_settle(quorum));
+    end_job();
+
+    vote_for(quorum, 2);
+    cr_assert_not(state_writer_settle(quorum));
+    end_job();
+    cr_assert(state_writer_allows_truncation(quorum, 4));
+    cr_assert_eq(stored_vote(quorum), 2);
+    cr_assert_eq(quorum_flushed(quorum), 4);
+    cr_assert_not(state_writer_allows_truncation(quorum, 3));
+    end(quorum);
 }

@@ -91,7 +91,10 @@ Test(voters, are_not_changed_by_who_has_just_heard_of_his_successor)
     lab_hang(2, true);
     lab_hang(3, true);
     size_t size = log->size;
-    announce_ahead(2, epoch + 1);
+
+    /* As by a BeginQuorumEpoch on another connection, in the iteration that reads the next request. */
+    cr_assert_eq(raft_on_begin(&lab_node(1)->quorum.raft, env_now(lab_env(1)), 2, epoch + 1, UUID_ZERO),
+                 RAFT_OK);
     lab_ask(-1, API_REMOVE_RAFT_VOTER, 0,
             &(struct remove_raft_voter_request){
                 .cluster_id = STR_NULL, .voter_id = 3, .voter_directory_id = third},

@@ -1,4 +1,4 @@
-/* backlog_test.c - many replicas are created and deleted by a background job, in order. */
+/* backlog_test.c - replicas are created and deleted by a background job, in order. */
 #include "broker/replica/replicas.h"
 #include "storage/partition_metadata.h"
 #include "tests/unit/disk.h"
@@ -19,10 +19,11 @@ static struct {
     VEC(struct job *) jobs;
     int64_t now_ms;
     uint64_t draws;
-    int thread;        /* LOOP or JOB */
-    int renames[2];    /* Of replica directories, by thread. */
-    int ids[2];        /* partition.metadata files written, by thread. */
-    int64_t rename_ms; /* How long each rename takes. */
+    int thread;         /* LOOP or JOB */
+    int renames[2];     /* Of replica directories, by thread. */
+    int ids[2];         /* partition.metadata files written, by thread. */
+    int checkpoints[2]; /* Recovery point checkpoints written, by thread. */
+    int64_t rename_ms;  /* How long each rename takes. */
     bool internal;
     bool job_is_out; /* Of descriptors. */
 } world;
@@ -49,6 +50,7 @@ static enum err count_rename(struct disk *disk, const char *from, const char *to
 {
     world.renames[world.thread] += text_ends_with(to, "-delete");
     world.ids[world.thread] += text_ends_with(to, "/partition.metadata");
+    world.checkpoints[world.thread] += text_ends_with(to, "/recovery-point-offset-checkpoint");
     world.now_ms += world.rename_ms;
     return world.real->rename(disk, from, to);
 }
@@ -200,33 +202,33 @@ static void expect_all_lead(uint8_t topic)
     }
 }
 
-Test(backlog, the_loop_creates_one_slice_and_the_job_the_rest)
+Test(backlog, the_job_creates_all_replicas_a_few_at_a_time)
 {
     create_topic(1);
-    cr_expect_eq(world.replicas.partitions.count, SLICE);
+    cr_expect_eq(world.replicas.partitions.count, 0);
     cr_expect_not(backlog_has_work_below(&world.replicas, 0));
-    for (size_t count = SLICE; count < MANY; count = world.replicas.partitions.count) {
+    for (size_t count = 0; count < MANY; count = world.replicas.partitions.count) {
         cr_assert(backlog_has_work_below(&world.replicas, 1));
         iterate();
         cr_assert_leq(world.replicas.partitions.count, count + SLICE);
         cr_assert_not(world.replicas.offline_changed);
     }
     expect_all_lead(1);
-    cr_expect_eq(world.ids[LOOP], SLICE);
-    cr_expect_eq(world.ids[JOB], MANY - SLICE);
+    cr_expect_eq(world.ids[LOOP], 0);
+    cr_expect_eq(world.ids[JOB], MANY);
     cr_expect_eq(world.replicas.dirs.items[0]->partition_count, MANY / 2);
     cr_expect_eq(world.replicas.dirs.items[1]->partition_count, MANY / 2);
 }
 
-Test(backlog, the_loop_deletes_one_slice_and_the_job_the_rest)
+Test(backlog, the_job_deletes_all_replicas)
 {
     create_topic(1);
     drain();
     delete_topic(1);
     cr_expect_eq(world.replicas.partitions.count, 0);
     drain();
-    cr_expect_eq(world.renames[LOOP], SLICE);
-    cr_expect_eq(world.renames[JOB], MANY - SLICE);
+    cr_expect_eq(world.renames[LOOP], 0);
+    cr_expect_eq(world.renames[JOB], MANY);
     cr_expect_eq(directories("-delete"), MANY);
     cr_expect_eq(world.replicas.garbage.count, MANY);
 }
@@ -235,12 +237,12 @@ Test(backlog, a_replica_starts_in_the_latest_state)
 {
     create_topic(1);
     iterate();
-    assign(1, SLICE, NODE, 5); /* In the job. */
-    assign(1, SLICE + 1, NODE + 1, 5);
+    assign(1, 0, NODE, 5); /* In the job. */
+    assign(1, 1, NODE + 1, 5);
     assign(1, MANY - 1, NODE, 7); /* In the queue. */
     assign(1, MANY - 2, NODE + 1, 7);
     drain();
-    cr_expect_eq(replicas_find(&world.replicas, id_of(1), SLICE)->state.leader_epoch, 5);
+    cr_expect_eq(replicas_find(&world.replicas, id_of(1), 0)->state.leader_epoch, 5);
     cr_expect_eq(replicas_find(&world.replicas, id_of(1), MANY - 1)->state.leader_epoch, 7);
     cr_expect_eq(world.replicas.partitions.count, MANY - 2);
     cr_expect_eq(directories("") - directories("-delete"), MANY - 2);
@@ -259,6 +261,24 @@ Test(backlog, a_topic_is_created_again_at_any_point_of_its_creation_and_deletion
     expect_all_lead(24);
     cr_expect_eq(directories("-stray"), 0);
     cr_expect_eq(directories("") - directories("-delete"), MANY);
+}
+
+Test(backlog, a_name_is_taken_again_only_after_a_job_has_written_checkpoints_without_it)
+{
+    create_topic(1);
+    drain();
+    cr_assert_eq(replicas_checkpoint(&world.replicas), OK);
+    world.checkpoints[LOOP] = 0;
+
+    delete_topic(1);
+    create_topic(2);
+    while (world.ids[JOB] == MANY)
+        iterate();
+    cr_expect_gt(world.checkpoints[JOB], 0);
+
+    drain();
+    expect_all_lead(2);
+    cr_expect_eq(world.checkpoints[LOOP], 0);
 }
 
 Test(backlog, a_directory_that_has_the_name_is_kept_as_a_stray)

@@ -146,7 +146,7 @@ Test(checkpoints, a_round_never_replaces_a_newer_file)
         for (int step = 0; step < steps; step++)
             run_jobs();
 
-        cr_assert_eq(log_dir_checkpoint(replicas.dirs.items[1], CHECKPOINT_RECOVERY, &newer, 1, true), OK);
+        cr_assert_eq(log_dir_checkpoint(replicas.dirs.items[1], CHECKPOINT_RECOVERY, &newer, 1), OK);
         while (world.jobs)
             run_jobs();
 
@@ -158,4 +158,83 @@ Test(checkpoints, a_round_never_replaces_a_newer_file)
         end(&replicas);
     }
     buf_free(&text);
+}
+
+/* ---- waiting for a round ---- */
+
+struct counted_wait {
+    struct checkpoint_wait wait;
+    int ends;
+    enum err err;
+};
+
+static void count_end(struct checkpoint_wait *wait, enum err err)
+{
+    struct counted_wait *self = container_of(wait, struct counted_wait, wait);
+    self->ends++;
+    self->err = err;
+}
+
+static void step(struct replicas *replicas)
+{
+    timers_fire(replicas->timers, ++world.now_ms);
+    run_jobs();
+    checkpoint_waits_check(replicas);
+}
+
+Test(checkpoints, a_wait_is_not_ended_by_a_round_that_began_before_it)
+{
+    struct replicas replicas;
+    struct counted_wait counted = {.wait.done = count_end};
+    begin(&replicas, 1);
+    offset_checkpoints_begin(&replicas);
+    checkpoint_await(&replicas, replicas.dirs.items[1], &counted.wait);
+
+    step(&replicas);
+    step(&replicas);
+    cr_assert_not_null(disk_file(noted));
+    cr_assert_eq(counted.ends, 0);
+
+    step(&replicas);
+    step(&replicas);
+    cr_expect_eq(counted.ends, 1);
+    cr_expect_eq(counted.err, OK);
+    end(&replicas);
+}
+
+Test(checkpoints, a_round_that_is_superseded_is_repeated_for_a_wait)
+{
+    struct replicas replicas;
+    struct counted_wait counted = {.wait.done = count_end};
+    begin(&replicas, 1);
+    checkpoint_await(&replicas, replicas.dirs.items[1], &counted.wait);
+    step(&replicas);
+    cr_assert_eq(log_dir_checkpoint(replicas.dirs.items[1], CHECKPOINT_START, NULL, 0), OK);
+
+    step(&replicas);
+    cr_assert_eq(counted.ends, 0);
+    step(&replicas);
+    step(&replicas);
+    cr_expect_eq(counted.ends, 1);
+    end(&replicas);
+}
+
+Test(checkpoints, a_wait_depends_only_on_its_own_directory_and_fails_with_it)
+{
+    struct replicas replicas;
+    struct counted_wait stuck = {.wait.done = count_end}, other = stuck;
+    begin(&replicas, 1);
+    world.stuck = &replicas.dirs.items[0]->preparing;
+    checkpoint_await(&replicas, replicas.dirs.items[0], &stuck.wait);
+    checkpoint_await(&replicas, replicas.dirs.items[1], &other.wait);
+    pass(&replicas);
+    cr_expect_eq(other.ends, 1);
+    cr_expect_eq(stuck.ends, 0);
+
+    replicas_dir_failed(&replicas, replicas.dirs.items[0], ERR_IO);
+    world.stuck = NULL;
+    pass(&replicas);
+    cr_expect_eq(stuck.ends, 1);
+    cr_expect_eq(stuck.err, ERR_IO);
+    end(&replicas);
 }

@@ -433,7 +433,7 @@ static enum err count_sync(struct disk *disk, const char *path)
 }
 
 /* The node's own thread waits for each of them. */
-Test(replica, a_topic_that_comes_back_costs_no_syncs_for_each_partition)
+Test(replica, a_topic_that_comes_back_costs_the_loop_no_sync)
 {
     static struct disk_ops counting;
     struct create_topics_request_topic topic = {
@@ -450,7 +450,7 @@ Test(replica, a_topic_that_comes_back_costs_no_syncs_for_each_partition)
     counting.sync_dir = count_sync;
     lab_disk(1)->ops = &counting;
     lab_ask(1, API_CREATE_TOPICS, 7, &request, take_created);
-    cr_expect(syncs > 0 && syncs < 50, "%d", syncs);
+    cr_expect_eq(syncs, 0);
     lab_end();
 }
 

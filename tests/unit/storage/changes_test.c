@@ -155,7 +155,6 @@ static int count_files(const char *ending)
     return count;
 }
 
-/* Without transactions, whose first abort in a segment creates a file. */
 static void append_plain(struct world *world, int64_t offset)
 {
     static const uint8_t key[] = "key-1", value[] = "1";
@@ -311,4 +310,123 @@ Test(changes, a_crash_after_any_task_loses_no_record)
         end();
     }
     cr_assert_gt(unnamed, 10);
+}
+
+/* ---- truncations and aborted transactions ---- */
+
+Test(changes, a_truncation_leaves_the_files_to_its_tasks_and_an_append_waits_for_them)
+{
+    struct world *world = begin(1);
+    append_until_roll(world);
+    append_until_roll(world);
+    cr_assert_eq(plog_finish_changes(world->log), OK);
+
+    int64_t offset = world->log->segments.items[1]->base + 1;
+    cr_assert_eq(plog_begin_cut(world->log, offset), OK);
+    cr_assert_eq(plog_cut_end(world->twin, offset), OK);
+    cr_assert(plog_is_truncating(world->log));
+    cr_assert_eq(count_files(".log"), 3);
+    cr_assert_gt(plog_active(world->log)->file->ops->size(plog_active(world->log)->file),
+                 plog_active(world->log)->size);
+
+    append_plain(world, offset);
+    cr_assert_not(plog_is_truncating(world->log));
+    cr_assert_eq(count_files(".log"), 2);
+    crash(world);
+    assert_equals_twin(world);
+    end();
+}
+
+Test(changes, a_restart_makes_no_call_on_a_name)
+{
+    struct world *world = begin(1);
+    append_until_roll(world);
+    run_tasks(SIZE_MAX);
+
+    cr_assert_eq(plog_begin_restart(world->log, 1000), OK);
+    run_tasks(SIZE_MAX);
+    cr_assert_not(plog_is_truncating(world->log));
+    append_plain(world, 1000);
+    cr_assert_eq(slow.direct_calls, 0);
+    cr_assert_eq(count_files(".log"), 1);
+    end();
+}
+
+Test(changes, no_append_follows_a_truncation_that_has_failed)
+{
+    struct world *world = begin(1);
+    append_until_roll(world);
+    cr_assert_eq(plog_finish_changes(world->log), OK);
+    cr_assert_eq(plog_begin_cut(world->log, 1), OK);
+    slow.rename_error = ERR_FULL;
+    run_tasks(SIZE_MAX);
+    slow.rename_error = OK;
+
+    struct buf batch = {0};
+    txn_marker_write(1, 0, (struct txn_marker){true, 1}, 0, &batch);
+    batch_stamp(batch.data, 1, world->epoch);
+    cr_assert_not(plog_is_truncating(world->log));
+    cr_assert_eq(plog_append(world->log, batch.data, batch.size, 0), ERR_IO);
+    buf_free(&batch);
+    end();
+}
+
+Test(changes, a_crash_during_a_truncation_keeps_the_records_before_it)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct world *world = begin(seed);
+        for (int step = 0; step < STEPS; step++) {
+            world->epoch += draw(world, 4) == 0;
+            write_some(world, 1 + draw(world, 4));
+        }
+
+        int64_t offset = 1 + draw(world, (int)world->log->end_offset - 1);
+        cr_assert_eq(plog_begin_cut(world->log, offset), OK);
+        int64_t end_offset = world->log->end_offset;
+        run_tasks((size_t)draw(world, (int)slow.tasks.count + 1));
+        crash(world);
+
+        cr_assert_geq(world->log->end_offset, end_offset);
+        cr_assert_eq(plog_cut_end(world->twin, world->log->end_offset), OK);
+        assert_equals_twin(world);
+        end();
+    }
+}
+
+Test(changes, aborted_transactions_make_no_call_on_a_name_and_survive_a_flush)
+{
+    struct world *world = begin(1);
+    world->log->config.segment_bytes = world->twin->config.segment_bytes = 1 << 20;
+    while (plog_active(world->log)->aborted.count < 3)
+        write_some(world, 1);
+    cr_assert_eq(count_files(".txnindex"), 0);
+    cr_assert_eq(slow.direct_calls, 0);
+
+    run_tasks(SIZE_MAX);
+    while (plog_active(world->log)->aborted.count < 6)
+        write_some(world, 1);
+    cr_assert_eq(slow.tasks.count, 0);
+    cr_assert_eq(slow.direct_calls, 0);
+
+    cr_assert_eq(plog_roll(world->log), OK);
+    cr_assert_eq(plog_flush_now(world->log, true), OK);
+    crash(world);
+    assert_equals_twin(world);
+    end();
+}
+
+Test(changes, retention_rolls_once_the_next_segment_is_prepared)
+{
+    struct world *world = begin(1);
+    world->log->config.remove = true;
+    world->log->config.retention_ms = 1;
+    append_plain(world, 0);
+
+    cr_assert_not(plog_retain(world->log, 1000, INT64_MAX));
+    cr_assert(world->log->is_roll_due);
+    run_tasks(SIZE_MAX);
+    cr_assert(plog_retain(world->log, 1000, INT64_MAX));
+    cr_assert_eq(world->log->start_offset, 1);
+    cr_assert_eq(slow.direct_calls, 0);
+    end();
 }

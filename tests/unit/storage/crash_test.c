@@ -79,11 +79,11 @@ static void open_log(struct world *world)
     log_dir_close(dir);
 }
 
-static bool checkpoint(struct world *world, int64_t recovery_point, bool sync)
+static bool checkpoint(struct world *world, int64_t recovery_point)
 {
     struct log_dir dir = {.disk = world->disk, .path = (char *)(uintptr_t) "/d"};
     struct checkpoint_entry entry = {"t", 0, recovery_point};
-    return log_dir_checkpoint(&dir, CHECKPOINT_RECOVERY, &entry, 1, sync) == OK;
+    return log_dir_checkpoint(&dir, CHECKPOINT_RECOVERY, &entry, 1) == OK;
 }
 
 static void flush(struct world *world, bool active)
@@ -154,7 +154,7 @@ static void cut(struct world *world)
     if (offset < world->safe)                          /* From here on, whatever happens to the cut. */
         world->safe = offset;
     /* The node lowers the mark first, as here, or the next start would miss what it claims. */
-    enum err err = offset < world->log->recovery_point && !checkpoint(world, offset, true)
+    enum err err = offset < world->log->recovery_point && !checkpoint(world, offset)
                        ? ERR_IO
                        : plog_cut_end(world->log, offset);
     if (!err && world->log->end_offset < world->safe)
@@ -256,7 +256,7 @@ static void restart(struct world *world)
     bool power = draw(world, 3) == 0, clean = draw(world, 4) == 0 && !disk_has_failed();
     if (clean && !plog_save(world->log)) {
         flush(world, true);
-        checkpoint(world, world->log->recovery_point, true);
+        checkpoint(world, world->log->recovery_point);
         struct log_dir dir = {.disk = world->disk, .path = (char *)(uintptr_t) "/d"};
         clean = !disk_has_failed() && !log_dir_mark_clean(&dir, 7);
     }
@@ -283,7 +283,7 @@ static void run(uint64_t seed)
         else if (what < 78)
             world.did = "flush", flush(&world, draw(&world, 2));
         else if (what < 84)
-            world.did = "checkpoint", checkpoint(&world, world.log->recovery_point, false);
+            world.did = "checkpoint", checkpoint(&world, world.log->recovery_point);
         else if (what < 90)
             world.did = "cut", cut(&world);
         else if (what < 92 && plog_roll(world.log))

@@ -151,7 +151,7 @@ static char *written(struct disk *disk, enum checkpoint which)
 {
     static const struct checkpoint_entry entries[] = {{"t", 0, 30}, {"t", 1, 0}, {"crc32c", 12, 1717}};
     struct log_dir *dir = open_dir(disk);
-    cr_assert_eq(log_dir_checkpoint(dir, which, entries, countof(entries), false), OK);
+    cr_assert_eq(log_dir_checkpoint(dir, which, entries, countof(entries)), OK);
     log_dir_close(dir);
     const struct buf *file = disk_file(checkpoints[which]);
     return mem_copy_text((const char *)file->data, file->size);
