@@ -11,6 +11,9 @@ build=$1
 shift
 most=${SEEDS:-2000} starts=tests/sim/bug_seeds passed=0 failed=0
 [ $# -gt 0 ] || set -- $(grep -oE '^    BUG_[A-Z_]+' common/bugs.h | grep -v BUG_NONE | tests/slice.sh)
+for bug; do
+    grep -q "^    $bug," common/bugs.h || { echo "common/bugs.h has no $bug" >&2; exit 2; }
+done
 
 # BUG DIRECTORY
 plant() {
@@ -36,7 +39,7 @@ for bug; do
     if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi
     mkdir -p "$dir" && plant "$bug" "$dir" || exit 2
     if ! verdict=$(FROM=$(sed -n "s/^$bug //p" $starts) "$dir/sim" --hunt "$most" "$invariant" 2>"$dir/log"); then
-        failed=$((failed + 1))
+        failed=$((failed + 1)) verdict=${verdict:-$(tail -n 1 "$dir/log")}
     elif ! "$build/sim" "${verdict##* }" >>"$dir/log" 2>&1; then
         failed=$((failed + 1)) verdict="$verdict, which fails without it as well"
     else

@@ -17,8 +17,11 @@ struct range {
     uint64_t min, max;
 };
 
-static const struct range variables[] = {
-    {"LOOPS", 1, 4}, {"JOBS", 1, INT32_MAX}, {"FROM", 0, SEED_NUMBER_MAX}};
+static const struct range variables[] = {{"LOOPS", 1, 4},
+                                         {"JOBS", 1, INT32_MAX},
+                                         {"FROM", 0, SEED_NUMBER_MAX},
+                                         {"MIRRORS", 1, 1},
+                                         {"TIERS", 1, 1}};
 
 static const struct {
     const char *name;
@@ -108,6 +111,12 @@ static bool check_option(const char *const *args, const char *features, struct b
             !check_number(str_of(args[1] ? args[1] : ""), options[i].argument, why))
             return false;
 
+    const char *from = getenv("FROM");
+    if (strcmp(args[0], "--swarm") == 0 && from && *from) {
+        buf_printf(why, "FROM has no effect beside SECONDS, which draws new seeds; give a COUNT instead");
+        return false;
+    }
+
     if (strcmp(args[0], "--scenarios") == 0)
         return check_no_features(str_of("scenarios"), features, why);
 
@@ -129,6 +138,11 @@ static bool check_agreement(const char *features, struct buf *why)
 {
     if (features && (is_set("MIRRORS") || is_set("TIERS"))) {
         buf_printf(why, "MIRRORS and TIERS have no effect beside FEATURES; add mirror or tiers to that");
+        return false;
+    }
+
+    if (is_set("MIRRORS") && is_set("TIERS")) {
+        buf_printf(why, "MIRRORS and TIERS exclude each other; use FEATURES=mirror,tiers for both");
         return false;
     }
 

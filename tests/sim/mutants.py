@@ -271,6 +271,8 @@ def main():
     candidates = [candidate for candidate in all_mutants() if not only or candidate[0] in only]
     if unknown := only - {candidate[0] for candidate in candidates}:
         sys.exit(f"ONLY: the source has no mutant {min(unknown)}; its line may have moved")
+    if number("COUNT", 10) < 1:
+        sys.exit("COUNT must be at least 1")
     random.Random(number("SEED", 1)).shuffle(candidates)
 
     with tempfile.TemporaryDirectory(dir=BUILD) as work:

@@ -6,7 +6,7 @@
  *       checkpoint from before the cut
  *   V13 each schema id that a client was told before the cut, and that a restored record may therefore
  *       carry, resolves, unless it was deleted or the report says that the registry is older or missing; no
- *       id resolves to another schema
+ *       id resolves to another schema, and none is among the next that the restored registry gives out
  *   V14 the restored leader epochs and producer ids are above all that the source has used, also after the
  *       cut
  */
@@ -77,12 +77,28 @@ static void apply_schema_record(void *state, const struct record *record)
     buf_free(&why);
 }
 
-/* The restored registry is complete up to the cut, unless the report says otherwise. */
-static int64_t schemas_due_ms(const struct restoring *self)
+/* 0: no checkpoint has the schemas of that topic. */
+static int64_t newest_schemas_ms(const struct restoring *self, const struct topic *topic)
 {
+    const struct checkpoint_set *set = self->cut->set;
+    int64_t newest_ms = 0;
+    for (size_t i = 0; topic && i < set->checkpoints.count; i++) {
+        const struct tier_checkpoint *checkpoint = &set->checkpoints.items[i].content;
+        if (checkpoint->kind == CHECKPOINT_SCHEMAS && uuid_eq(checkpoint->schemas_topic, topic->id) &&
+            checkpoint->stamp.confirmed_ms > newest_ms)
+            newest_ms = checkpoint->stamp.confirmed_ms;
+    }
+    return newest_ms;
+}
+
+/* The restored registry is complete up to the cut, unless the report says otherwise. */
+static int64_t schemas_due_ms(const struct restoring *self, const struct topic *topic)
+{
+    int64_t newest_ms = newest_schemas_ms(self, topic);
     if (excused(report_says(self, "may name unknown ids"),
-                "V13: the report says that the registry is older") ||
-        excused(report_says(self, "no checkpoint has the schema registry"),
+                "V13: the report says that the registry's newest checkpoint is older"))
+        return newest_ms < self->due_ms ? newest_ms : self->due_ms;
+    if (excused(report_says(self, "no checkpoint has the schema registry"),
                 "V13: the report says that the registry is missing"))
         return 0;
     if (excused(report_says(self, "the schema registry was empty at the last checkpoint"),
@@ -101,7 +117,9 @@ static void check_schemas(const struct restoring *self)
     struct registry_state *state = registry_state_new();
     if (topic)
         backup_disk_each_record(self, (struct place){topic->id, 0}, apply_schema_record, state);
-    schemas_check_restored(self->world, state, schemas_due_ms(self) - self->world->plan.skew_ms);
+    schemas_check_restored(self->world, state, schemas_due_ms(self, topic) - self->world->plan.skew_ms);
+    if (topic)
+        schemas_check_next_ids(self->world, state);
     registry_state_free(state);
 }
 

@@ -8,7 +8,8 @@
  *       nothing
  *   B5  the balancer moves no partition without a leader, and none to a broker that is fenced or being
  *       removed; it touches no manual reassignment; off or paused, it starts only what a command needs; it
- *       changes a replication factor, marks a broker or unregisters one only at a client's request
+ *       changes a replication factor, marks a broker or unregisters one only at a client's request; it drops
+ *       no eligible replica when it takes a move back, unless that broker is being removed
  */
 #include "tests/sim/balancer/balancer.h"
 
@@ -163,6 +164,20 @@ static bool is_withdrawal(const struct step *step)
     return old->move_reason != MOVE_MANUAL && !(kept & ~set_of(old->replicas)) && !(staying & ~kept);
 }
 
+/* While the ISR is too small, an eligible replica may be the only other one with the committed records. */
+static void check_eligible_stay(const struct step *step)
+{
+    for (int32_t i = 0; i < step->old->eligible.count; i++) {
+        int32_t id = step->old->eligible.ids[i];
+        const struct meta_broker *broker = image_broker(step->image, id);
+        bool is_dropped = ids_has(&step->old->adding, id) && !ids_has(&step->next->replicas, id);
+
+        if (is_dropped && broker && !broker->removing && step->next->isr.count <= step->old->isr.count)
+            world_fail(step->truth->world, "B5",
+                       "a move of %s is taken back without its eligible replica n%d", step->name, id);
+    }
+}
+
 static void check_withdrawal(const struct step *step)
 {
     const struct world *world = step->truth->world;
@@ -171,6 +186,7 @@ static void check_withdrawal(const struct step *step)
     world_say(world, "the move of %s is taken back to %llx", step->name,
               (unsigned long long)set_of(meta_target(step->next)));
 
+    check_eligible_stay(step);
     if (step->old->leader < 0 &&
         !excused(step->truth->asked[BALANCER_CANCEL_ALL], "B5: a client has once asked to cancel all moves"))
         world_fail(world, "B5", "the balancer takes back a move of %s, which has no leader", step->name);

@@ -219,7 +219,8 @@ static bool had_all_at_start(const struct machine *machine, const struct partiti
     if (!state || !(ids_has(&state->isr, machine->number) || ids_has(&state->eligible, machine->number)))
         return false;
 
-    return !excused(plan_has(&machine->world->plan, WITH_WRONG_VOLUMES),
+    bool has_two_disks = machine->other_disk.root != NULL;
+    return !excused(plan_has(&machine->world->plan, WITH_WRONG_VOLUMES) || has_two_disks,
                     "X1: a verified log may be an older copy until its broker has registered");
 }
 

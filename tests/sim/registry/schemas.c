@@ -9,6 +9,7 @@
 #include "tests/sim/registry/schemas.h"
 
 #include "broker/registry/registry.h"
+#include "broker/registry/state_ids.h"
 #include "tests/sim/broker.h"
 
 #include <jansson.h>
@@ -247,4 +248,19 @@ void schemas_check_restored(struct world *world, const struct registry_state *st
 
     arena_free(&arena);
     map_free(&by_id);
+}
+
+/* The source's leader may have skipped a random range, so only the nearest ids are certain to be free. */
+void schemas_check_next_ids(struct world *world, const struct registry_state *state)
+{
+    enum { NEAREST = 10 };
+    const struct schemas *schemas = schemas_of(world);
+    int64_t last_id = registry_state_last_id(state, STR("."));
+
+    for (size_t number = 0; number < schemas->by_number.count; number++) {
+        const struct known_schema *known = &schemas->by_number.items[number];
+        if (known->is_shared && known->id > last_id && known->id <= last_id + NEAREST)
+            world_fail(world, "V13", "a restored registry goes on after the id %lld, and a client has %d",
+                       (long long)last_id, known->id);
+    }
 }

@@ -46,5 +46,6 @@ bool schemas_told(struct world *world, const struct schema_ask *ask,
 struct registry_state;
 /* V13: the state has each lasting id that a client was told before `due_ms`, and no id of another schema. */
 void schemas_check_restored(struct world *world, const struct registry_state *state, int64_t due_ms);
+void schemas_check_next_ids(struct world *world, const struct registry_state *state);
 
 #endif

@@ -85,6 +85,11 @@ static const char *find_lacking(const struct producer *producer, const struct wr
         return "that there is such a one";
     if (!knows_transaction(producer, written, gaps, start))
         return "where his open transaction begins, or that there is none";
+    /* A leader whose copy began after the producer's last batch takes a late marker of any epoch, as in
+     * Kafka. */
+    if (excused(producer->epoch > written->epoch && start > 0 && written->count == 0,
+                "I2: a late marker follows deleted batches of a later epoch"))
+        return NULL;
     if (producer->epoch != written->epoch)
         return excused(gaps && producer->epoch > written->epoch,
                        "I2: a later epoch in a log that may have gaps")

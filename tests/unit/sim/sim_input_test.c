@@ -101,6 +101,21 @@ Test(sim_input, variables_agree_with_the_features)
     cr_expect_not(accepts_both("MIRRORS", "1", "backup"));
 }
 
+Test(sim_input, a_swarm_ignores_no_variable)
+{
+    static const struct command commands[] = {
+        {.args = {"--swarm", "5"}, .variable = "FROM", .value = "1000", .reason = "FROM has no effect"},
+        {.args = {"--first", "5"}, .variable = "FROM", .value = "1000"},
+        {.args = {"--first", "5"}, .variable = "MIRRORS", .value = "0", .reason = "MIRRORS must be"}};
+    expect_all(commands, countof(commands));
+
+    struct buf why = {0};
+    setenv("MIRRORS", "1", 1);
+    setenv("TIERS", "1", 1);
+    cr_expect_not(input_check(commands[1].args, &why));
+    buf_free(&why);
+}
+
 Test(sim_input, a_list_has_no_variable_that_would_be_ignored)
 {
     struct buf why = {0};
