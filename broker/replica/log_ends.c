@@ -97,7 +97,7 @@ static struct log_end *add_entry(struct env *env, struct log_ends *ends, struct 
     /* The process may be killed between any two stores, so the key comes last. */
     struct log_end *entry = ends->free.items[--ends->free.count];
     entry->offset = INT64_MAX;
-    __atomic_thread_fence(__ATOMIC_RELEASE);
+    __atomic_signal_fence(__ATOMIC_RELEASE);
     entry->key = key;
     return entry;
 }
@@ -180,7 +180,7 @@ void log_ends_forget(struct partition *partition)
         return;
 
     entry->offset = INT64_MAX;
-    __atomic_thread_fence(__ATOMIC_RELEASE);
+    __atomic_signal_fence(__ATOMIC_RELEASE);
     entry->key = (struct partition_key){0};
     vec_push(&ends_of(partition->replicas, partition->dir)->free, entry);
     partition->end.entry = NULL;
