@@ -262,7 +262,7 @@ enum bug {
 
     BUG_LOOP_CHANGES_FILES, /* E4: a loop renames and rewrites a log's files itself. */
     BUG_LOOP_SAVES_VOTES,   /* E4: the control loop writes quorum-state itself. */
-    BUG_TRUNCATION_PASSED,  /* P1: a follower appends before its log's files are truncated. */
+    BUG_TRUNCATION_PASSED,  /* K9: a follower appends before its log's files are truncated. */
 };
 
 #ifndef BUG
