@@ -73,6 +73,27 @@ enum err partition_begin_at(struct partition *partition, int64_t offset)
     return err;
 }
 
+static void take_start(struct partition *partition, int64_t leader_start)
+{
+    struct plog *log = partition->log;
+    if (leader_start > log->start_offset && leader_start <= log->end_offset &&
+        !tiered_keeps_start(partition, leader_start))
+        plog_cut_start(log, leader_start);
+}
+
+/* Only the records wait. It may lead in a moment, and must not serve what was deleted. */
+static void await_roll(struct partition *partition, const struct intake *intake)
+{
+    partition->owes_roll = true;
+    if (plog_roll_needs_flush(partition->log))
+        replicas_flush(partition->replicas, partition, true);
+
+    take_start(partition, intake->leader_start);
+    if (partition->isr.high_watermark < partition->log->start_offset)
+        partition->isr.high_watermark = partition->log->start_offset;
+    partition_touch(partition);
+}
+
 enum err partition_copy(struct partition *partition, struct intake *intake, int64_t now_ms)
 {
     struct plog *log = partition->log;
@@ -85,9 +106,12 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
      * The leader has deleted all that this log has. It may have been another history, which nobody can tell
      * any more, so no file keeps it: a power failure could take the log back to an earlier start.
      */
-    bool rolls = intake->leader_start == end && log->start_offset < end && plog_active(log)->size > 0;
+    bool rolls = intake->leader_start == end && (log->start_offset < end || partition->owes_roll) &&
+                 plog_active(log)->size > 0;
     intake->awaits_disk = !err && !intake->ask_again && rolls && !plog_prepare_roll(log);
     intake->ask_again |= intake->awaits_disk;
+    if (intake->awaits_disk)
+        await_roll(partition, intake);
     if (intake->ask_again)
         return OK;
     if (!err && whole)
@@ -95,6 +119,8 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
     bool writes = !err && whole;
     if (!err && rolls)
         err = plog_roll(log);
+    if (!err)
+        partition->owes_roll = false;
     if (!err && whole)
         err = begin_with_batch(partition, data, whole);
     if (!err && whole)
@@ -115,9 +141,7 @@ void partition_follow(struct partition *partition, const struct intake *intake)
     partition->old_watermark = intake->taken_size ? 0 : partition->old_watermark;
     traffic_count(&partition->traffic->replica_bytes_in, intake->taken_size);
     traffic_count(&partition->traffic->replica_records_in, (uint64_t)intake->taken_count);
-    if (intake->leader_start > log->start_offset && intake->leader_start <= log->end_offset &&
-        !tiered_keeps_start(partition, intake->leader_start))
-        plog_cut_start(log, intake->leader_start);
+    take_start(partition, intake->leader_start);
     int64_t watermark =
         intake->leader_watermark < log->end_offset ? intake->leader_watermark : log->end_offset;
     if (watermark > partition->isr.high_watermark || partition->isr.high_watermark > log->end_offset)

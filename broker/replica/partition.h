@@ -187,6 +187,8 @@ struct partition {
     int64_t seen_stable, seen_start;
     struct warmth warmth[WARMTH_KINDS];
     int64_t looked_base, looked_end; /* Of the last segment at the last lookout_log(). */
+    bool owes_roll; /* Its leader has deleted all of its records, and they still share a segment with the
+                       next. */
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */

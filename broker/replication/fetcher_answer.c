@@ -281,6 +281,7 @@ static bool take_and_compare(struct fetched *fetched, const struct fetch_respons
     }
 
     struct offsets before = offsets_of(partition);
+    bool has_its_turn = partition->checkpoint.are_limits_saved && is_awaited(fetched);
     uint32_t cuts = partition->log->cuts;
     take(fetched, answer);
     const struct plog *log = partition->log;
@@ -288,7 +289,9 @@ static bool take_and_compare(struct fetched *fetched, const struct fetch_respons
         return false;
 
     bool is_due = has_passed_limits(partition, before, asks_for_cut(answer));
-    if (log->cuts != cuts)
+
+    /* Limits that outlasted a truncation without effect would hold the checkpoints down for good. */
+    if (log->cuts != cuts || (has_its_turn && fetched->pause_until_ms <= env_now(partition->replicas->env)))
         follower_drop_limits(partition);
 
     if (log->start_offset > before.start)

@@ -28,7 +28,7 @@ static bool changes_checkpoint(const struct partition *partition,
     bool moves_start = answer->log_start_offset > log->start_offset &&
                        !tiered_keeps_start(partition, answer->log_start_offset);
     return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE ||
-           (!answer->error_code && (moves_start || may_restart));
+           partition->checkpoint.has_limits || (!answer->error_code && (moves_start || may_restart));
 }
 
 bool fetcher_needs_checkpoint(const struct fetcher *fetcher, struct uuid topic_id,

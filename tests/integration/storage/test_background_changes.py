@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.bad_disk import break_disk, failing_disks, mend_disk
-from support.clients import Writer, check_complete, produce
+from support.clients import Writer, check_complete, delete_records, metric, produce
 from support.cluster import PATIENT, wait_for
 from support.open_txns import open_transaction
 from support.raw_requests import batch_of
@@ -85,3 +85,21 @@ def test_a_broker_that_cannot_store_its_epoch_for_a_session_is_fenced(begin):
         controller.start()
         wait_for(lambda: any(f"broker={slow.id}" in line for node in cluster.nodes.values()
                              for line in node.log().splitlines() if "Fencing broker" in line), "the broker to be fenced")
+
+
+def test_a_follower_takes_a_new_start_while_its_roll_waits(begin):
+    """Its first roll after a crash waits for a flush."""
+    cluster = begin()
+    cluster.place("t", "1:2:3")
+    leader, follower = cluster.nodes[1], cluster.nodes[2]
+    assert produce(leader, "t", batch_of(b"x", 0), 7, -1) == 0
+    follower.kill()
+    wait_for(lambda: 2 not in cluster.partition("t")["isr"], "the follower to be missed")
+    assert delete_records(leader, "t", 1) == (0, 1)
+
+    with hanging(os.path.join(follower.disks[0], "t-0", ".syncing")):
+        follower.start()
+        cluster.wait_in_sync("t")
+        wait_for(lambda: metric(follower, 'kafka_log_log_logstartoffset{topic="t",partition="0"}') == 1, "its start to move")
+
+    wait_for(lambda: os.path.exists(os.path.join(follower.disks[0], "t-0", "%020d.log" % 1)), "the roll")
