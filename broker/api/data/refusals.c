@@ -6,6 +6,10 @@
  * give up for ever on that, if the first may have been written by the old leader. Our leaders change within
  * moments, so it would meet them often. Told the first one's error, they send both again, in order.
  *
+ * A follower may still copy the first from the old leader before it leads. Then the next one that it has
+ * refused explains the gap. Otherwise librdkafka would bump its epoch, and write the first batch a second
+ * time.
+ *
  * That holds for those batches alone that were under way already. One whose transaction was aborted does not
  * come again: then only the truth about the gap lets the producer go on. They are counted for one connection:
  * when a cut link is whole again, those that the producer has given up bring the same batches many times.
@@ -31,6 +35,8 @@ struct refusal {
     uint64_t conn;  /* ...on this connection. */
     int16_t error;
     bool was_appended;
+    int32_t later[IN_FLIGHT_MAX - 1]; /* The sequences behind it that a follower has refused. */
+    int32_t later_count;
 };
 
 /* Who gets another error does not send the same again. */
@@ -60,6 +66,28 @@ static int32_t patience(const struct refusal *refusal, const struct offer *offer
     return refusal->conn == offer->conn ? refusal->behind : IN_FLIGHT_MAX - 1;
 }
 
+static bool is_next(const struct offer *offer, int32_t sequence)
+{
+    struct record_batch batch = offer->batch;
+    const struct producer_batch *duplicate;
+    batch.base_sequence = sequence;
+    return !producers_check(&offer->partition->log->producers, &batch, &duplicate) && !duplicate;
+}
+
+static bool is_later_one_next(const struct refusal *refusal, const struct offer *offer)
+{
+    for (int32_t i = 0; refusal->conn == offer->conn && i < refusal->later_count; i++)
+        if (refusal->later[i] != offer->batch.base_sequence && is_next(offer, refusal->later[i]))
+            return true;
+    return false;
+}
+
+static void note_later(struct refusal *refusal, const struct offer *offer)
+{
+    if (refusal->later_count < (int32_t)countof(refusal->later))
+        refusal->later[refusal->later_count++] = offer->batch.base_sequence;
+}
+
 /* Is there one of another batch, and is that still the one that has to come next? */
 static bool is_awaited(const struct refusal *refusal, const struct offer *offer)
 {
@@ -69,10 +97,7 @@ static bool is_awaited(const struct refusal *refusal, const struct offer *offer)
         return false;
     if (producers_lack(producers, batch)) /* The one in front. After the last number they begin anew. */
         return (((int64_t)batch->base_sequence - refusal->sequence) & INT32_MAX) < INT32_MAX / 2;
-    struct record_batch first = *batch;
-    const struct producer_batch *duplicate;
-    first.base_sequence = refusal->sequence;
-    return !producers_check(producers, &first, &duplicate) && !duplicate;
+    return is_next(offer, refusal->sequence) || is_later_one_next(refusal, offer);
 }
 
 static void forget_oldest(struct refusals *refusals)
@@ -87,8 +112,13 @@ static void forget_oldest(struct refusals *refusals)
 void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t error)
 {
     struct refusal *refusal = find(refusals, offer);
-    if (!may_pass(error) || is_awaited(refusal, offer))
+    if (!may_pass(error))
         return;
+    if (is_awaited(refusal, offer)) {
+        if (error == KE_NOT_LEADER_OR_FOLLOWER && !offer->was_appended)
+            note_later(refusal, offer);
+        return;
+    }
     if (!refusal) {
         uint8_t key[KEY_SIZE];
         if (refusals->all.count == REFUSALS)
@@ -97,8 +127,11 @@ void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t
         refusal = mem_alloc(sizeof *refusal);
         map_put(&refusals->all, key, sizeof key, refusal);
     }
-    *refusal = (struct refusal){offer->batch.base_sequence, IN_FLIGHT_MAX - 1, offer->conn, error,
-                                offer->was_appended};
+    *refusal = (struct refusal){.sequence = offer->batch.base_sequence,
+                                .behind = IN_FLIGHT_MAX - 1,
+                                .conn = offer->conn,
+                                .error = error,
+                                .was_appended = offer->was_appended};
 }
 
 int16_t refusals_explain(struct refusals *refusals, const struct offer *offer)

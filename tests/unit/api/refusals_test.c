@@ -59,6 +59,18 @@ Test(refusals, what_follows_gets_the_same_error_until_the_first_has_come, .fini 
     cr_expect_str_eq(explain(7, 4), "REQUEST_TIMED_OUT");
 }
 
+Test(refusals, the_second_explains_a_gap_if_the_first_comes_by_replication, .fini = forget)
+{
+    write_one(7, 0);
+    refuse_one(7, 1, KE_NOT_LEADER_OR_FOLLOWER);
+    refuse_one(7, 2, KE_NOT_LEADER_OR_FOLLOWER);
+    write_one(7, 1);
+    cr_expect_str_eq(explain(7, 3), "NOT_LEADER_OR_FOLLOWER");
+
+    write_one(7, 2);
+    cr_expect_str_eq(explain(7, 4), "OUT_OF_ORDER_SEQUENCE_NUMBER", "nobody has refused the third");
+}
+
 Test(refusals, a_truncated_batch_explains_a_gap_and_overtakes_nothing, .fini = forget)
 {
     struct offer truncated = {&partition, batch_of(7, 1), conn, true};
