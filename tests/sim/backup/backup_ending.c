@@ -93,6 +93,30 @@ static int64_t swap_sum(const struct world *world)
     return sum;
 }
 
+static int64_t leader_end_sum(const struct world *world)
+{
+    const struct partition *partition;
+    int64_t sum = 0;
+
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+            if (partition->log && partition->role == PARTITION_LEADER && !partition->internal)
+                sum += partition->log->end_offset;
+    }
+    return sum;
+}
+
+/* A late request may still append after the clients have stopped, and the restore point has to pass that too.
+ */
+static void follow_appends(const struct world *world, int64_t *end_sum, int64_t *wanted_ms)
+{
+    int64_t sum = leader_end_sum(world);
+    if (sum != *end_sum)
+        *wanted_ms = world_wall_ms(world);
+    *end_sum = sum;
+}
+
 void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
 {
     int64_t wanted_ms = world_wall_ms(world);
@@ -103,8 +127,10 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     if (!world->truth->backup)
         return;
 
+    int64_t end_sum = leader_end_sum(world);
     world_say(world, "--- the backup has to catch up");
-    for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
+    for (; !has_caught_up(world, wanted_ms, &why);
+         follow_appends(world, &end_sum, &wanted_ms), why.size = 0) {
         /* Some plans upload 1,000 bytes at a time. A backup that keeps beginning again makes no progress. */
         int64_t uploaded = backup_end_sum(world) + swap_sum(world);
         if (uploaded > most_uploaded) {
