@@ -18,6 +18,7 @@ struct state_write {
     struct buf text;
     int64_t flushed;
     bool is_awaited, is_for_truncation;
+    bool is_reported; /* As stalled. Only the control loop uses it. */
     enum err err;
 };
 
@@ -38,9 +39,19 @@ bool state_writer_is_awaited(const struct quorum *quorum)
 
 bool state_writer_hangs(const struct quorum *quorum)
 {
-    return state_writer_is_awaited(quorum) &&
-           now_ms(quorum) - quorum->writer.begun_ms >=
-               config_int(quorum->runtime->config, "broker.session.timeout.ms");
+    int64_t waited_ms = now_ms(quorum) - quorum->writer.begun_ms;
+    if (!state_writer_is_awaited(quorum) ||
+        waited_ms < config_int(quorum->runtime->config, "broker.session.timeout.ms"))
+        return false;
+
+    struct state_write *write = quorum->writer.write;
+    if (!write->is_reported)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "a write of quorum-state is stalled; stopping heartbeats so that other replicas take over. "
+                  "Check the disk",
+                  "file=%s ms=%lld", write->path, (long long)waited_ms);
+    write->is_reported = true;
+    return true;
 }
 
 /* ---- responses ---- */

@@ -85,6 +85,7 @@ def test_a_broker_that_cannot_store_its_epoch_for_a_session_is_fenced(begin):
         controller.start()
         wait_for(lambda: any(f"broker={slow.id}" in line for node in cluster.nodes.values()
                              for line in node.log().splitlines() if "Fencing broker" in line), "the broker to be fenced")
+        wait_for(lambda: "a write of quorum-state is stalled" in slow.log(), "the reason")
 
 
 def test_a_follower_takes_a_new_start_while_its_roll_waits(begin):
