@@ -218,6 +218,10 @@ static void configure_log(struct partition *partition, const union config_value 
     /* Only complete segments are compacted. */
     if (config->compact && config->max_compaction_lag_ms < config->segment_ms)
         config->segment_ms = config->max_compaction_lag_ms;
+
+    /* A power failure must not take a tombstone from this replica after the others have removed it. */
+    if (config->compact && config->delete_retention_ms / 2 < partition->flush_after_ms)
+        partition->flush_after_ms = config->delete_retention_ms / 2;
 }
 
 void partition_configure_with(struct partition *partition, const struct replica_defaults *defaults)

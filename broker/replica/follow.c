@@ -54,6 +54,7 @@ static enum err begin_with_batch(struct partition *partition, const uint8_t *dat
         return OK;
     enum err err = plog_restart(log, first.base_offset);
     partition->flushed_end = log->recovery_point;
+    partition_publish(partition);
     return err;
 }
 
@@ -61,6 +62,7 @@ static enum err return_to_end(struct partition *partition, int64_t end, enum err
 {
     enum err err = plog_restart(partition->log, end);
     partition->flushed_end = partition->log->recovery_point;
+    partition_publish(partition);
     return err && cause != ERR_IO ? err : cause;
 }
 

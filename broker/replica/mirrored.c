@@ -324,6 +324,7 @@ void mirrored_prepare_cut(struct partition *partition, int64_t offset, bool rest
     struct plog *log = partition->log;
     int64_t kept = restart ? 0 : offset;
     log->recovery_point = kept < log->recovery_point ? kept : log->recovery_point;
+    partition_publish(partition);
 }
 
 enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart)
