@@ -189,6 +189,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     struct partition *partition = fetched->partition;
     enum err err = OK;
     fetched_set_rest(fetched, false);
+    if (partition->throttled[COPY_IN] && answer->records.size > 0) /* Also those that are not appended. */
+        fetched_count(fetched, answer->records.size);
     if (!is_awaited(fetched))
         return;
     if (answer->diverging_epoch.epoch >= 0 && answer->diverging_epoch.end_offset < 0) {
@@ -226,8 +228,6 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     if (asks_for_cut(answer))
         aside_note_truncation(partition);
     if (!err) {
-        if (partition->throttled[COPY_IN] && answer->records.size > 0)
-            fetched_count(fetched, answer->records.size);
         if (partition->moves_in && partition->log->end_offset < answer->high_watermark)
             move_pace_count(&fetched->pace, partition, answer->records.size > 0 ? answer->records.size : 0,
                             env_now(partition->replicas->env));
