@@ -387,7 +387,7 @@ static void put_away(struct partition *partition, bool keep)
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
-    if (!keep && !backlog_admit(replicas, false)) {
+    if (!keep && !backlog_admit(replicas, has_bug(BUG_REMOVED_EARLY))) {
         backlog_add_deletion(replicas, dir, name, log);
         return;
     }
