@@ -82,12 +82,25 @@ void task_queue_check(const struct task_queue *queue)
     }
 }
 
+/* The task was planned before these reasons arose, so its result does not settle them. */
+static void look_after_task(struct remote_work *work)
+{
+    for (int reason = 0; reason < LOOK_REASONS; reason++) {
+        if (work->must_look[reason])
+            work->queue->kind->look_again(work, (enum look_again)reason);
+        work->must_look[reason] = false;
+    }
+}
+
 void tasks_look_again(struct remote_store *remote, enum look_again reason)
 {
     struct task_queue *const queues[] = {&remote->tiered, &remote->backed_up};
     for (size_t i = 0; i < countof(queues); i++)
-        list_each(&queues[i]->all, link)
-            queues[i]->kind->look_again(container_of(link, struct remote_work, in_all), reason);
+        list_each(&queues[i]->all, link) {
+            struct remote_work *work = container_of(link, struct remote_work, in_all);
+            queues[i]->kind->look_again(work, reason);
+            work->must_look[reason] = work->busy;
+        }
 }
 
 /* ---- one partition ---- */
@@ -113,6 +126,7 @@ void task_work_reset(struct remote_work *work)
     work->serial = ++work->remote->next_serial;
     work->leader_epoch = work->partition->state.leader_epoch;
     work->busy = false;
+    memset(work->must_look, 0, sizeof work->must_look);
 }
 
 void task_work_leave(struct remote_work *work)
@@ -245,6 +259,7 @@ static void on_task_done(struct job *job)
             kind->take(work, task);
         else if (kind->drop)
             kind->drop(work);
+        look_after_task(work);
         kind->make_due(work);
     }
 

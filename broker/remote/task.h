@@ -35,6 +35,12 @@ struct task_failure { /* Of the attempts at one purpose since the last that succ
     int64_t loss_ms;            /* When the first of those ended. */
 };
 
+enum look_again {
+    LOOK_AT_INHERITED, /* Objects of inherited generations may be deleted from here on. */
+    LOOK_FOR_LOSSES,   /* The store lacked the claim, so it may be an empty replacement. */
+    LOOK_REASONS,
+};
+
 struct remote_work { /* Of one partition. It is the first field of its kind's struct. */
     struct remote_store *remote;
     struct task_queue *queue;
@@ -43,8 +49,9 @@ struct remote_work { /* Of one partition. It is the first field of its kind's st
     uint64_t serial;      /* Changes with the leader epoch. */
     int32_t leader_epoch; /* That all below belongs to. */
     bool busy;
-    int last_purpose; /* Of the last task... */
-    int64_t begun_ms; /* ...and when that began. */
+    bool must_look[LOOK_REASONS]; /* Once more, when the running task has ended. */
+    int last_purpose;             /* Of the last task... */
+    int64_t begun_ms;             /* ...and when that began. */
     struct list_end last;
     struct coverage coverage;
     struct task_failure failures[TASK_PURPOSES_MAX];
@@ -65,11 +72,6 @@ struct remote_task { /* It is the first field of its kind's struct. */
     bool needs_all_loops; /* Its result is taken with all loops paused. */
     struct tier_access access;
     struct tier_upload upload;
-};
-
-enum look_again {
-    LOOK_AT_INHERITED, /* Objects of inherited generations may be deleted from here on. */
-    LOOK_FOR_LOSSES,   /* The store lacked the claim, so it may be an empty replacement. */
 };
 
 struct remote_kind {
