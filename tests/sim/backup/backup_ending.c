@@ -79,39 +79,34 @@ int64_t backup_end_sum(const struct world *world)
     return sum;
 }
 
+static int64_t sum_over_leaders(const struct world *world, int64_t (*value_of)(const struct partition *))
+{
+    const struct partition *partition;
+    int64_t sum = 0;
+
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+            sum += partition->log && partition->role == PARTITION_LEADER ? value_of(partition) : 0;
+    }
+    return sum;
+}
+
 /* A new base waits for a running compaction, which takes minutes on the slowest disks. */
-static int64_t swap_sum(const struct world *world)
+static int64_t swaps_of(const struct partition *partition)
 {
-    const struct partition *partition;
-    int64_t sum = 0;
-
-    for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct node *node = broker_node(&world->machines[i]);
-        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
-            sum += partition->log && partition->role == PARTITION_LEADER ? partition->log->swaps : 0;
-    }
-    return sum;
+    return partition->log->swaps;
 }
 
-static int64_t leader_end_sum(const struct world *world)
+static int64_t user_log_end(const struct partition *partition)
 {
-    const struct partition *partition;
-    int64_t sum = 0;
-
-    for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct node *node = broker_node(&world->machines[i]);
-        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
-            if (partition->log && partition->role == PARTITION_LEADER && !partition->internal)
-                sum += partition->log->end_offset;
-    }
-    return sum;
+    return partition->internal ? 0 : partition->log->end_offset;
 }
 
-/* A late request may still append after the clients have stopped, and the restore point has to pass that too.
- */
+/* A request may still append after the clients have stopped, and the restore point has to pass that too. */
 static void follow_appends(const struct world *world, int64_t *end_sum, int64_t *wanted_ms)
 {
-    int64_t sum = leader_end_sum(world);
+    int64_t sum = sum_over_leaders(world, user_log_end);
     if (sum != *end_sum)
         *wanted_ms = world_wall_ms(world);
     *end_sum = sum;
@@ -127,12 +122,11 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     if (!world->truth->backup)
         return;
 
-    int64_t end_sum = leader_end_sum(world);
+    int64_t end_sum = sum_over_leaders(world, user_log_end);
     world_say(world, "--- the backup has to catch up");
-    for (; !has_caught_up(world, wanted_ms, &why);
-         follow_appends(world, &end_sum, &wanted_ms), why.size = 0) {
+    for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
         /* Some plans upload 1,000 bytes at a time. A backup that keeps beginning again makes no progress. */
-        int64_t uploaded = backup_end_sum(world) + swap_sum(world);
+        int64_t uploaded = backup_end_sum(world) + sum_over_leaders(world, swaps_of);
         if (uploaded > most_uploaded) {
             most_uploaded = uploaded;
             until_us = world->now_us + PATIENCE_US;
@@ -143,6 +137,7 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
         if (world->now_us > first_until_us)
             excuses_note("P15: the backup got more time to catch up while it made progress");
         world_run(world, world->now_us + STEP_US);
+        follow_appends(world, &end_sum, &wanted_ms);
     }
 
     buf_free(&why);
