@@ -387,6 +387,8 @@ static void put_away(struct partition *partition, bool keep)
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
+
+    /* The planted bug renames at once, so that the simulator's check of deletions (D2) sees it. */
     if (!keep && !backlog_admit(replicas, has_bug(BUG_REMOVED_EARLY))) {
         backlog_add_deletion(replicas, dir, name, log);
         return;
