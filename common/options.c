@@ -290,7 +290,7 @@ const struct option broker_options[] = {
     {.name = "log.cleaner.min.cleanable.ratio", .type = OPTION_DOUBLE, .scope = OPTION_DYNAMIC, .value = "0.5", .min = 0, .max = 1,
      .doc = "Fraction of a log that must be dirty (not yet compacted) before it is compacted."},
     {.name = "log.cleaner.delete.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "86400000", .min = 0, .max = INT64_MAX,
-     .doc = "How long compaction keeps a tombstone. It is kept longer while a replica is out of sync."},
+     .doc = "How long compaction keeps a tombstone. It is kept longer while a replica is out of sync. Below one minute, a compacted topic is flushed as with `flush.messages=1`."},
     {.name = "log.cleaner.min.compaction.lag.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "0", .min = 0, .max = INT64_MAX,
      .doc = "Minimum age of a record before compaction may remove it."},
     {.name = "log.cleaner.max.compaction.lag.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "9223372036854775807", .min = 1, .max = INT64_MAX,

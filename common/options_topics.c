@@ -41,7 +41,7 @@ const struct topic_option topic_options[] = {
     {.name = "delete.retention.ms",
      .broker_name = "log.cleaner.delete.retention.ms",
      .option = {.name = "delete.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = INT64_MAX,
-                .doc = "How long compaction keeps a tombstone. It is kept longer while a replica is out of sync."}},
+                .doc = "How long compaction keeps a tombstone. It is kept longer while a replica is out of sync. Below one minute, a compacted topic is flushed as with `flush.messages=1`."}},
     {.name = "errors.deadletterqueue.group.enable",
      .option = {.name = "errors.deadletterqueue.group.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
                 .doc = "Whether share groups may use this topic as their dead-letter topic."}},

@@ -168,6 +168,29 @@ static int64_t jitter_of(const struct partition *partition)
     return (int64_t)(prng_next(&prng) >> 1);
 }
 
+/*
+ * A power failure must not take a tombstone from this replica after the others have removed it. So a
+ * compacted log is flushed within half of delete.retention.ms. If the other half is too short to rely on the
+ * disk, records are flushed before they are committed.
+ */
+static void configure_flushes(struct partition *partition, const union config_value *values)
+{
+    enum { TIMED_FLUSH_RETENTION_MIN_MS = 60000 };
+    bool is_compacted = values[KEY_CLEANUP_POLICY].number & POLICY_COMPACT;
+    int64_t tombstone_ms = values[KEY_DELETE_RETENTION_MS].number;
+
+    partition->flush_messages = values[KEY_FLUSH_MESSAGES].number;
+    partition->flush_after_ms = values[KEY_FLUSH_MS].number;
+    if (is_compacted && tombstone_ms / 2 < partition->flush_after_ms)
+        partition->flush_after_ms = tombstone_ms / 2;
+
+    bool durable =
+        partition->flush_messages == 1 || (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
+    if (durable && !partition->durable && partition->log)
+        partition->flushed_end = partition->log->recovery_point;
+    partition->durable = durable;
+}
+
 static void configure_appends(struct partition *partition, const union config_value *values)
 {
     int32_t record_max = (int32_t)values[KEY_RECORD_MAX].number;
@@ -182,13 +205,6 @@ static void configure_appends(struct partition *partition, const union config_va
     partition->codec = (int)values[KEY_CODEC].number;
     partition->codec_level = codec_level(values);
     partition->isr.min = (int32_t)values[KEY_MIN_ISR].number;
-
-    partition->flush_messages = values[KEY_FLUSH_MESSAGES].number;
-    partition->flush_after_ms = values[KEY_FLUSH_MS].number;
-    bool durable = partition->flush_messages == 1;
-    if (durable && !partition->durable && partition->log)
-        partition->flushed_end = partition->log->recovery_point;
-    partition->durable = durable;
 }
 
 static void configure_log(struct partition *partition, const union config_value *values)
@@ -218,10 +234,6 @@ static void configure_log(struct partition *partition, const union config_value 
     /* Only complete segments are compacted. */
     if (config->compact && config->max_compaction_lag_ms < config->segment_ms)
         config->segment_ms = config->max_compaction_lag_ms;
-
-    /* A power failure must not take a tombstone from this replica after the others have removed it. */
-    if (config->compact && config->delete_retention_ms / 2 < partition->flush_after_ms)
-        partition->flush_after_ms = config->delete_retention_ms / 2;
 }
 
 void partition_configure_with(struct partition *partition, const struct replica_defaults *defaults)
@@ -244,6 +256,7 @@ void partition_configure_with(struct partition *partition, const struct replica_
     partition->proves_old = configs.proves_old;
     partition->proves_fresh = configs.proves_fresh;
     configure_appends(partition, configs.values);
+    configure_flushes(partition, configs.values);
     partition_set_throttles(partition);
     if (partition->log)
         configure_log(partition, configs.values);
