@@ -499,8 +499,8 @@ void controller_tick(struct controller *controller, int64_t now_ms)
     int64_t pause = balance_pause_ms(config);
     if (now_ms - controller->balance_ms >= pause) { /* Also if there is nothing to do: see the deadline. */
         controller->balance_ms = now_ms;
-        if (config_bool(config, "auto.leader.rebalance.enable"))
-            controller_balance(controller);
+        if (config_bool(config, "auto.leader.rebalance.enable") && controller_balance(controller))
+            controller->balance_ms = now_ms - pause + 1000; /* The next brokers follow in a second. */
     }
     controller_review_tokens(controller, now_ms);
 }

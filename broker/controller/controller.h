@@ -201,7 +201,8 @@ void controller_assign_dirs(struct controller *controller,
                             struct assign_replicas_to_dirs_response *response);
 void controller_elect(struct controller *controller, const struct elect_leaders_request *request,
                       struct arena *arena, struct elect_leaders_response *response);
-void controller_balance(struct controller *controller);
+/* Elects preferred leaders. Returns true if it has left some brokers for another call. */
+bool controller_balance(struct controller *controller);
 
 /* ---- recovery.c ---- */
 void controller_note_logs(struct live_broker *live, const struct broker_heartbeat_request *request);

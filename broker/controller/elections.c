@@ -1,6 +1,7 @@
 /* elections.c - elections on demand, and the slow way back to the preferred leaders. */
 #include "broker/controller/controller.h"
 #include "broker/controller/data_loss.h"
+#include "broker/controller/maintenance.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/metadata/large.h"
@@ -103,13 +104,18 @@ void controller_elect(struct controller *controller, const struct elect_leaders_
 /* Does the broker lead too few of the partitions that it should lead? */
 struct balance {
     int32_t wanted, missing;
+    int32_t in_sync; /* The number of the missing partitions in whose ISR it is. */
+    bool is_chosen;  /* It gets its partitions back in this check. */
 };
+
+/* One check takes no further broker once it has planned this many elections. */
+enum { BALANCE_ELECTIONS_MAX = 5000 };
 
 /* A partition that is not led by its preferred replica. */
 struct candidate {
     struct uuid topic_id;
     int32_t index;
-    const struct balance *balance; /* That of the preferred replica's broker. */
+    struct balance *balance; /* That of the preferred replica's broker. */
 };
 
 struct leader_counts {
@@ -132,12 +138,13 @@ static void count_leaders(const struct topic *topic, struct leader_counts *count
         balance->wanted++;
         if (partition->leader != preferred) {
             balance->missing++;
+            balance->in_sync += ids_has(&partition->isr, preferred);
             vec_push(&counts->candidates, ((struct candidate){topic->id, i, balance}));
         }
     }
 }
 
-void controller_balance(struct controller *controller)
+bool controller_balance(struct controller *controller)
 {
     const struct topic *topic;
     struct leader_counts counts = {0};
@@ -145,17 +152,28 @@ void controller_balance(struct controller *controller)
         count_leaders(topic, &counts);
 
     int64_t percent = config_int(controller->settings.config, "leader.imbalance.per.broker.percentage");
+    int64_t planned = 0;
+    bool has_elected = false, has_postponed = false;
     for (size_t i = 0; i < counts.candidates.count; i++) {
         const struct candidate *candidate = &counts.candidates.items[i];
-        if ((int64_t)candidate->balance->missing * 100 <= percent * candidate->balance->wanted)
+        struct balance *balance = candidate->balance;
+        if ((int64_t)balance->missing * 100 <= percent * balance->wanted)
             continue;
+        if (!balance->is_chosen && planned >= BALANCE_ELECTIONS_MAX) {
+            has_postponed = true;
+            continue;
+        }
 
         topic = image_topic_by_id(controller->image, candidate->topic_id);
         struct meta_partition next = topic->partitions[candidate->index];
-        controller_settle(controller, topic, &next, ELECT_PREFERRED);
+        if (!balance->is_chosen && !maintenance_has(controller->image, next.replicas.ids[0]))
+            planned += balance->in_sync;
+        balance->is_chosen = true;
+        has_elected |= controller_settle(controller, topic, &next, ELECT_PREFERRED);
     }
 
     map_free(&counts.balances);
     arena_free(&counts.arena);
     vec_free(&counts.candidates);
+    return has_elected && has_postponed;
 }
