@@ -18,7 +18,8 @@ struct entry {
     struct arena arena;
     struct buf failure; /* Not empty: the schema cannot be used. */
     int32_t id;
-    struct str unreported_subject; /* Its subject, if that has a context, until a record is decoded by it. */
+    struct str context_subject; /* Its subject, if that is not in the default context. */
+    bool is_reported;           /* A result has named that subject in `why`. */
     struct schema_source source;
     struct schema_reference *references;
     struct str *targets; /* Of the references. */
@@ -145,7 +146,7 @@ static bool read_schema(struct entry *entry, const struct doc *body)
 
     struct str subject = doc_string(doc_get(body, "subject")), context = context_of(subject);
     if (!str_empty(context))
-        entry->unreported_subject = arena_str(&entry->arena, subject);
+        entry->context_subject = arena_str(&entry->arena, subject);
 
     const struct doc *references = doc_get(body, "references");
     size_t count = doc_is(references, DOC_ARRAY) ? references->count : 0;
@@ -288,6 +289,7 @@ void schema_result_free(struct schema_result *result)
     buf_free(&result->data);
     buf_free(&result->why);
     buf_free(&result->message);
+    buf_free(&result->context_subject);
 }
 
 static void begin_result(struct schema_result *result)
@@ -295,6 +297,7 @@ static void begin_result(struct schema_result *result)
     result->data.size = 0;
     result->why.size = 0;
     result->message.size = 0;
+    result->context_subject.size = 0;
     result->type = SCHEMA_AVRO;
     result->id = -1;
 }
@@ -327,19 +330,20 @@ static struct str payload_after_header(struct schema_cache *cache, struct str in
 }
 
 /*
- * A record does not say in which context its id was given. So the first one that another context's schema
- * decodes has a caveat in `why`, although the outcome is SCHEMA_DONE.
+ * A record does not say in which context its id was given. So each result names another context's subject,
+ * and the first one has a caveat in `why`, although the outcome is SCHEMA_DONE.
  */
 static void report_context(struct entry *entry, struct schema_result *result)
 {
-    if (str_empty(entry->unreported_subject))
+    set_text(&result->context_subject, entry->context_subject);
+    if (str_empty(entry->context_subject) || entry->is_reported)
         return;
 
     buf_printf(&result->why,
                "id %d is decoded by the subject %.*s, which is wrong for records that got this id in the "
                "default context",
-               result->id, STR_ARG(utf8_front(entry->unreported_subject, MESSAGE_MAX)));
-    entry->unreported_subject = STR("");
+               result->id, STR_ARG(utf8_front(entry->context_subject, MESSAGE_MAX)));
+    entry->is_reported = true;
 }
 
 enum schema_outcome schema_cache_decode(struct schema_cache *cache, const struct schema_field *field,

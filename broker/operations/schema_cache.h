@@ -44,7 +44,8 @@ struct schema_field {
 struct schema_result {
     struct buf data; /* JSON after decoding; the key or value, with its schema id, after encoding. */
     struct buf why;
-    struct buf message; /* After decoding Protobuf: the full name of the record's message. */
+    struct buf message;         /* After decoding Protobuf: the full name of the record's message. */
+    struct buf context_subject; /* After decoding by an id of another context than the default one. */
     enum schema_type type;
     int32_t id; /* -1 if it is unknown, as when the record has a GUID. */
 };

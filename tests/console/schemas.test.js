@@ -86,6 +86,16 @@ test("follows a link in a record's row", async page => {
     assert.doesNotMatch(page.url(), /open=/);
 });
 
+test("warns of a record that another context's schema decodes", async (page, cluster) => {
+    await cluster.cairn(["topic", "create", "moved"]);
+    await cluster.api("POST", "/v1/subjects/:.other:moved-value/versions", { schema: '"long"' });
+    await cluster.api("POST", "/v1/topics/moved/records?valueSubject=:.other:moved-value", { value: "7" });
+    await cluster.api("POST", "/v1/subjects/moved-key/versions", { schema: '"string"' });
+    await show(page, "topics/moved/messages");
+    await row(page, ":.other:moved-value").getByRole("button").click();
+    await see(page, /The value is decoded by :.other:moved-value/);
+});
+
 test("produces by a subject, and says why a record does not encode or decode", async (page, cluster) => {
     await cluster.cairn(["topic", "create", "counts"]);
     const { id } = await cluster.api("POST", "/v1/subjects/counts-value/versions", { schema: '"long"' });

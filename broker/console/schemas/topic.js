@@ -34,6 +34,10 @@ export function schemaLink(field) {
     }
 
     const type = TYPE_NAMES[field.schemaType];
+    if (field.contextSubject) {
+        return `${type}, id ${field.schemaId} of ${field.contextSubject}`;
+    }
+
     return field.schemaId === null ? type : h("a", { href: href(["schemas"], { id: field.schemaId }) }, `${type}, id ${field.schemaId}`);
 }
 
@@ -61,6 +65,10 @@ export function schemaLabel(topic, { decodedKey, decodedValue }) {
  */
 export function schemaNotices(topic, { decodedKey, decodedValue }) {
     return Object.entries({ key: decodedKey, value: decodedValue }).map(([name, field]) => {
+        if (field?.contextSubject) {
+            return notice("warn", `The ${name} is decoded by ${field.contextSubject}. That is wrong if it got its id in the default context.`);
+        }
+
         const error = decodeError(topic, field);
         const schema = typeof field?.schemaId === "number" ? `schema ${field.schemaId}` : "its schema";
         return error && notice("warn", `The ${name} is shown raw, because it does not decode by ${schema}: ${error}`);

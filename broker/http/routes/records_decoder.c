@@ -193,6 +193,8 @@ static void put_field(struct json_out *out, const char *name, const struct decod
         json_out_text(out, "schemaType", schema_type_name(result->type));
         if (result->message.size)
             json_out_str(out, "message", text_in(&result->message));
+        if (result->context_subject.size)
+            json_out_str(out, "contextSubject", text_in(&result->context_subject));
         json_out_str(out, "json", shown);
         if (shown.size < whole.size)
             json_out_int(out, "jsonSize", whole.size);

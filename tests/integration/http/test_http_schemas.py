@@ -83,6 +83,15 @@ def error(api: Api, method: str, path: str, body: Any = None) -> tuple[int, str]
     return response.status, response.code
 
 
+def test_each_record_names_the_subject_of_another_context(api: Api) -> None:
+    path = create(api, "moved")
+    schema_id = register(api, ":.other:moved-value", ORDER)
+    api.post(path, {"records": [{"value": binary(framed(schema_id, order(number, "a")))} for number in (1, 2)]})
+
+    records = api.get(path + "?schemas=true")["records"]
+    assert [record["decodedValue"]["contextSubject"] for record in records] == [":.other:moved-value"] * 2
+
+
 def test_json_is_encoded_and_decoded_with_exact_numbers(shared: RegistryCluster, api: Api) -> None:
     path = create(api, "exact")
     key_id, avro_id = register(api, "exact-key", '"string"'), register(api, "exact-value", ORDER)
