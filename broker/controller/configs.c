@@ -9,6 +9,7 @@
 #include "broker/controller/cluster_rules.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
+#include "broker/controller/delete_protection.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
@@ -446,6 +447,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = controller_check_backup(controller, &altered.configs, why);
     if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_validation(controller, &altered.configs, why);
+    if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_delete_protection(controller, &altered.configs, why);
     const struct topic *topic =
         !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
     if (topic)

@@ -10,6 +10,7 @@
 #include "broker/controller/signers.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
+#include "broker/metadata/delete_protection.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/tier_claim.h"
@@ -175,6 +176,8 @@ static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
+    if (image_has_delete_protection(image))
+        return CAIRN_NODE_CHECKS;
     if (image_has_backup_records(image))
         return CAIRN_BACKUP;
     if (image_has_balancer_marks(image))
@@ -215,8 +218,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
-        why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer or the "
-              "backup is at work, which need the present level.";
+        why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
+              "backup or " DELETE_PROTECTION " is at work, which need the present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/controller/assignments.h"
+#include "broker/controller/delete_protection.h"
 #include "broker/metadata/mirrors.h"
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
@@ -223,6 +224,8 @@ static int16_t check_configs(const struct controller *controller,
         error = controller_check_registry(controller, &own.configs, partitions_of(controller, asked), &why);
     if (!error)
         error = controller_check_validation(controller, &own.configs, &why);
+    if (!error)
+        error = controller_check_delete_protection(controller, &own.configs, &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
@@ -446,6 +449,8 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
                       STR("Topic deletion is disabled (delete.topic.enable)."));
     if (topic_is_registry_managed(controller->image, str_of(topic->name)))
         return refuse(&result->error_message, KE_POLICY_VIOLATION, STR(REGISTRY_MANAGED_REFUSAL));
+    if (topic_is_delete_protected(controller->image, str_of(topic->name)))
+        return refuse(&result->error_message, KE_POLICY_VIOLATION, STR(DELETE_PROTECTION_REFUSAL));
     error = controller_spend(controller, topic->partition_count, &result->error_message);
     if (error)
         return error;

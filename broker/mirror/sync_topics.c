@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/controller/controller.h"
+#include "broker/metadata/delete_protection.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/rules.h"
@@ -46,7 +47,8 @@ static bool is_copied(const struct topic_option *option)
     return !option_is_inert(&option->option) && !text_ends_with(option->name, ".throttled.replicas") &&
            strncmp(option->name, "remote.", 7) != 0 && strncmp(option->name, "local.retention.", 16) != 0 &&
            strcmp(option->name, "min.insync.replicas") != 0 && strcmp(option->name, REGISTRY_MANAGED) != 0 &&
-           strcmp(option->name, "unclean.leader.election.enable") != 0;
+           strcmp(option->name, "unclean.leader.election.enable") != 0 &&
+           strcmp(option->name, DELETE_PROTECTION) != 0;
 }
 
 static bool decides_deletion(const struct topic_option *option)

@@ -28,7 +28,8 @@ KNOWN = [
     Difference("topic-configs", " delete.retention.ms=", "".join(
         f" confluent.{part}.schema.validation=false sensitive=false synonyms={{}}\n confluent.{part}.subject.name.strategy="
         "io.confluent.kafka.serializers.subject.TopicNameStrategy sensitive=false synonyms={}\n" for part in ("key", "value")
-    ) + " delete.retention.ms=", "Cairn validates schema ids, with Confluent's topic configs."),
+    ) + " delete.protection.enable=false sensitive=false synonyms={}\n delete.retention.ms=",
+        "Cairn validates schema ids, with Confluent's topic configs, and can protect a topic from deletion."),
     Difference("topic-configs", " remote.copy.lag.bytes=",
                " remote.backup.enable=false sensitive=false synonyms={DEFAULT_CONFIG:remote.backup.enable=false}\n remote.copy.lag.bytes=",
                "Cairn can back up every topic to the remote store."),

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
+#include "broker/metadata/delete_protection.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
 #include "common/config.h"
@@ -189,6 +190,8 @@ const char *export_config_fault(const struct image *image, int32_t type, const c
     if (type == RESOURCE_TOPIC && strcmp(key, REGISTRY_MANAGED) == 0)
         return "Kafka has no schema registry. The topic keeps its records, and Confluent's registry can "
                "serve them";
+    if (type == RESOURCE_TOPIC && strcmp(key, DELETE_PROTECTION) == 0)
+        return "Kafka cannot protect one topic from deletion";
     if (strcmp(key, BACKUP_ENABLE) == 0)
         return "Kafka has no backup";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)
