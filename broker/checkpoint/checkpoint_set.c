@@ -265,3 +265,29 @@ enum err checkpoint_set_decrypt(struct checkpoint_set *set, struct store *store,
     return load(&(struct loading){
         .set = set, .store = store, .prefix = prefix, .choice = LOAD_ALL, .config = config, .why = why});
 }
+
+/* ---- earlier metadata ---- */
+
+enum err checkpoint_each_metadata(struct store *store, const char *prefix, const struct config *config,
+                                  struct metadata_visitor visitor, struct buf *why)
+{
+    struct checkpoint_set one = {0};
+    struct loading self = {.set = &one, .store = store, .prefix = prefix, .config = config, .why = why};
+    bool wants_more = true;
+
+    enum err err = store->ops->list(store, prefix, "", note_checkpoint, &self, why);
+    for (size_t i = self.listed.count; !err && wants_more && i-- > 0;) {
+        if (self.listed.items[i].name.kind != CHECKPOINT_METADATA)
+            continue;
+
+        self.has_metadata = false;
+        err = load_one(&self, &self.listed.items[i]);
+        if (one.checkpoints.count && one.checkpoints.items[0].content.image)
+            wants_more = visitor.take(visitor.context, &one.checkpoints.items[0].content);
+        checkpoint_set_free(&one);
+    }
+
+    buf_free(&self.key_problem);
+    vec_free(&self.listed);
+    return err;
+}

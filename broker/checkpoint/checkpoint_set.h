@@ -40,4 +40,16 @@ NODISCARD enum err checkpoint_set_decrypt(struct checkpoint_set *set, struct sto
                                           const struct config *config, struct buf *why);
 void checkpoint_set_free(struct checkpoint_set *set);
 
+struct metadata_visitor {
+    /* Returns whether it wants more. It may move the checkpoint away, and leave an empty one. */
+    bool (*take)(void *context, struct tier_checkpoint *metadata);
+    void *context;
+};
+
+/* Visits each broker's metadata checkpoints, newest first. It skips those that are damaged or no key opens.
+ */
+NODISCARD enum err checkpoint_each_metadata(struct store *store, const char *prefix,
+                                            const struct config *config, struct metadata_visitor visitor,
+                                            struct buf *why);
+
 #endif

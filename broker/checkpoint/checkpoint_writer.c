@@ -182,6 +182,26 @@ static void advance_histories(struct checkpoint_writer *writer, const struct che
     pass_rounds(unexamined, round->examined_ms);
 }
 
+/* After the round has got its sequence. */
+static void note_deletion(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    if (round->fresh_epoch == writer->last_fresh_epoch)
+        return;
+
+    if (writer->deletions.count == ROUNDS_DELAYED)
+        vec_remove(&writer->deletions, 0);
+    vec_push(&writer->deletions, writer->sequence);
+}
+
+/* `cairn backup read` finds a deleted topic by the last objects that have it. */
+static bool precedes_deletion(const struct checkpoint_writer *writer, int64_t sequence, int64_t successor)
+{
+    for (size_t i = 0; i < writer->deletions.count; i++)
+        if (sequence < writer->deletions.items[i] && writer->deletions.items[i] <= successor)
+            return true;
+    return false;
+}
+
 /* `successor` is the sequence of the next object of its kind. */
 static bool is_delayed(const struct checkpoint_writer *writer, const struct checkpoint_round *round,
                        const struct checkpoint_name *name, int64_t successor)
@@ -190,7 +210,9 @@ static bool is_delayed(const struct checkpoint_writer *writer, const struct chec
     int64_t spacing = intervals * ROUNDS_IN_INTERVAL / ROUNDS_DELAYED + 1;
     int64_t next_kept_round = (name->sequence + spacing - 1) / spacing * spacing;
 
-    return successor > writer->delayed.passed_sequence && (spacing == 1 || next_kept_round < successor);
+    return successor > writer->delayed.passed_sequence &&
+           (spacing == 1 || next_kept_round < successor ||
+            precedes_deletion(writer, name->sequence, successor));
 }
 
 /*
@@ -295,6 +317,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
     enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
     advance_histories(writer, round);
     writer->sequence++;
+    note_deletion(writer, round);
     if (!err && round->schemas) /* First, so that no other object of the round is without them. */
         err = put_schemas(writer, round);
     if (!err && round->image) {
@@ -320,6 +343,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
 void checkpoint_writer_free(struct checkpoint_writer *writer)
 {
     vec_free(&writer->names);
+    vec_free(&writer->deletions);
     vec_free(&writer->delayed.marks);
     vec_free(&writer->unexamined.marks);
     buf_free(&writer->last_state);

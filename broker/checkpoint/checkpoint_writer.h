@@ -47,7 +47,8 @@ struct checkpoint_writer {
     struct round_history delayed;    /* The rounds within the delay, by the monotonic clock. */
     struct round_history unexamined; /* Those since the restore point was found, by the wall clock. */
     struct point_proof proof;
-    int encrypted_count; /* Metadata objects that this process has written with its key. */
+    VEC(int64_t) deletions; /* The sequences of the latest rounds that followed the deletion of a topic. */
+    int encrypted_count;    /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {

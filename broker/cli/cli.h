@@ -36,6 +36,7 @@ int cli_explain(const char *word, const char *next); /* `next` may be NULL. */
 const char *cli_refusal(const struct command *command, const char *option);
 
 int cli_backup_status(const struct args *args);
+int cli_backup_read(const struct args *args);
 int cli_backup_verify(const struct args *args);
 int cli_certs_dev(const struct args *args);
 int cli_completion(const struct args *args);

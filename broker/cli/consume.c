@@ -3,13 +3,12 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/decoder.h"
-#include "broker/cli/escapes.h"
 #include "broker/cli/json_line.h"
+#include "broker/cli/record_format.h"
 #include "broker/cli/sink.h"
 #include "broker/client/member.h"
 #include "broker/client/searcher.h"
 #include "broker/client/when.h"
-#include "common/printable.h"
 #include "protocol/list_offsets.h"
 
 #include <stdio.h>
@@ -18,109 +17,19 @@
 
 struct output {
     struct sink sink; /* First. */
-    const char *format;
-    bool json, terminal;
+    struct record_format format;
     int64_t left;             /* Records that are still wanted. */
     struct searcher searcher; /* Has the filter. */
     struct decoder *decoder;  /* NULL without --decode. */
 };
 
-static void put_number(struct buf *out, int64_t value)
-{
-    char text[24];
-    char *at = text + sizeof text;
-    uint64_t left = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
-    do
-        *--at = (char)('0' + left % 10);
-    while (left /= 10);
-    if (value < 0)
-        *--at = '-';
-    buf_put(out, at, (size_t)(text + sizeof text - at));
-}
-
-static void put_bytes(struct buf *out, struct bytes bytes)
-{
-    buf_put(out, bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
-}
-
-/* ---- --format ---- */
-
-static void put_headers(struct buf *out, struct record record) /* A copy: reading headers uses them up. */
-{
-    struct record_header header;
-    for (const char *between = ""; record_next_header(&record, &header); between = ",") {
-        buf_put(out, between, strlen(between));
-        buf_put(out, header.key.data, (size_t)header.key.size);
-        buf_put_u8(out, '=');
-        put_bytes(out, header.value);
-    }
-}
-
-static const char field_letters[] = "sSkKTtpoh%";
-
-static void put_field(struct buf *out, char letter, const struct reading *from, const struct record *record)
-{
-    switch (letter) {
-    case 's': put_bytes(out, record->value); return;
-    case 'S': put_number(out, record->value.size); return;
-    case 'k': put_bytes(out, record->key); return;
-    case 'K': put_number(out, record->key.size); return;
-    case 'T': put_number(out, record->timestamp); return;
-    case 't': buf_put(out, from->topic->name, strlen(from->topic->name)); return;
-    case 'p': put_number(out, from->partition); return;
-    case 'o': put_number(out, record->offset); return;
-    case 'h': put_headers(out, *record); return;
-    default: buf_put_u8(out, '%'); return;
-    }
-}
-
-static void put_printable_field(struct buf *out, char letter, const struct reading *from,
-                                const struct record *record)
-{
-    struct buf field = {0};
-    put_field(&field, letter, from, record);
-    printable_put_lines(out, (struct str){(const char *)field.data, (int32_t)field.size});
-    buf_free(&field);
-}
-
-/* On a terminal the fields are escaped, and the format is not: its colors are the user's own. */
-static void put_formatted(struct buf *out, const struct output *output, const struct reading *from,
-                          const struct record *record)
-{
-    for (const char *at = output->format; *at;) {
-        size_t plain = strcspn(at, "%\\");
-        buf_put(out, at, plain);
-        at += plain;
-        if (*at == '%') {
-            (output->terminal ? put_printable_field : put_field)(out, at[1], from, record);
-            at += 2;
-        } else if (*at) {
-            at = escapes_put_one(out, at);
-        }
-    }
-}
-
-static void check_format(const char *format)
-{
-    for (const char *at = strchr(format, '%'); at; at = strchr(at + 2, '%'))
-        if (!at[1] || !strchr(field_letters, at[1])) {
-            fprintf(stderr,
-                    "cairn: --format: unknown field %%%c; use %%s value, %%k key, %%S %%K their sizes (-1: "
-                    "null), %%h headers,\n"
-                    "%%t topic, %%p partition, %%o offset, %%T timestamp in ms, %%%%; \\n"
-                    " \\t \\xNN\n",
-                    at[1] ? at[1] : ' ');
-            exit(2);
-        }
-}
-
 /* Whether the output has one of these fields of a record. The format must be valid. */
 static bool shows_any(const struct output *output, const char *letters)
 {
-    for (const char *at = strchr(output->format, '%'); at; at = strchr(at + 2, '%'))
+    for (const char *at = strchr(output->format.text, '%'); at; at = strchr(at + 2, '%'))
         if (strchr(letters, at[1]))
             return true;
-    return output->json;
+    return output->format.json;
 }
 
 static struct decoder *open_decoder(const struct args *args, struct output *output)
@@ -142,32 +51,23 @@ static void on_record(void *context, const struct reading *from, struct record *
         decoded = decoder_run(output->decoder, from->topic->name, record);
         shown = &decoded;
     }
-    if (output->decoder && !output->json)
+    if (output->decoder && !output->format.json)
         decoder_warn(output->decoder, from->topic->name, from->partition, record->offset);
 
     if (output->searcher.filter.contains.size > 0 && !record_filter_passes(&output->searcher.filter, shown))
         return;
 
-    if (output->json)
+    if (output->format.json)
         json_line_put(&output->sink.data, from->topic->name, from->partition, record);
     else
-        put_formatted(&output->sink.data, output, from, shown);
-    if (output->decoder && output->json)
+        record_format_put(&output->sink.data, &output->format,
+                          (struct record_origin){from->topic->name, from->partition}, shown);
+    if (output->decoder && output->format.json)
         decoder_extend_line(output->decoder, &output->sink.data);
 
     sink_filled(&output->sink);
     if (--output->left == 0)
         output->sink.reader->stopped = true;
-}
-
-static bool is_wanted(const struct args *args, int32_t partition)
-{
-    const char *text;
-    bool any = true;
-    for (int at = 0; (text = arg_next(args, "--partition", &at)); any = false)
-        if (arg_number("--partition", text, 0, INT32_MAX) == partition)
-            return true;
-    return any;
 }
 
 /* With read_committed, --until-end stops before an open transaction, and would seem to have read everything.
@@ -187,7 +87,7 @@ static void warn_of_open_transactions(const struct args *args, struct routes *ro
     routes_offsets(routes, topic, OFFSET_LATEST, stable);
 
     for (int32_t i = 0; i < topic->count; i++)
-        if (is_wanted(args, i) && stable[i] >= 0 && stable[i] < ends[i])
+        if (arg_wants_partition(args, i) && stable[i] >= 0 && stable[i] < ends[i])
             fprintf(
                 stderr,
                 "cairn: warning: %s-%d: an open transaction holds back the records from offset %lld on; see "
@@ -250,7 +150,7 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
     if (until_end)
         routes_offsets(reader->routes, topic, OFFSET_LATEST, ends);
     for (int32_t i = 0; i < count; i++) {
-        if (!is_wanted(args, i))
+        if (!arg_wants_partition(args, i))
             continue;
         wanted++;
         if (starts[i] < 0 || (until_end && ends[i] < 0)) {
@@ -339,16 +239,10 @@ static bool wants_committed(const struct args *args)
 
 int cli_consume(const struct args *args)
 {
-    struct output output = {.format = arg_text(args, "--format", "%s\\n"), .json = arg_json(args)};
+    struct output output = {.format = record_format_of(args)};
     bool alone = !arg_text(args, "--group", NULL), committed = wants_committed(args), failed = false;
-    check_format(output.format);
-    output.terminal = isatty(STDOUT_FILENO);
     output.sink.escaped = true;
     output.left = arg_int(args, "--count", INT64_MAX, 1, INT64_MAX);
-    if (output.json && arg_text(args, "--format", NULL)) {
-        fprintf(stderr, "cairn: use either --format or -o json, not both\n");
-        return 2;
-    }
     if (!alone && arg_text(args, "--partition", NULL)) {
         fprintf(
             stderr,
@@ -363,7 +257,7 @@ int cli_consume(const struct args *args)
     routes_init(&routes, client);
     reader_init(&reader, &routes);
     reader.committed = routes.committed = committed;
-    routes.awaits_topics = output.terminal && !arg_flag(args, "--until-end");
+    routes.awaits_topics = output.format.terminal && !arg_flag(args, "--until-end");
     reader.on_record = on_record;
     reader.context = &output;
     output.sink.reader = &reader;

@@ -41,7 +41,8 @@ bool sink_flush(void *context)
         at += done > 0 ? (size_t)done : 0;
     }
     sink->data.size = 0;
-    sink->reader->stopped |= sink->closed;
+    if (sink->reader)
+        sink->reader->stopped |= sink->closed;
     return !sink->closed;
 }
 

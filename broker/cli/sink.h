@@ -9,7 +9,7 @@
 #include "broker/client/reader.h"
 
 struct sink {
-    struct reader *reader; /* Stopped when the output is closed, or by a signal. */
+    struct reader *reader; /* Stopped when the output is closed, or by a signal. May be NULL. */
     struct buf data;       /* Put records here, then call sink_filled(). */
     bool escaped;          /* The owner has made `data` safe for a terminal. Otherwise the sink does. */
     bool closed;           /* Nobody takes them any more. */

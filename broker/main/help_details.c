@@ -278,6 +278,14 @@ static const struct help_details details[] = {
      "--max-age DURATION\tFail if the cut is older, as in 15m, 2h or 1d\n" HELP_GENERATION
      "--ignore-topic TOPIC\tDo not let this topic hold the cut back; can be repeated\n" HELP_OVERRIDE,
      "cairn backup verify server.properties\n"},
+    {"backup read", NULL,
+     "--at TIME\tAs the topic was then: 2026-01-31T12:30, -15m or @MILLISECONDS\n"
+     "--until-offset N\tEnd each partition before this offset\n"
+     "--partition N\tRead only this partition; can be repeated\n"
+     "--id ID\tThe topic's id, if several had its name\n"
+     "--format TEXT\tHow to print each record, as in cairn consume (default %s\\n)\n" HELP_GENERATION
+         HELP_OVERRIDE,
+     "cairn backup read server.properties prices --at -30m -o json | cairn produce prices-2 --input json\n"},
     {"restore", NULL,
      "--dry-run\tCheck and report, and write nothing\n" HELP_GENERATION
      "--brokers IDS\tAll new brokers, as in 1,2,3, if their ids or their number differ\n"

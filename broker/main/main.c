@@ -193,6 +193,12 @@ const struct command commands[] = {
      "FILE [--max-age DURATION] [--from GENERATION] [--ignore-topic TOPIC]... [--override KEY=VALUE]...",
      "Download and check all that a restore would need, from the remote store that a node's\n"
      "      server.properties FILE names; exits with status 1 unless all of it was read and is intact"},
+    {"backup read", cli_backup_read,
+     "FILE TOPIC [--at TIME] [--until-offset N] [--partition N]... [--id ID] [--format TEXT] [--from "
+     "GENERATION] "
+     "[--override KEY=VALUE]...",
+     "Print a topic's committed records from the remote store that a node's server.properties FILE names,\n"
+     "      also of a deleted topic, or as it was at TIME (2026-01-31T12:30, -15m)"},
     {"restore", cli_restore,
      "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--once] [--after-gaps] [--latest-cut] "
      "[--keep-plan] [--drill] [--plan DIR] [--ignore-topic TOPIC]... [--topic-config TOPIC:KEY=VALUE]... "
@@ -232,6 +238,7 @@ static const struct {
     {"import", "--bootstrap-server --command-config",
      "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
     {"backup verify", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
+    {"backup read", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"restore", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"export", "--bootstrap-server --command-config", "it reads the files of a stopped node"},
     {"completion", "-o", "it prints a script"},

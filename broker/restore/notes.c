@@ -8,8 +8,8 @@ bool restore_store_failed(struct restore *restore, enum err err, struct buf *why
 {
     if (!why->size)
         buf_printf(why, "%s", err_text(err));
-    findings_refuse(restore->findings, "cannot use %s: %.*s. Fix that, then run %s again",
-                    restore->store->url, BUF_ARG(*why), restore->only_verifies ? "the check" : "the restore");
+    findings_refuse(restore->findings, "cannot use %s: %.*s. Fix that, then run the command again",
+                    restore->store->url, BUF_ARG(*why));
     why->size = 0;
     return false;
 }

@@ -26,6 +26,11 @@ int64_t verify_now_ms(void)
     return clock_ms(CLOCK_MONOTONIC);
 }
 
+int64_t restore_wall_ms(void)
+{
+    return clock_ms(CLOCK_REALTIME);
+}
+
 static int64_t at_least(int64_t ms, int64_t least)
 {
     return ms > least ? ms : least;
@@ -46,7 +51,7 @@ static bool check_plan(struct verification *self)
 {
     forget_plan(self);
     self->plans++;
-    self->restore.core.now_ms = clock_ms(CLOCK_REALTIME);
+    self->restore.core.now_ms = restore_wall_ms();
     self->progress.next_ms = 0;
     progress_show(&self->progress, verify_now_ms(), 0,
                   "Reading the checkpoints and listing the objects of %s", self->restore.core.store->url);
@@ -211,7 +216,7 @@ int cli_backup_verify(const struct args *args)
     self.max_age_ms = max_age ? span_parse("--max-age", max_age) : -1;
     signal(SIGPIPE, SIG_IGN);
 
-    if (restore_open_store(&self.restore) && verify_find_owner(&self))
+    if (restore_open_store(&self.restore) && verify_find_owner(&self.restore))
         check_plans(&self);
     progress_clear(&self.progress);
 

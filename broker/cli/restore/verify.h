@@ -57,9 +57,11 @@ static inline bool segment_is_absent(const struct checked_segment *checked)
 
 /* ---- verify.c ---- */
 int64_t verify_now_ms(void); /* Monotonic. */
+int64_t restore_wall_ms(void);
 
 /* ---- verify_scope.c ---- */
-bool verify_find_owner(struct verification *self); /* By the node's directories, if this machine has them. */
+bool verify_find_owner(
+    struct restore_command *restore); /* By the node's directories, if this machine has them. */
 void verify_list_lacking(struct verification *self, finding_list *problems); /* They live in the arena. */
 
 /* ---- verify_segments.c ---- */

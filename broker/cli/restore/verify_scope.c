@@ -16,10 +16,9 @@
 
 /* ---- the cluster ---- */
 
-static bool read_identity(struct verification *self, const struct import_dir *dir)
+static bool read_identity(struct restore *core, const struct import_dir *dir)
 {
-    struct restore *core = &self->restore.core;
-    const char *path = TEXT("%s/meta.properties", dir->target);
+    const char *path = arena_printf(&core->arena, "%s/meta.properties", dir->target).data;
     struct buf text = {0}, why = {0};
     struct draft draft = {0};
     struct uuid id;
@@ -32,12 +31,13 @@ static bool read_identity(struct verification *self, const struct import_dir *di
     const struct draft_line *directory = draft_last(&draft, STR("directory.id"));
 
     if (cluster)
-        core->owner.cluster_id = arena_str(&self->arena, cluster->value).data;
+        core->owner.cluster_id = arena_str(&core->arena, cluster->value).data;
     else
-        findings_refuse(core->findings,
-                        "cannot read this node's cluster id in %s. Run the check as the node's user, or name "
-                        "a generation with --from",
-                        path);
+        findings_refuse(
+            core->findings,
+            "cannot read this node's cluster id in %s. Run the command as the node's user, or name "
+            "a generation with --from",
+            path);
     if (directory && dir->has_data && roles_parse(core->config).broker && uuid_parse(directory->value, &id))
         vec_push(&core->owner.directories, id);
 
@@ -47,15 +47,15 @@ static bool read_identity(struct verification *self, const struct import_dir *di
     return core->findings->refusals.count == 0;
 }
 
-bool verify_find_owner(struct verification *self)
+bool verify_find_owner(struct restore_command *restore)
 {
-    const struct import *node = &self->restore.node;
-    if (self->restore.core.options.from)
+    const struct import *node = &restore->node;
+    if (restore->core.options.from)
         return true;
 
-    bool good = restore_target_check(&self->restore);
+    bool good = restore_target_check(restore);
     for (size_t i = 0; good && i < node->dirs.count; i++)
-        good = read_identity(self, &node->dirs.items[i]);
+        good = read_identity(&restore->core, &node->dirs.items[i]);
     return good;
 }
 

@@ -1,0 +1,181 @@
+/* topic_search.c - finds a topic among the kept checkpoints; see topic_backup.h. */
+#include "broker/restore/topic_backup.h"
+
+struct namesake {
+    struct uuid id;
+    int64_t seen_ms; /* The time of the last checkpoint that has it. */
+};
+
+struct search {
+    struct topic_backup *backup;
+    struct map unnamed; /* Topic id -> struct namesake, of those that only earlier checkpoints have. */
+    VEC(struct namesake) found;
+};
+
+static const struct tier_checkpoint *newest_metadata(const struct topic_backup *backup)
+{
+    return backup->source->set.metadata;
+}
+
+int64_t topic_backup_window_start_ms(const struct topic_backup *backup)
+{
+    const struct settings settings = {backup->restore->config, newest_metadata(backup)->image, -1};
+    int64_t newest_ms = backup->source->set.newest_ms, delay_ms = backup_delete_delay_ms(&settings);
+    return delay_ms < newest_ms ? newest_ms - delay_ms : 0;
+}
+
+/* Returns NULL unless the image uploads a topic of the wanted name. */
+static const struct topic *uploaded_topic(const struct topic_backup *backup, const struct image *image)
+{
+    const struct topic *topic = image_topic(image, str_of(backup->name));
+    return topic && image_is_uploaded(image, topic) ? topic : NULL;
+}
+
+static bool is_wanted(const struct topic_backup *backup, struct uuid id)
+{
+    return !backup->id || uuid_eq(*backup->id, id);
+}
+
+/* ---- topics that the newest metadata lacks ---- */
+
+static void note_unnamed(struct search *self, const struct tier_checkpoint *state)
+{
+    const struct image *newest = newest_metadata(self->backup)->image;
+
+    for (size_t i = 0; i < state->topics.count; i++) {
+        struct uuid id = state->topics.items[i].id;
+        const struct topic *topic = image_topic_by_id(newest, id);
+        if (topic && image_is_uploaded(newest, topic))
+            continue;
+
+        struct namesake *unnamed = map_get(&self->unnamed, &id, sizeof id);
+        if (!unnamed) {
+            unnamed = arena_zalloc(&self->backup->restore->arena, sizeof *unnamed);
+            unnamed->id = id;
+            map_put(&self->unnamed, &id, sizeof id, unnamed);
+        }
+        if (state->stamp.confirmed_ms > unnamed->seen_ms)
+            unnamed->seen_ms = state->stamp.confirmed_ms;
+    }
+}
+
+static void list_unnamed(struct search *self)
+{
+    const struct checkpoint_set *set = &self->backup->source->set;
+
+    /* A topic's objects stay for the delay after its deletion, which may follow its last state by a round. */
+    int64_t oldest_ms = topic_backup_window_start_ms(self->backup) - set->metadata->stamp.interval_ms;
+    for (size_t i = 0; i < set->checkpoints.count; i++)
+        if (set->checkpoints.items[i].content.stamp.confirmed_ms >= oldest_ms)
+            note_unnamed(self, &set->checkpoints.items[i].content);
+}
+
+static bool take_metadata(void *context, struct tier_checkpoint *metadata)
+{
+    struct search *self = context;
+    struct topic_backup *backup = self->backup;
+    const struct topic *topic = uploaded_topic(backup, metadata->image), *other;
+    const struct namesake *unnamed = topic ? map_get(&self->unnamed, &topic->id, sizeof topic->id) : NULL;
+    if (unnamed)
+        vec_push(&self->found, *unnamed);
+
+    for (size_t at = 0; map_next(&metadata->image->topics, &at, &other);)
+        if (image_is_uploaded(metadata->image, other))
+            map_remove(&self->unnamed, &other->id, sizeof other->id);
+
+    if (unnamed && is_wanted(backup, topic->id) && !backup->topic) {
+        backup->earlier = *metadata;
+        backup->topic = topic;
+        *metadata = (struct tier_checkpoint){0};
+    }
+    return self->unnamed.count > 0;
+}
+
+static bool search_earlier_metadata(struct search *self)
+{
+    struct restore *restore = self->backup->restore;
+    const struct restore_source *source = self->backup->source;
+    char prefix[STORE_KEY_MAX];
+    struct buf why = {0};
+
+    list_unnamed(self);
+    if (!self->unnamed.count)
+        return true;
+
+    checkpoint_prefix(source->cluster, source->generation, prefix);
+    enum err err = checkpoint_each_metadata(restore->store, prefix, restore->config,
+                                            (struct metadata_visitor){take_metadata, self}, &why);
+    bool good = !err || restore_store_failed(restore, err, &why);
+    buf_free(&why);
+    return good;
+}
+
+/* ---- the choice ---- */
+
+static void refuse_choice(const struct search *self)
+{
+    const struct topic_backup *backup = self->backup;
+    const struct image *newest = newest_metadata(backup)->image;
+    struct findings *findings = backup->restore->findings;
+    char id[UUID_TEXT], time[TIME_TEXT];
+
+    if (self->found.count && backup->id)
+        findings_refuse(findings,
+                        "no topic %s in the store has the id %s. Choose one of these:", backup->name,
+                        uuid_print(*backup->id, id));
+    else if (self->found.count)
+        findings_refuse(findings,
+                        "the store has several topics that were called %s. Choose one:", backup->name);
+    else if (image_topic(newest, str_of(backup->name)))
+        findings_refuse(findings, "topic %s is neither backed up nor tiered; see cairn backup status",
+                        backup->name);
+    else
+        findings_refuse(findings, "no checkpoint since %s has a backup of a topic %s. Check the name",
+                        restore_time_print(topic_backup_window_start_ms(backup), time), backup->name);
+
+    for (size_t i = 0; i < self->found.count; i++) {
+        const struct namesake *namesake = &self->found.items[i];
+        findings_refuse(findings, "  --id %s: %s, last in a checkpoint at %s", uuid_print(namesake->id, id),
+                        image_topic_by_id(newest, namesake->id) ? "exists" : "deleted",
+                        restore_time_print(namesake->seen_ms, time));
+    }
+    if (self->unnamed.count)
+        findings_refuse(findings,
+                        "the names of %zu more topics are in no metadata checkpoint that can be read",
+                        self->unnamed.count);
+}
+
+bool topic_backup_find(struct topic_backup *backup)
+{
+    struct search self = {.backup = backup};
+    const struct topic *current = uploaded_topic(backup, newest_metadata(backup)->image);
+    if (current)
+        vec_push(&self.found, ((struct namesake){current->id, backup->source->set.newest_ms}));
+    if (current && is_wanted(backup, current->id))
+        backup->topic = current;
+
+    bool good = (backup->topic && backup->id) || search_earlier_metadata(&self);
+    if (good && (!backup->topic || (!backup->id && self.found.count > 1))) {
+        refuse_choice(&self);
+        good = false;
+    }
+    map_free(&self.unnamed);
+    vec_free(&self.found);
+    if (!good)
+        return false;
+
+    const struct tier_checkpoint *metadata =
+        backup->earlier.image ? &backup->earlier : newest_metadata(backup);
+    backup->cut = (struct cut){.set = &backup->source->set,
+                               .settings = {backup->restore->config, metadata->image, -1},
+                               .stamp = metadata->stamp};
+    cut_choose_time(&backup->cut);
+    return true;
+}
+
+void topic_backup_free(struct topic_backup *backup)
+{
+    if (backup->cut.set)
+        cut_free(&backup->cut);
+    checkpoint_free(&backup->earlier);
+}
