@@ -282,7 +282,7 @@ static enum err recover_segment(struct plog *log, size_t number, const struct ep
     if (!err)
         err = plog_clear_doubt(log, segment, recovery_point);
     /* What its files say may be about records that are gone, and once it is flushed they are believed. */
-    return err || number + 1 == log->segments.count ? err : plog_save_index(log, segment);
+    return err || number + 1 == log->segments.count ? err : plog_save_closed_index(log, segment);
 }
 
 /*

@@ -293,6 +293,19 @@ void plog_close_segment(struct plog *log, bool with_producers)
     write_snapshot(log, active);
 }
 
+enum err plog_save_closed_index(struct plog *log, struct segment *segment)
+{
+    enum err err = plog_save_index(log, segment);
+    if (err != ERR_FULL)
+        return err;
+
+    if (segment->base < log->closed_from)
+        log->closed_from = segment->base;
+    log->closed_unsaved = true;
+    log->behind = err_worse(log->behind, err);
+    return OK;
+}
+
 /* The index of the first segment whose files may not be synced. */
 static size_t first_unsynced(const struct plog *log)
 {

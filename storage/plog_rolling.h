@@ -37,6 +37,8 @@ void plog_close_segment(struct plog *log, bool with_producers);
 /* The same for indexes that were rebuilt. They are not synced: their digest shows if a power failure tears
  * them. */
 void plog_save_rebuilt_index(struct plog *log, struct segment *segment);
+/* For recovery. On a full disk the indexes stay in memory, and are written before the next flush ends. */
+NODISCARD enum err plog_save_closed_index(struct plog *log, struct segment *segment);
 void plog_rewrite_closed(struct plog *log); /* All that no flush has synced, after a failed write. */
 
 /* The three steps of a flush, for those files and for each .txnindex that is not written yet. */

@@ -82,6 +82,27 @@ def test_records_can_be_deleted_when_another_program_has_taken_the_last_byte(clu
     wait_for(lambda: produce(node, "new", batch, 7) == 0, "the new topic to have its logs")
 
 
+def test_a_log_opens_although_its_last_roll_found_no_room_for_the_indexes(clusters, layer):
+    cluster = clusters(nodes=1, disks=2, environment=layer)
+    cluster.create("t", partitions=2, segment_bytes=2000)
+    node, writer = cluster.nodes[1], Writer(cluster, "t", batch_num_messages=10)
+    full, = partitions_on(node.disks[1], "t")
+    write_to_all(writer, 2, 200, "before")
+    writer.finish()
+    node.kill()
+
+    folder = f"{node.disks[1]}/t-{full}/"
+    for pattern in "*index", "*.digest", "*.snapshot", "../recovery-point-offset-checkpoint":
+        for path in glob.glob(folder + pattern):
+            os.remove(path)
+    break_disk(node.disks[1], "full")
+    cluster.start()
+    check_complete(cluster, "t", writer, 2)
+
+    mend_disk(node.disks[1])
+    wait_for(lambda: os.path.exists(folder + "%020d.index" % 0), "the index")
+
+
 def test_compaction_makes_room_under_a_quota(clusters, layer):
     cluster = with_small_disk(clusters, layer, "quota", nodes=1, log_cleaner_backoff_ms=100, log_segment_delete_delay_ms=0)
     cluster.create("t", segment_bytes=100000)
