@@ -51,6 +51,8 @@ void log_dir_trim_ballast(struct log_dir *dir)
         return;
     text_join(path, sizeof path, str_of(dir->path), "/.ballast");
     enum err err = is_tight ? ERR_FULL : take_ballast(dir, path);
+    if (err == ERR_FULL) /* No other thread may append to the freed room before log_dir_measure() runs. */
+        __atomic_store_n(&dir->room, 0, __ATOMIC_SEQ_CST);
     if (err == ERR_FULL || err == ERR_UNSUPPORTED)
         dir->disk->ops->remove(dir->disk, path);
     else if (err)
