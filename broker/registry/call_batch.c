@@ -108,9 +108,22 @@ static bool remove_contested(struct registry_call *call)
     return true;
 }
 
+/* false: there is none. */
+static bool copy_skipped(struct registry_call *call)
+{
+    struct registry_record copy;
+    for (size_t at = 0;
+         skipped_next_copy(&call->state->skipped, &at, &copy) && add_record(&call->batch, copy);)
+        continue;
+    return call->batch.records.count > 0;
+}
+
 /* Another registry's records may depend on ones that compaction removes. These make the state last. */
 static void add_repairs(struct registry_call *call)
 {
+    if (copy_skipped(call))
+        return;
+
     /* A record of the highest id would make contested versions valid, so they go first. */
     if (!remove_contested(call) || (!call->batch.records.count && rewrite_overwritten(call)))
         return;

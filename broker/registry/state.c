@@ -36,6 +36,7 @@ void registry_state_free(struct registry_state *state)
         buf_free(&state->recent[i].subject);
     spellings_free(&state->spellings);
     map_free(&state->overwritten);
+    skipped_free(&state->skipped);
     mem_free(state);
 }
 
@@ -228,6 +229,7 @@ bool registry_state_apply(struct registry_state *state, int64_t offset, const st
     bool is_used = is_read && conflict != CONFLICT_OF_SCHEMA;
     if (is_used && entry.key.kind == ENTRY_SCHEMA && !entry.is_tombstone)
         is_used = state_claim_id(state, &entry, why);
+    skipped_note(&state->skipped, record, is_read && !is_used);
 
     arena_free(&arena);
     return is_used;

@@ -15,6 +15,7 @@
 #define BROKER_REGISTRY_STATE_PARTS_H
 
 #include "broker/registry/records.h"
+#include "broker/registry/skipped.h"
 #include "broker/registry/spellings.h"
 #include "broker/registry/tree.h"
 #include "common/vec.h"
@@ -102,6 +103,7 @@ struct registry_state {
     /* The versions that give a retired id another schema, as a set of their addresses. */
     struct map contested;
     size_t retired_bytes;
+    struct skipped_records skipped;
 
     uint64_t changes, removals;
     uint64_t forgotten; /* The changes up to this one are no longer in `recent`. */
