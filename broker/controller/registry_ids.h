@@ -4,7 +4,8 @@
 
 #include "broker/controller/controller.h"
 
-/* Call it when _schemas is deleted, ceases to be managed, or gets a leader by an accepted data loss. */
+/* Call it when _schemas is deleted, begins or ceases to be managed, or gets a leader by an accepted data
+ * loss. */
 void controller_fork_registry(struct controller *controller);
 
 /* A broker reports the highest id by IncrementalAlterConfigs, on the set that holds it. */

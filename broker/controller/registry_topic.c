@@ -107,8 +107,11 @@ int16_t controller_check_registry(const struct controller *controller, const str
 
 void controller_prepare_registry(struct controller *controller, const struct topic_configs *configs)
 {
-    if (is_true(configs, REGISTRY_MANAGED))
+    bool is_managed = is_true(configs, REGISTRY_MANAGED);
+    if (is_managed)
         controller_raise_level(controller, CAIRN_SCHEMAS);
-    else if (topic_is_registry_managed(controller->image, configs->topic))
+
+    bool exists = image_topic(controller->image, configs->topic) != NULL;
+    if (exists && is_managed != topic_is_registry_managed(controller->image, configs->topic))
         controller_fork_registry(controller);
 }

@@ -2,9 +2,9 @@
  * registry_ids.h - what the metadata knows about schema ids, so that it outlasts the records of _schemas.
  *
  * A FORK is an event after which _schemas may lack ids that were given, here or in another copy of the
- * cluster: a restore, an operator's unclean election, a deletion of the topic, or the end of
- * schema.registry.managed, which allows retention and DeleteRecords. After each, the registry skips ids: see
- * registry/id_gaps.h. So is an election or a rollback that controller/unverified.h records.
+ * cluster: a restore, an operator's unclean election, a deletion of the topic, or a change of
+ * schema.registry.managed, without which records may be deleted or unreadable. After each, the registry skips
+ * ids: see registry/id_gaps.h. So is an election or a rollback that controller/unverified.h records.
  *
  * The controller or the restore writes the keys below, from CAIRN_NODE_CHECKS on. They belong to the set
  * REGISTRY_IDS of RESOURCE_CONTROLLER, which earlier releases keep and ignore. Without them, a restore shows

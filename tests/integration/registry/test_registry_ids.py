@@ -75,16 +75,30 @@ def test_a_takeover_keeps_the_first_schema_of_an_id_and_repairs_the_topic(cluste
         key = {"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1}
         return json.dumps(key) + "\t" + json.dumps({"id": 1, "schema": avro(name)}) + "\n"
 
-    def surviving_values():
+    def surviving_values(of_copies):
         records = map(json.loads, cluster.cairn("consume", TOPIC, "--until-end", "-o", "json").splitlines())
-        return [value for value in {record["key"]: record["value"] for record in records}.values() if value]
+        last = {record["key"]: record["value"] for record in records}
+        return [value for key, value in last.items() if value and ("skipped" in key) == of_copies]
 
     cluster = clusters(1)
     cluster.create(TOPIC, cleanup_policy="compact")
     cluster.cairn("produce", TOPIC, "--key-separator", "\t", text=line("z", "First") + line("z", "Second") + line("a", "Third"))
     cluster.cairn("config", "set", "--topic", TOPIC, MANAGED + "=true")
 
-    wait_for(lambda: len(values := surviving_values()) == 1 and "First" in values[0], "the repairs")
+    wait_for(lambda: len(values := surviving_values(False)) == 1 and "First" in values[0], "the repairs")
+    assert sorted(json.loads(value)["schema"] for value in surviving_values(True)) == [avro("Second"), avro("Third")]
     assert "First" in ask(cluster.nodes[1], "GET", "/schemas/ids/1")["schema"]
-    assert register(cluster.nodes[1], "a", avro("Third")) == 2
+    assert register(cluster.nodes[1], "a", avro("Third")) > GAP_MIN
     assert "subject a has the id 1, which names another schema" in cluster.nodes[1].log()
+
+
+def test_a_takeover_skips_the_ids_that_the_topic_has_lost_before(clusters):
+    cluster = clusters(1)
+    cluster.create(TOPIC)
+    key = {"keytype": "SCHEMA", "subject": "a", "version": 1, "magic": 1}
+    cluster.cairn("produce", TOPIC, "--key-separator", "\t", text=json.dumps(key) + "\t" + json.dumps({"id": 1, "schema": avro("Lost")}) + "\n")
+    cut = call(cluster.nodes[1], "delete_records", 0, timeout_ms=GUARD_S * 1000, topics=[{"name": TOPIC, "partitions": [{"offset": -1}]}])
+    assert cut["topics"][0]["partitions"][0]["error_code"] == 0
+
+    cluster.cairn("config", "set", "--topic", TOPIC, "cleanup.policy=compact", MANAGED + "=true")
+    assert register(cluster.nodes[1], "b", avro("New")) > GAP_MIN

@@ -271,7 +271,7 @@ def test_export_leaves_out_what_kafka_lacks_and_import_carries_confluents_config
 
     take_over(cluster)
     assert contents(node) == before
-    assert register(node, "new", avro("New")) == highest + 1
+    assert register(node, "new", avro("New")) in after_gap(highest)
 
 
 # ---- mirrors ----

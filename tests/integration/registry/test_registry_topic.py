@@ -131,7 +131,8 @@ def test_the_topic_of_another_registry_is_read_only_until_it_is_taken_over(unuse
         assert refusal["error_code"] == 42205
 
     cluster.cairn(*re.search(r"`cairn (.*)`", refusal["message"])[1].split())
-    assert [tunnel.register("a", record(f"by {tunnel.host}")) for tunnel in tunnels(cluster)] == [13, 14]
+    first, second = (tunnel.register("a", record(f"by {tunnel.host}")) for tunnel in tunnels(cluster))
+    assert first > 12 + 100000 and second == first + 1
 
 
 def test_a_takeover_forgets_what_the_log_has_lost(cluster):
