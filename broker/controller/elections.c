@@ -111,7 +111,7 @@ struct balance {
 /* One check takes no further broker once it has planned this many elections. */
 enum { BALANCE_ELECTIONS_MAX = 5000 };
 
-/* A partition that is not led by its preferred replica. */
+/* A partition that is not led by its preferred replica, and for which an election may change that. */
 struct candidate {
     struct uuid topic_id;
     int32_t index;
@@ -136,11 +136,14 @@ static void count_leaders(const struct topic *topic, struct leader_counts *count
         }
 
         balance->wanted++;
-        if (partition->leader != preferred) {
-            balance->missing++;
-            balance->in_sync += ids_has(&partition->isr, preferred);
+        if (partition->leader == preferred)
+            continue;
+
+        bool is_in_sync = ids_has(&partition->isr, preferred);
+        balance->missing++;
+        balance->in_sync += is_in_sync;
+        if (is_in_sync || partition->leader < 0)
             vec_push(&counts->candidates, ((struct candidate){topic->id, i, balance}));
-        }
     }
 }
 
