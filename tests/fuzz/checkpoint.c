@@ -3,6 +3,7 @@
 #include "broker/cluster/restored.h"
 #include "broker/restore/plan.h"
 #include "common/crc32c.h"
+#include "storage/tier_committed.h"
 #include "storage/tier_verify.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"
@@ -171,6 +172,37 @@ static void check_verification(struct one_segment *self, const struct remote_seg
     }
 }
 
+static bool is_in_range(struct tier_reader *reader, const struct record *record)
+{
+    verify(record->offset >= reader->range->start && record->offset < reader->range->end);
+    return true;
+}
+
+static bool is_not_empty(struct tier_reader *reader, int64_t size)
+{
+    (void)reader;
+    verify(size > 0);
+    return true;
+}
+
+/* `cairn backup read`, with a time that is before and after all markers. */
+static void check_committed(struct one_segment *self, struct tier_state state)
+{
+    static const int64_t times[] = {1, INT64_MAX};
+    struct buf why = {0};
+
+    for (size_t i = 0; i < countof(times); i++) {
+        struct tier_range range = {.end = state.head.end, .at_ms = times[i]};
+        struct tier_reader reader = {
+            .store = &self->store, .range = &range, .on_record = is_in_range, .on_download = is_not_empty};
+
+        vec_push(&range.runs, state);
+        verify(tier_read_committed(&reader, &why) != ERR_IO);
+        vec_free(&range.runs);
+    }
+    buf_free(&why);
+}
+
 /* The segment is taken for the backup of __consumer_offsets, in a cluster that also has the topic `t`. */
 static void check_group_offsets(struct one_segment *self, struct tier_state state)
 {
@@ -220,6 +252,7 @@ void fuzz_restore_tail(const uint8_t *data, size_t size)
     struct tier_access access;
     check_verification(&self, &state.head);
     check_group_offsets(&self, state);
+    check_committed(&self, state);
     tier_access_init(&access, &self.store, &(struct tier_place){0}, &state);
     if (tier_plan_cut(&access, &cut) == OK && cut.tail.head.sequence) {
         struct tier_tail tail = {.kept = cut.kept, .cut_ms = cut.cut_ms, .leader_epoch = INT32_MAX};
