@@ -2,6 +2,7 @@
 import json
 import random
 import re
+import shutil
 import subprocess
 import time
 
@@ -259,3 +260,17 @@ def test_random_transactions_are_read_as_of_each_time(clusters, tmp_path, seed):
     assert sorted(read(cluster, "t")) == sorted(committed)
     for at, expected in history:
         assert sorted(read(cluster, "t", "--at", at)) == expected
+
+
+def test_a_partition_whose_replicas_are_all_lost_is_read(clusters, tmp_path):
+    cluster = clusters(3, **backup_settings(tmp_path, remote_backup_delete_delay_ms=HOUR_MS))
+    cluster.place("t", "3")
+    produce(cluster, "t", EARLY)
+    wait_for_backup(cluster)
+
+    cluster.nodes[3].kill()
+    for disk in cluster.nodes[3].disks:
+        shutil.rmtree(disk)
+    cluster.nodes[3].start()
+    wait_for(lambda: cluster.ask("topic", "describe", "t")[0]["leader"] in (None, -1), "the partition to go offline")
+    assert read(cluster, "t") == EARLY_VALUES
