@@ -147,6 +147,15 @@ bool call_may_change(struct registry_call *call)
         return false;
     }
 
+    struct registry_record copy;
+    for (size_t at = 0; skipped_next_copy(&call->state->skipped, &at, &copy);)
+        if (copy.value.size <= 0)
+            return call_fail(
+                call, CALL_NOT_PERMITTED,
+                "A record of _schemas gives an id a second schema, and is too large to be kept in a "
+                "copy. The broker's log names it. Save it, unset schema.registry.managed, write a "
+                "tombstone for its key, and set that config again.");
+
     add_repairs(call);
     if (call->batch.records.count)
         call->next = REGISTRY_APPEND_PART;

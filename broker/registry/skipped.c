@@ -29,12 +29,14 @@ void skipped_note(struct skipped_records *skipped, const struct registry_record 
     forget(skipped, record->key);
     forget(skipped, text_of_buf(&key));
 
-    size_t size = key.size + text_size(record->value);
-    if (is_skipped && size <= SKIPPED_RECORD_BYTES_MAX && skipped->bytes + size <= SKIPPED_BYTES_MAX) {
+    if (is_skipped) {
+        size_t size = key.size + text_size(record->value);
         struct buf *value = mem_zalloc(sizeof *value);
-        buf_put(value, record->value.data, text_size(record->value));
+        if (size <= SKIPPED_RECORD_BYTES_MAX && skipped->bytes + size <= SKIPPED_BYTES_MAX)
+            buf_put(value, record->value.data, text_size(record->value));
+
         map_put_str(&skipped->copies, text_of_buf(&key), value);
-        skipped->bytes += size;
+        skipped->bytes += key.size + value->size;
     }
     buf_free(&key);
 }

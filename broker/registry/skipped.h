@@ -24,7 +24,10 @@ struct skipped_records {
 /* For each record of the topic. A later one with the same key replaces a skipped one, as in compaction. */
 void skipped_note(struct skipped_records *skipped, const struct registry_record *record, bool is_skipped);
 
-/* Iterates from `*at` = 0 over the copies that are still to be written. They are borrowed. */
+/*
+ * Iterates from `*at` = 0 over the copies that are still to be written. They are borrowed. One that exceeds
+ * the limits has an empty value, and its record must not be replaced.
+ */
 bool skipped_next_copy(const struct skipped_records *skipped, size_t *at, struct registry_record *copy);
 void skipped_free(struct skipped_records *skipped);
 

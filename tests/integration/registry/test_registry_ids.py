@@ -102,3 +102,17 @@ def test_a_takeover_skips_the_ids_that_the_topic_has_lost_before(clusters):
 
     cluster.cairn("config", "set", "--topic", TOPIC, "cleanup.policy=compact", MANAGED + "=true")
     assert register(cluster.nodes[1], "b", avro("New")) > GAP_MIN
+
+
+def test_a_second_schema_that_is_too_large_for_a_copy_is_not_replaced(clusters):
+    def line(subject, schema):
+        return json.dumps({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1}) + "\t" + json.dumps({"id": 1, "schema": schema}) + "\n"
+
+    cluster = clusters(1)
+    cluster.create(TOPIC, cleanup_policy="compact")
+    large = json.dumps({"type": "record", "name": "Second", "doc": "x" * 991000, "fields": []})
+    cluster.cairn("produce", TOPIC, "--key-separator", "\t", text=line("a", avro("First")) + line("b", large))
+    cluster.cairn("config", "set", "--topic", TOPIC, MANAGED + "=true")
+
+    assert "too large to be kept" in rest(cluster.nodes[1], "POST", "/subjects/c/versions", {"schema": avro("New")})[1]["message"]
+    assert len(cluster.cairn("consume", TOPIC, "--until-end", "--format", "%o\\n").split()) == 2
