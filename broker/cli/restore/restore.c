@@ -13,7 +13,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { CONNECT_S = 2 };
@@ -232,10 +231,8 @@ int cli_restore(const struct args *args)
     static const struct import_direction direction = {.command = "restore", .source = "Cairn"};
     struct restore_command restore = {.node = {.direction = &direction, .args = args}};
     struct import *node = &restore.node;
-    struct timespec now;
     int at = 0;
-    clock_gettime(CLOCK_REALTIME, &now);
-    restore.core.now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    restore.core.now_ms = restore_wall_ms();
     node->file = arg_operand(args, &at);
     node->dry_run = arg_flag(args, "--dry-run");
     restore.core.options.allow_weaker_security = arg_flag(args, "--allow-weaker-security");

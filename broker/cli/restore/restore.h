@@ -37,6 +37,9 @@ bool restore_open_store(
 const struct voters_record_voter *
 restore_running_voter(const struct restore_command *restore); /* NULL: none. */
 
+/* ---- verify.c ---- */
+int64_t restore_wall_ms(void);
+
 /* ---- restore_plan.c ---- */
 bool restore_plan_get(struct restore_command *restore);       /* Finds or makes `plan`. */
 bool restore_plan_mark_used(struct restore_command *restore); /* By this node. */

@@ -57,7 +57,6 @@ static inline bool segment_is_absent(const struct checked_segment *checked)
 
 /* ---- verify.c ---- */
 int64_t verify_now_ms(void); /* Monotonic. */
-int64_t restore_wall_ms(void);
 
 /* ---- verify_scope.c ---- */
 bool verify_find_owner(
