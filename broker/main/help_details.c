@@ -285,7 +285,7 @@ static const struct help_details details[] = {
      "--id ID\tThe topic's id, if several had its name\n"
      "--format TEXT\tHow to print each record, as in cairn consume (default %s\\n)\n" HELP_GENERATION
          HELP_OVERRIDE,
-     "cairn backup read server.properties prices --at -30m -o json | cairn produce prices-2 --input json\n"},
+     "cairn backup read server.properties prices --at -30m -o json\n"},
     {"restore", NULL,
      "--dry-run\tCheck and report, and write nothing\n" HELP_GENERATION
      "--brokers IDS\tAll new brokers, as in 1,2,3, if their ids or their number differ\n"
