@@ -9,13 +9,7 @@
 
 #include <stdlib.h>
 
-enum {
-    HOLD_PERIOD_MS_MIN = 5000,
-    PURGE_WAIT_MS = 5000,
-    SLOW_STORE_MS = 60000,
-    BEGIN_WAIT_MS = 2000,
-    DAY_MS = 86400000
-};
+enum { HOLD_PERIOD_MS_MIN = 5000, SLOW_STORE_MS = 60000, BEGIN_WAIT_MS = 2000, DAY_MS = 86400000 };
 enum { FORMER_MAX = 4, REPORTS_MAX = 1024, UNANSWERED_MS = 10000, COMPLAIN_MS = 60000 };
 
 int64_t backup_now(const struct backup_work *work)
@@ -103,6 +97,26 @@ static void release_old_records(struct backup_work *work, const struct partition
     backup_hold_compaction(work);
 }
 
+static int64_t deletion_wait_ms(const struct backup_work *work)
+{
+    return is_failing(work) ? FAILING_UPLOAD_WAIT_MS : SLOW_UPLOAD_WAIT_MS;
+}
+
+static void release_expired(struct backup_work *work)
+{
+    struct backed_up *backup = work->base.partition->backup;
+    int64_t expired_end = backup->expired_end;
+    if (expired_end != work->expired_end) {
+        work->expired_end = expired_end;
+        work->expired_ms = backup_now(work);
+    }
+
+    if (expired_end > backup->released_end && backup_now(work) - work->expired_ms >= deletion_wait_ms(work)) {
+        mark_reached("backup,retention", "retention stops waiting for the backup");
+        backup->released_end = expired_end;
+    }
+}
+
 static void release_purge(struct backup_work *work)
 {
     if (!work->base.partition->backup->wanted_start) {
@@ -112,8 +126,8 @@ static void release_purge(struct backup_work *work)
 
     if (!work->purge_ms)
         work->purge_ms = backup_now(work) + 1;
-    int64_t wait_ms = is_failing(work) ? PURGE_WAIT_MS : SLOW_STORE_MS;
-    if (backup_now(work) - work->purge_ms >= wait_ms && partition_try_pause(work->base.partition)) {
+    if (backup_now(work) - work->purge_ms >= deletion_wait_ms(work) &&
+        partition_try_pause(work->base.partition)) {
         mark_reached("backup,delete-records", "DeleteRecords stops waiting for the backup");
         backed_up_move_start(work->base.partition);
         work->purge_ms = 0;
@@ -135,6 +149,7 @@ static void reset_work(struct backup_work *work)
     work->is_examined = work->must_restart = work->has_diverged = false;
     work->waiting_ms = INT64_MIN / 2;
     work->purge_ms = 0;
+    work->base.partition->backup->released_end = 0; /* A truncation may give those offsets to new records. */
     work->has_garbage = true;
     work->sweep_ms = backup_now(work) + DAY_MS;
     work->led_ms = work->settled_ms = backup_wall(work);
@@ -318,6 +333,7 @@ void backups_pass(struct backups *backups)
 
         struct partition_figures figures = partition_figures(work->base.partition);
         release_old_records(work, &figures);
+        release_expired(work);
         release_purge(work);
         if (work->base.partition->role == PARTITION_LEADER &&
             (has_proposal(&work->base) || (!work->base.busy && backup_may_have_task(work, &figures))))

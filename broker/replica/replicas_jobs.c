@@ -1,6 +1,7 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
 #include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
+#include "broker/replica/backed_up.h"
 #include "broker/replica/offset_checkpoints.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -351,6 +352,8 @@ void partition_retain(struct partition *partition)
     limit = warm < limit ? warm : limit;
     if (partition->tier)
         limit = tiered_permit_cut(partition, plog_expired_end(partition->log, wall, limit));
+    else if (partition->backup)
+        limit = backed_up_permit_retention(partition, plog_expired_end(partition->log, wall, limit));
     if (plog_retain(partition->log, wall, limit))
         partition_touch(partition);
     lookout_oldest(partition);
