@@ -166,7 +166,7 @@ static enum err add_segment(struct surveying *self, const struct remote_segment 
     const struct listed *listed = map_get_int(&self->by_id, (int64_t)segment->id);
     vec_push(&self->survey->segments,
              ((struct surveyed_segment){*segment, listed && listed->log_size >= segment->size,
-                                        listed && listed->index_size > segment->index_size}));
+                                        listed && listed->index_size > segment->index_size, false}));
     return err;
 }
 
@@ -194,12 +194,35 @@ static enum err add_page(struct surveying *self, struct remote_segment *next)
     return !err && next->end > index->segments.items[0].base ? ERR_CORRUPT : err;
 }
 
+/* Adds what the indexes no longer name. The last segment that was added is the oldest that they do. */
+static enum err add_removed(struct surveying *self)
+{
+    struct tier_survey *survey = self->survey;
+    const struct tier_state *state = &self->access->state;
+    enum err err = OK;
+
+    while (!err && survey->segments.count && vec_last(&survey->segments).segment.base > state->start) {
+        size_t number = survey->segments.count;
+        struct remote_segment next;
+
+        err = find_before(self, vec_last(&survey->segments).segment, &next);
+        while (!err && is_in_list(state, &next))
+            err = add_page(self, &next);
+        if (survey->segments.count == number)
+            break;
+        survey->segments.items[number].ends_list = true;
+    }
+    return err;
+}
+
 enum err tier_survey(struct tier_access *access, struct tier_survey *survey)
 {
     struct surveying self = {.access = access, .survey = survey};
-    enum err err = survey->generation_count ? find_newer(&self) : OK;
+    enum err err = survey->generation_count && !survey->passes_removed ? find_newer(&self) : OK;
     for (struct remote_segment next = access->state.head; !err && is_in_list(&access->state, &next);)
         err = add_page(&self, &next);
+    if (!err && survey->passes_removed)
+        err = add_removed(&self);
 
     struct surveyed_segment *items = survey->segments.items;
     for (size_t low = 0, high = survey->segments.count; low + 1 < high; low++, high--) {

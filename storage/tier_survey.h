@@ -17,12 +17,14 @@
 struct surveyed_segment {
     struct remote_segment segment;
     bool has_log, has_index; /* The object is there, and is not known to be too short or damaged. */
+    bool ends_list;          /* With passes_removed: it had left the list when the next one was uploaded. */
 };
 
 struct tier_survey {
     const uint64_t *generations; /* Of the cluster that has uploaded, its own first. */
     int generation_count;
     bool has_checksums; /* Its brokers put an index's checksum into the segment's id, which 1.0.0 does not. */
+    bool passes_removed; /* For tier_removed.h. It looks for earlier segments, and not for newer ones. */
 
     /* The result: */
     VEC(struct surveyed_segment) segments; /* Oldest first. Those that no index names are left out. */

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/levels.h"
 #include "broker/metadata/remote_deletions.h"
+#include "storage/tier_removed.h"
 
 struct planning {
     struct topic_backup *backup;
@@ -65,6 +66,24 @@ static bool check_window(const struct planning *self)
                         backup->at_ms < start_ms
                             ? "Its length is remote.backup.delete.delay.ms"
                             : "Wait for the next uploads, or leave out --at to read all that the store has");
+    return false;
+}
+
+/* ---- objects ---- */
+
+static bool check_listed(const struct planning *self, const struct tier_place *place,
+                         const struct surveyed_segment *listed)
+{
+    const struct remote_segment *segment = &listed->segment;
+    char key[STORE_KEY_MAX];
+    if ((listed->has_log && listed->has_index) || segment->base >= self->range->end)
+        return true;
+
+    tier_key(place, segment, listed->has_log ? ".index" : ".log", key);
+    findings_refuse(
+        self->backup->restore->findings,
+        CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. Put it back, from a copy of the store", key,
+        (long long)segment->base, (long long)segment->end - 1, self->backup->name, self->index);
     return false;
 }
 
@@ -206,11 +225,21 @@ static bool plan_backup(const struct planning *self)
 
 /* ---- a tiered partition ---- */
 
-/* Returns its log start offset in the last checkpoint before the time, and lowers the range's end. */
-static int64_t limit_tiered(const struct planning *self)
+struct tiered_past {
+    int64_t start;                  /* The log start offset in the last checkpoint before the time. */
+    const struct tier_state *state; /* The earliest that covers the time, or else the newest. */
+};
+
+static int64_t tiered_end(const struct tier_state *state)
+{
+    return greater(state->head.end, state->start);
+}
+
+/* With a time, it lowers the range's end. */
+static struct tiered_past limit_tiered(const struct planning *self, int64_t start_ms)
 {
     const struct checkpoint_set *set = self->cut->set;
-    int64_t start = 0;
+    struct tiered_past past = {.state = &self->known->state};
 
     for (size_t c = 0; c < set->checkpoints.count; c++) {
         const struct tier_checkpoint *checkpoint = &set->checkpoints.items[c].content;
@@ -219,37 +248,94 @@ static int64_t limit_tiered(const struct planning *self)
             if (entry->index != self->index || !uuid_eq(entry->topic_id, self->backup->topic->id))
                 continue;
 
-            if (checkpoint->stamp.written_ms <= self->range->at_ms)
-                start = greater(start, entry->state.start);
-            if (covers(self, checkpoint_covered_ms(checkpoint, entry->covered_ms)))
-                self->range->end = smaller(self->range->end, entry->state.head.end);
+            if (checkpoint->stamp.written_ms + cut_margin(self->cut) <= start_ms)
+                past.start = greater(past.start, entry->state.start);
+            if (!covers(self, checkpoint_covered_ms(checkpoint, entry->covered_ms)))
+                continue;
+
+            self->range->end = smaller(self->range->end, entry->state.head.end);
+            if (tiered_end(&entry->state) < tiered_end(past.state))
+                past.state = &entry->state;
         }
     }
-    return start;
+    return past;
 }
 
-static bool plan_tiered(const struct planning *self)
+static bool has_window(const struct planning *self)
+{
+    return image_backup_since_ms(self->cut->settings.image) > 0;
+}
+
+static bool refuse_removed(const struct planning *self, int64_t end)
+{
+    const char *reason = "It was deleted before its upload, or its objects are gone. Choose another time";
+    if (!has_window(self))
+        reason = "Only a cluster with a backup keeps the deleted records of a tiered topic";
+
+    findings_refuse(self->backup->restore->findings,
+                    CUT_MISSING "offset %lld of %s-%d, which was deleted since that time. %s. Without --at "
+                                "the command reads the rest",
+                    (long long)end - 1, self->backup->name, self->index, reason);
+    return false;
+}
+
+/* Adds the segments that have left the list since `from`, and sets the range's start. */
+static bool add_removed(const struct planning *self, const struct tier_state *state, int64_t from)
+{
+    struct restore *restore = self->backup->restore;
+    const struct tier_place place = cut_place(self->cut, self->backup->topic, self->index);
+    struct tier_removed removed = {.from = from,
+                                   .generations = self->cut->generations.ids,
+                                   .generation_count = self->cut->generations.count};
+    struct tier_access access;
+
+    tier_access_init(&access, restore->store, &place, state);
+    enum err err = tier_find_removed(&access, &removed, &self->range->runs);
+    bool good = !err || restore_store_failed(restore, err, &access.why);
+    tier_access_free(&access);
+
+    self->range->start = removed.start;
+    if (!good || removed.start == from)
+        return good;
+    if (has_window(self) && removed.cause.segment.sequence && !check_listed(self, &place, &removed.cause))
+        return false;
+    if (has_time(self))
+        return refuse_removed(self, removed.start);
+
+    if (!removed.is_whole)
+        restore_warn(restore, arena_printf(&restore->arena,
+                                           "%s-%d begins at offset %lld. The store lacks the deleted record "
+                                           "before that; --at with an earlier time may give more",
+                                           self->backup->name, self->index, (long long)removed.start));
+    return true;
+}
+
+/* The objects of the first *checked runs are known to be in the store. */
+static bool plan_tiered(const struct planning *self, size_t *checked)
 {
     const struct topic_backup *backup = self->backup;
-    const struct tier_state *state = &self->known->state;
+    const struct tier_state *newest = &self->known->state;
     struct backup_state former = image_former_backup(self->cut->settings.image, backup->topic, self->index);
-    if (!has_time(self) && backup_end(&former) > state->head.end) {
+    if (!has_time(self) && backup_end(&former) > newest->head.end) {
         take_backup(self, &former, &former.base);
         return true;
     }
 
-    int64_t start = has_time(self) ? limit_tiered(self) : state->start;
-    if (start < state->start) {
-        findings_refuse(
-            backup->restore->findings,
-            "offsets %lld to %lld of %s-%d were deleted since that time, and a tiered topic keeps no "
-            "deleted records. Without --at the command reads the rest",
-            (long long)start, (long long)state->start - 1, backup->name, self->index);
-        return false;
-    }
+    struct tiered_past past = {newest->start, newest};
+    if (has_time(self) || has_window(self))
+        past = limit_tiered(self, has_time(self) ? backup->at_ms : topic_backup_window_start_ms(backup));
 
-    vec_push(&self->range->runs, *state);
-    self->range->start = state->start;
+    struct tier_state run = *past.state;
+    if (has_time(self) && run.start > greater(run.head.end, past.start))
+        return refuse_removed(self, run.start);
+
+    self->range->start = past.start;
+    if (past.start < run.first_base && !add_removed(self, past.state, past.start))
+        return false;
+
+    *checked = self->range->runs.count;
+    run.start = greater(self->range->start, run.first_base);
+    vec_push(&self->range->runs, run);
     return true;
 }
 
@@ -263,13 +349,14 @@ static int64_t end_of_runs(const struct tier_range *range)
     return end;
 }
 
-/* A tail that continues no run is the whole log as of the shutdown, so it serves no earlier time. */
-static void add_tail(const struct planning *self)
+/* A tail that continues no run is the whole log as of the shutdown, so it serves no earlier time.
+ * Returns whether it has replaced the runs. */
+static bool add_tail(const struct planning *self)
 {
     const struct checkpoint_tail *tail = self->known->tail;
     struct tier_range *range = self->range;
     if (!tail || !tier_segment_count(&tail->segments))
-        return;
+        return false;
 
     bool continues = !tail->is_whole_log && tail->segments.first_base <= end_of_runs(range);
     if (continues) {
@@ -278,22 +365,8 @@ static void add_tail(const struct planning *self)
         range->runs.count = 0;
         vec_push(&range->runs, tail->segments);
         range->start = greater(tail->start, tail->segments.start);
-    }
-}
-
-static bool check_listed(const struct planning *self, const struct tier_place *place,
-                         const struct surveyed_segment *listed)
-{
-    const struct remote_segment *segment = &listed->segment;
-    char key[STORE_KEY_MAX];
-    if ((listed->has_log && listed->has_index) || segment->base >= self->range->end)
         return true;
-
-    tier_key(place, segment, listed->has_log ? ".index" : ".log", key);
-    findings_refuse(
-        self->backup->restore->findings,
-        CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. Put it back, from a copy of the store", key,
-        (long long)segment->base, (long long)segment->end - 1, self->backup->name, self->index);
+    }
     return false;
 }
 
@@ -330,13 +403,15 @@ bool topic_backup_plan(struct topic_backup *backup, int32_t index, struct tier_r
                                   .index = index,
                                   .range = range};
     *range = (struct tier_range){.end = backup->end_offset, .at_ms = backup->at_ms};
+    size_t checked = 0;
     verify(self.known);
 
-    if (!check_window(&self) || !(self.known->is_backup ? plan_backup(&self) : plan_tiered(&self)))
+    if (!check_window(&self) || !(self.known->is_backup ? plan_backup(&self) : plan_tiered(&self, &checked)))
         return false;
-    add_tail(&self);
+    if (add_tail(&self))
+        checked = 0;
 
-    for (size_t i = 0; i < range->runs.count; i++) {
+    for (size_t i = checked; i < range->runs.count; i++) {
         bool extends = i + 1 == range->runs.count && !has_time(&self) && !self.known->tail;
         if (!check_run(&self, &range->runs.items[i], extends))
             return false;

@@ -18,6 +18,11 @@ void tier_figures_add(struct tier_figures *sum, const struct partition *partitio
         return;
     sum->bytes += tier_size(&tier->state);
     sum->segments += tier_segment_count(&tier->state);
-    sum->delete_lag_bytes += tier->state.first_bytes_before - tier->work->swept_bytes;
-    sum->delete_lag_segments += tier->state.first_sequence - tier->work->swept_sequence;
+
+    /* What the backup's delete delay keeps is not late. */
+    const struct list_start *released = &tier->work->window.released;
+    if (released->sequence <= tier->work->swept_sequence)
+        return;
+    sum->delete_lag_bytes += released->bytes_before - tier->work->swept_bytes;
+    sum->delete_lag_segments += released->sequence - tier->work->swept_sequence;
 }

@@ -10,7 +10,7 @@
 #include "broker/replica/wall_clock.h"
 #include "broker/tier/lag.h"
 
-static bool has_open_work(const struct tier_work *work)
+static bool has_open_work(struct tier_work *work)
 {
     const struct tiered *tier = work->base.partition->tier;
     const struct plog *log = work->base.partition->log;
@@ -21,7 +21,8 @@ static bool has_open_work(const struct tier_work *work)
     bool is_queued =
         work->base.busy || work->base.in_due.next || work->in_quota.next || work_has_report(work);
     bool resumes = tier->behind || tier->resume_at || log->producers.unknown_before;
-    bool trims = tier->wanted_local_start || tier->state.start > log->start_offset;
+    bool trims = tier->wanted_local_start || tier->wanted_start > tier->state.start ||
+                 tier->state.start > log->start_offset;
     bool suspects = tier_covers(&tier->state, work->suspect.segment.end - 1);
     return is_queued || resumes || trims || suspects;
 }
@@ -90,7 +91,9 @@ static bool leader_is_idle(struct tier_work *work, const struct partition_figure
 {
     const struct tiered *tier = work->base.partition->tier;
     int64_t now = env_now(work->tiers->runtime->env);
-    if (now >= work->due_ms[TASK_EXPIRED] || now >= work->due_ms[TASK_ORPHANS] ||
+    bool has_released =
+        work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base;
+    if (has_released || now >= work->due_ms[TASK_EXPIRED] || now >= work->due_ms[TASK_ORPHANS] ||
         remote_may_expire(work, figures->size))
         return false;
 

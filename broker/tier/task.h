@@ -15,6 +15,7 @@ struct task {
     struct tier_retention retention;
     struct epoch_start start_epoch; /* Found along with that. */
     struct tier_sweep sweep;
+    struct list_start released; /* Of the window, when the sweep began. */
     struct tier_generations generations;
     int64_t resume_at;
     struct tier_index *resume_index;

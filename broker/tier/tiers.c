@@ -25,6 +25,7 @@ void tiers_begin_pass(struct tiers *tiers)
 {
     list_each(&tiers->remote->tiered.all, link) {
         struct tier_work *work = container_of(link, struct tier_work, base.in_all);
+        window_review(work);
         if (work_stays_idle(work)) {
             tiers->remote->hooks.require_checkpoint(&work->base);
             continue;
@@ -76,6 +77,7 @@ static void on_change(void *owner, struct partition *partition)
     }
     if (task_work_is_outdated(&work->base))
         work_reset(work);
+    window_review(work);
     if (!work->base.coverage.samples.count)
         task_work_sample(&work->base);
     work_make_due(work);
@@ -90,6 +92,7 @@ static void on_leave(void *owner, struct partition *partition)
     work_reset(work);
     task_work_leave(&work->base);
     readback_free(&work->readback);
+    window_free(&work->window);
     mem_free(work);
 }
 

@@ -28,6 +28,7 @@ void work_reset(struct tier_work *work)
     work->suspect.is_lost = false;
     work->newest_ms = INT64_MAX;
     work->has_turn = false;
+    work->window.purge_offset = 0;
     list_unlink(&work->in_quota);
     work->due_ms[TASK_EXPIRED] = INT64_MAX;
     work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
@@ -38,11 +39,11 @@ void work_reset(struct tier_work *work)
     work->waiting_ms = INT64_MIN / 2;
 }
 
-bool work_has_report(const struct tier_work *work)
+bool work_has_report(struct tier_work *work)
 {
     const struct tiered *tier = work->base.partition->tier;
     return work->base.partition->role == PARTITION_LEADER &&
-           (work->proposed.version > tier->state.version || tier->wanted_start > tier->state.start);
+           (work->proposed.version > tier->state.version || window_allowed_start(work) > tier->state.start);
 }
 
 bool work_is_uploading(const struct partition *partition)
@@ -120,10 +121,10 @@ static void take_sweep(struct tier_work *work, const struct task *task)
 {
     if (task->base.err || task->sweep.more)
         return;
-    if (task->sweep.from == 0 && task->base.access.state.head.sequence) {
-        work->swept_base = task->base.access.state.first_base;
-        work->swept_sequence = task->base.access.state.first_sequence;
-        work->swept_bytes = task->base.access.state.first_bytes_before;
+    if (task->sweep.from == 0 && task->released.sequence) {
+        work->swept_base = task->released.base;
+        work->swept_sequence = task->released.sequence;
+        work->swept_bytes = task->released.bytes_before;
     }
     work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
     if (task->kind == TASK_ORPHANS && !work->base.failures[TASK_UPLOAD].backoff_ms)
@@ -186,7 +187,13 @@ static bool plan_sweep(struct tier_work *work, struct task *task)
         .first_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
                                                work->base.partition->index),
         .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,
-        .to = orphans ? INT64_MAX : work->base.partition->tier->state.first_base};
+        .to = orphans ? INT64_MAX : work->window.released.base};
+    task->released = work->window.released;
+
+    /* To a sweep, the segments that the window keeps would look like orphans. */
+    int64_t first_base = work->base.partition->tier->state.first_base;
+    if (orphans && task->released.base < first_base && task->sweep.from < first_base)
+        task->sweep.from = first_base;
     return remote_sweep_generations(work->base.remote, &task->generations) > 0;
 }
 
@@ -208,7 +215,7 @@ static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
         return false;
     }
     return (next < log->segments.count && log->segments.items[next]->base <= limit) ||
-           now_of(work) - work->waiting_ms >= work_upload_wait_ms(work);
+           work->window.purge_offset > base || now_of(work) - work->waiting_ms >= work_upload_wait_ms(work);
 }
 
 static void describe_upload(struct tier_work *work, struct tier_upload *upload)
@@ -342,7 +349,7 @@ void work_start_task(struct tier_work *work)
     if (!task_work_is_idle(&work->base))
         return;
 
-    if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < partition->tier->state.first_base)
+    if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base)
         work->due_ms[TASK_EXPIRED] = now_of(work) + span_of(partition_delete_delay_ms(partition));
     task_start(&work->base);
 }
@@ -361,7 +368,7 @@ void work_share_quota(struct tiers *tiers)
 
 /* ---- the rest of the table for remote/task.h ---- */
 
-static void put_partition(const struct tier_work *work, struct arena *arena,
+static void put_partition(struct tier_work *work, struct arena *arena,
                           struct update_tier_request_partition *out)
 {
     const struct partition *partition = work->base.partition;
@@ -369,7 +376,7 @@ static void put_partition(const struct tier_work *work, struct arena *arena,
     out->topic_id = partition->topic_id;
     out->index = partition->index;
     out->leader_epoch = work->base.leader_epoch;
-    out->start = partition->tier->wanted_start;
+    out->start = window_allowed_start(work);
     if (work->proposed.version <= partition->tier->state.version)
         return;
     tier_state_print(&work->proposed, &text);

@@ -7,6 +7,7 @@
 #include "broker/remote/task.h"
 #include "broker/tier/readback.h"
 #include "broker/tier/tiers.h"
+#include "broker/tier/window.h"
 #include "messages.h"
 
 enum tier_task {
@@ -44,6 +45,7 @@ struct tier_work {
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
     int64_t newest_ms;                   /* No remote segment is younger than this; INT64_MAX: not known. */
+    struct tier_window window;
     struct tier_idle idle;
     struct readback readback;
     bool has_turn;        /* It has waited for the copy quota, and goes before those that still do. */
@@ -66,7 +68,7 @@ bool work_stays_idle(struct tier_work *work);              /* true: this pass ha
 void work_note_if_idle(struct tier_work *work);            /* At the end of a pass. */
 void work_make_due(struct tier_work *work);
 void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
-bool work_has_report(const struct tier_work *work);
+bool work_has_report(struct tier_work *work);
 bool work_is_uploading(const struct partition *partition); /* See struct tier_hooks. */
 void work_share_quota(struct tiers *tiers); /* Starts the uploads that have waited for the copy quota. */
 
