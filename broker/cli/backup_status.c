@@ -107,7 +107,7 @@ static void print_json(const struct inquiry *self, const struct args *args)
     struct table table =
         table_of(args, "state point_ms age_ms max_age_ms examined_ms since_ms limit topic partition reason "
                        "problem remedy bytes uncovered_partitions included_count excluded_count excluded "
-                       "unreachable");
+                       "unreachable window_ms window_start_ms window_end_ms");
 
     table_text(&table, str_of(backup_health_name(status->health)));
     put_number(&table, status->age_ms >= 0, facts->cut_ms);
@@ -129,6 +129,10 @@ static void print_json(const struct inquiry *self, const struct args *args)
     table_int(&table, facts->excluded);
     put_excluded(&table, facts);
     table_ids(&table, self->unreachable.items, (int32_t)self->unreachable.count);
+
+    put_number(&table, status->window.length_ms >= 0, status->window.length_ms);
+    put_number(&table, status->window.end_ms > 0, status->window.start_ms);
+    put_number(&table, status->window.end_ms > 0, status->window.end_ms);
     table_print(&table);
 }
 
@@ -140,18 +144,39 @@ static void print_line(const char *label, struct str text)
         printf("%-18s%.*s\n", label, TERMINAL_ARG(text));
 }
 
+static const char *time_text(int64_t ms, char text[TIME_TEXT])
+{
+    time_t seconds = ms / 1000;
+    struct tm parts;
+
+    if (!gmtime_r(&seconds, &parts) || !strftime(text, TIME_TEXT, "%Y-%m-%dT%H:%M:%SZ", &parts))
+        text[0] = 0;
+    return text;
+}
+
 static struct str point_text(struct inquiry *self)
 {
-    char time[TIME_TEXT] = "";
+    char time[TIME_TEXT];
     char age[SPAN_TEXT];
-    time_t seconds = self->status.facts->cut_ms / 1000;
-    struct tm parts;
     if (self->status.age_ms < 0)
         return STR("none");
 
-    if (gmtime_r(&seconds, &parts))
-        strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%SZ", &parts);
-    return arena_printf(&self->arena, "%s, %s ago", time, span_print(self->status.age_ms, age));
+    return arena_printf(&self->arena, "%s, %s ago", time_text(self->status.facts->cut_ms, time),
+                        span_print(self->status.age_ms, age));
+}
+
+/* Both ends are rounded inwards to whole seconds, so that --at accepts them. */
+static struct str window_text(struct inquiry *self)
+{
+    const struct backup_window *window = &self->status.window;
+    char start[TIME_TEXT], end[TIME_TEXT], length[SPAN_TEXT];
+    int64_t start_ms = span_of(window->start_ms) + 999;
+
+    span_print(window->length_ms, length);
+    if (!window->end_ms || start_ms / 1000 > window->end_ms / 1000)
+        return arena_printf(&self->arena, "empty; deleted records stay for %s", length);
+    return arena_printf(&self->arena, "%s to %s; deleted records stay for %s", time_text(start_ms, start),
+                        time_text(window->end_ms, end), length);
 }
 
 static void print_excluded(const struct describe_node_response_backup *facts)
@@ -186,6 +211,8 @@ static void print_text(struct inquiry *self)
     print_line("Backup", str_of(states[status->health]));
     if (facts->since_ms > 0)
         print_line("Restorable point", point_text(self));
+    if (status->window.length_ms >= 0)
+        print_line("Undo window", window_text(self));
     print_line(status->health == BACKUP_HEALTH_CURRENT ? "Why not later" : "Reason", status->reason);
     print_line("Error", status->problem);
     print_line("What to do", status->remedy);

@@ -139,6 +139,30 @@ static enum backup_health health_of(const struct judging *self)
     return has_store_problem(self) ? BACKUP_HEALTH_STORE_ERROR : BACKUP_HEALTH_CURRENT;
 }
 
+/* A broker deletes by its own config, so the shortest delay counts. */
+static struct backup_window window_of(const struct judging *self)
+{
+    const struct describe_node_response_backup *facts = &self->latest->backup;
+    struct backup_window window = {.length_ms = -1};
+    if (facts->since_ms <= 0)
+        return window;
+
+    for (size_t i = 0; i < self->count; i++) {
+        const struct describe_node_response_backup *own = &self->nodes[i]->backup;
+        bool has_delay = own->is_known && own->delete_delay_ms >= 0;
+        if (has_delay && (window.length_ms < 0 || own->delete_delay_ms < window.length_ms))
+            window.length_ms = bounded(own->delete_delay_ms);
+    }
+
+    int64_t start_ms = ms_between(window.length_ms, self->latest->now_ms);
+    start_ms = start_ms > facts->since_ms ? start_ms : facts->since_ms;
+    if (window.length_ms >= 0 && start_ms <= facts->cut_ms) {
+        window.start_ms = start_ms;
+        window.end_ms = facts->cut_ms;
+    }
+    return window;
+}
+
 /* ---- the error ---- */
 
 enum problem_rank { PROBLEM_NONE, PROBLEM_OTHER_UPLOAD, PROBLEM_STORE, PROBLEM_CULPRIT, PROBLEM_LIMIT };
@@ -281,7 +305,7 @@ static void explain(const struct judging *self)
         return;
     }
 
-    if (status->health == BACKUP_HEALTH_NOT_IN_FORCE)
+    if (self->asking)
         explain_request(self);
     else if (status->health == BACKUP_HEALTH_STORE_ERROR)
         explain_store_error(self);
@@ -310,6 +334,7 @@ bool backup_status_judge(const struct describe_node_response *const *nodes, size
     if (facts->cut_ms > 0)
         status->age_ms = ms_between(facts->cut_ms, self.latest->now_ms);
 
+    status->window = window_of(&self);
     status->health = health_of(&self);
     status->is_starting = status->health == BACKUP_HEALTH_NO_POINT &&
                           ms_between(facts->since_ms, self.latest->now_ms) <= status->max_age_ms;

@@ -31,12 +31,19 @@ enum backup_health {
 /* Why the restorable point does not hold for a topic. The numbers are on the wire. */
 enum backup_exclusion { BACKUP_INCLUDED, EXCLUDED_NOT_ENABLED, EXCLUDED_COPY_DISABLED, EXCLUDED_COPY_LAG };
 
+/* The times as of which `cairn backup read` can read every topic that has a backup. */
+struct backup_window {
+    int64_t length_ms;        /* The brokers' shortest remote.backup.delete.delay.ms; -1: none reports it. */
+    int64_t start_ms, end_ms; /* Since 1970. Both are 0 if there is no such time. */
+};
+
 struct backup_status {
     const struct describe_node_response_backup *facts; /* Of the broker with the latest point; borrowed. */
     enum backup_health health;
     bool is_starting;   /* It has no point, and began less than max_age_ms ago. */
     int64_t age_ms;     /* Of the point; -1: there is none. */
     int64_t max_age_ms; /* Beyond this it is behind. */
+    struct backup_window window;
     const char *limit;  /* The name of facts->limit; NULL: the store has not been examined. */
     struct str reason;  /* What holds the point back, or why there is none. */
     struct str problem; /* The error that explains it best, with its broker; null: no broker has one. */

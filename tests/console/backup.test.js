@@ -25,6 +25,7 @@ test("the backup is current, names what it leaves out, and is not examined witho
 
     assert.equal(await page.locator(".notice.good").innerText(), "Current: the backup is up to date.");
     await see(row(page, "scratch"), "Neither backed up nor tiered");
+    await see(page, "Undo window");
     assert.equal(await row(page, "orders").count(), 0);
     assert.deepEqual(await flaws(page), []);
 
@@ -32,6 +33,11 @@ test("the backup is current, names what it leaves out, and is not examined witho
     await page.route("**/v1/backup", route => route.fulfill({ json: { ...current, state: "current", problem: "an upload fails" } }));
     await see(page, "an upload fails");
     assert.equal(await page.locator(".notice.good").count(), 0);
+    await page.unroute("**/v1/backup");
+
+    const window = { windowMs: 3600000, windowStartMs: Date.UTC(2020, 5, 15), windowEndMs: Date.UTC(2021, 5, 15) };
+    await page.route("**/v1/backup", route => route.fulfill({ json: { ...current, ...window } }));
+    await page.getByText(/2020.* to .*2021/).waitFor();
     await page.unroute("**/v1/backup");
 
     const store = join(cluster.directory, "store");

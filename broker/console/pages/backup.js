@@ -52,6 +52,12 @@ function stateNotice({ reason, remedy, problem, unreachable }, [title, tone]) {
 }
 
 /** @param {Api.Backup} backup */
+function windowStat({ windowMs, windowStartMs, windowEndMs }) {
+    const span = windowStartMs === null || windowEndMs === null ? "Empty" : `${dateTime(windowStartMs)} to ${dateTime(windowEndMs)}`;
+    return { label: "Undo window", value: duration(windowMs), note: windowMs !== null && span };
+}
+
+/** @param {Api.Backup} backup */
 function backupView(backup) {
     if (backup.state === "off") {
         return h("section.card", null, empty("The backup is off", "To back up every topic to an object store, add this to the server.properties of every node:",
@@ -63,6 +69,7 @@ function backupView(backup) {
         backup.problem && notice("warn", h("strong", null, "Error: "), backup.problem),
         stats(
             { label: "Age of the restorable point", value: duration(backup.ageMs), note: backup.pointMs !== null && dateTime(backup.pointMs) },
+            windowStat(backup),
             { label: "In the store", value: bytes(backup.bytes) },
             { label: "Topics backed up or tiered", value: whole(backup.includedCount) },
             { label: "Partitions in their first upload", value: whole(backup.uncoveredPartitions) }),

@@ -44,6 +44,9 @@ static void put_status(struct json_out *out, const struct backup_status *status)
     json_out_int(out, "maxAgeMs", status->max_age_ms);
     put_time(out, "examinedMs", facts->examined_ms);
     put_time(out, "sinceMs", facts->since_ms);
+    json_out_count(out, "windowMs", status->window.length_ms);
+    put_time(out, "windowStartMs", status->window.start_ms);
+    put_time(out, "windowEndMs", status->window.end_ms);
 
     put_limit(out, status);
     json_out_count(out, "bytes", status->limit ? facts->bytes : -1);

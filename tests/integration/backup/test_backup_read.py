@@ -3,48 +3,20 @@ import json
 import random
 import re
 import shutil
-import subprocess
 import time
 
 import confluent_kafka
 import pytest
+from support.backup_reading import EARLY, EARLY_VALUES, HOUR_MS, moment, read, refusal, run
 from support.backup_tools import COMPACTED, backup_settings, delete_records, holding, produce, segments_in, start_of, topic_id, wait_for_backup
 from support.clients import Writer
-from support.cluster import CAIRN, GUARD_S, wait_for
+from support.cluster import GUARD_S, wait_for
 from support.restoring import TIERED, values_of, wait_for_cut
-
-HOUR_MS = 3600000
-EARLY = [(str(number % 5), f"good-{number}") for number in range(20)]
-EARLY_VALUES = [value for _, value in EARLY]
 
 
 @pytest.fixture
 def cluster(clusters, tmp_path):
-    return clusters(1, **backup_settings(tmp_path, remote_backup_delete_delay_ms=HOUR_MS))
-
-
-def run(cluster, topic, *more):
-    return subprocess.run([CAIRN, "backup", "read", cluster.nodes[1].configure()[-1], topic, *map(str, more)],
-                          capture_output=True, text=True, timeout=GUARD_S, check=False)
-
-
-def read(cluster, topic, *more):
-    done = run(cluster, topic, *more)
-    assert done.returncode == 0, done.stderr
-    return done.stdout.split()
-
-
-def refusal(cluster, topic, *more):
-    done = run(cluster, topic, *more)
-    assert (done.returncode, done.stdout) == (1, ""), done.stderr
-    return done.stderr
-
-
-def moment():
-    """A time that is after all that was done so far, and before all that follows."""
-    now_ms = int(time.time() * 1000) + 2
-    wait_for(lambda: time.time() * 1000 > now_ms + 2, "the next milliseconds")
-    return f"@{now_ms}"
+    return clusters(1, auto_create_topics_enable="false", **backup_settings(tmp_path, remote_backup_delete_delay_ms=HOUR_MS))
 
 
 def fill(cluster, topic="t", **configs):
@@ -185,7 +157,7 @@ def test_the_last_uploads_of_a_shutdown_are_read(clusters, tmp_path):
     assert read(cluster, "t", "--at", before) == EARLY_VALUES
 
 
-def test_a_tiered_topic_is_read_until_it_deletes_records(cluster):
+def test_a_tiered_topic_is_read_with_its_deleted_records(cluster):
     cluster.create("plain")
     before = fill(cluster, **TIERED)
     produce(cluster, "t", [("k", "later")])
@@ -193,8 +165,13 @@ def test_a_tiered_topic_is_read_until_it_deletes_records(cluster):
     assert read(cluster, "t", "--at", before) == EARLY_VALUES
 
     assert delete_records(cluster, "t", 15).returncode == 0
-    wait_for(lambda: read(cluster, "t") == [*EARLY_VALUES[15:], "later"], "the new start")
-    assert "offsets 0 to 14 of t-0 were deleted since" in refusal(cluster, "t", "--at", before)
+    wait_for_cut(cluster.nodes[1])
+    after = moment()
+    wait_for_cut(cluster.nodes[1])
+
+    assert read(cluster, "t", "--at", before) == EARLY_VALUES
+    assert read(cluster, "t", "--at", after) == [*EARLY_VALUES[15:], "later"]
+    assert read(cluster, "t") == [*EARLY_VALUES, "later"]
 
 
 def test_a_time_outside_the_window_names_it(cluster):

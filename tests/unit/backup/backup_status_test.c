@@ -49,6 +49,23 @@ Test(backup_status, a_point_is_current_for_three_intervals)
     cr_expect_eq(judge(&node, NULL).health, BACKUP_HEALTH_NOT_EXAMINED);
 }
 
+Test(backup_status, the_window_goes_by_the_shortest_delay_that_is_known)
+{
+    struct describe_node_response one = current_node(1), other = current_node(2);
+    one.backup.delete_delay_ms = 5 * INTERVAL_MS;
+    other.backup.delete_delay_ms = 4 * INTERVAL_MS;
+    cr_expect_eq(judge(&one, &other).window.start_ms, NOW_MS - 4 * INTERVAL_MS);
+    cr_expect_eq(judge(&one, &other).window.end_ms, one.backup.cut_ms);
+
+    other.backup.delete_delay_ms = -1;
+    cr_expect_eq(judge(&one, &other).window.length_ms, 5 * INTERVAL_MS);
+    cr_expect_eq(judge(&other, NULL).window.length_ms, -1);
+    cr_expect_eq(judge(&other, NULL).window.end_ms, 0);
+
+    one.backup.delete_delay_ms = INTERVAL_MS;
+    cr_expect_eq(judge(&one, NULL).window.end_ms, 0, "the point is older than the delay");
+}
+
 Test(backup_status, a_point_from_the_future_is_not_current)
 {
     struct describe_node_response node = current_node(1);
