@@ -10,15 +10,20 @@ compacted: the size of a topic's objects against that of its leader's log, while
 
 restore: `cairn restore` on the three nodes, with a fifth of MEGABYTES and with ten times that.
 
+read: the time and the peak memory of `cairn backup read`, with the same two sizes. With MEGABYTES below 200 or so,
+the small partitions do not fill the buffer of one download, so that the memory differs.
+
     ROWS=REGEX       only the parts whose name matches
-    PAIRS=3          how often the cost and the restores are measured; figures are medians
+    PAIRS=3          how often the cost, the restores and the reads are measured; figures are medians
     MEGABYTES=500
 """
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import statistics
+import subprocess
 import tempfile
 import time
 import uuid
@@ -27,7 +32,7 @@ from collections.abc import Callable, Iterator
 from intervals import judge, select_rows
 from support.backup_tools import topic_id, wait_for_backup
 from support.clients import Writer, describe_dirs
-from support.cluster import Cluster, Node, wait_for
+from support.cluster import CAIRN, Cluster, Node, wait_for
 from support.restoring import lose, restore
 from support.s3_mock import S3Mock
 from support.seaweed import Seaweed
@@ -36,6 +41,7 @@ from tiered import settle
 from workloads import QUEUE, Meter, check_stored, load
 
 CPU_PERCENT_MAX, MEMORY_MB_MAX, SIZE_RATIO_MAX, RESTORE_RATIO_MAX = 30, 64, 3, 12
+READ_RATIO_MAX, READ_MEMORY_RATIO_MAX = 12, 1.1
 PARTITIONS, RECORD_BYTES, INTERVAL_MS, IDLE_INTERVALS = 3, 1024, 2000, 10
 BATCHES = {"16 KB": 16384, "1 MB": 1000000}  # The defaults of Java's producer and of librdkafka.
 SETTINGS = {"auto.create.topics.enable": "false", "auto.leader.rebalance.enable": "false", "log.segment.delete.delay.ms": 0,
@@ -248,6 +254,18 @@ def compacted() -> None:
 
 # ---- restoring ----
 
+def lost_clusters(stack: contextlib.ExitStack, store: Store) -> dict[int, Cluster]:
+    """Two clusters of which only the backup is left, by their number of records."""
+    small, clusters = records_in(megabytes() / 5), {}
+    for records in small, 10 * small:
+        cluster = clusters[records] = stack.enter_context(three_brokers(store))
+        cluster.create("t", PARTITIONS)
+        fill(cluster, records, BATCHES["1 MB"])
+        wait_for_backup(cluster)
+        lose(cluster)
+    return clusters
+
+
 def restore_seconds(cluster: Cluster) -> float:
     """Of a cluster that is stopped. The first node makes a plan, and the others follow one after another."""
     for node in cluster.nodes.values():
@@ -261,18 +279,10 @@ def restore_seconds(cluster: Cluster) -> float:
 
 
 def restoring() -> None:
-    small = records_in(megabytes() / 5)
     with both_stores() as stores:
         for name, store in stores.items():
             with contextlib.ExitStack() as stack:
-                clusters = {}
-                for records in small, 10 * small:
-                    cluster = clusters[records] = stack.enter_context(three_brokers(store))
-                    cluster.create("t", PARTITIONS)
-                    fill(cluster, records, BATCHES["1 MB"])
-                    wait_for_backup(cluster)
-                    lose(cluster)
-
+                clusters = lost_clusters(stack, store)
                 rounds = [[restore_seconds(cluster) for cluster in clusters.values()] for _ in range(pairs())]
                 for records, cluster in clusters.items():
                     check_stored(cluster.start(), "t", records + 1)
@@ -283,6 +293,44 @@ def restoring() -> None:
             judge("10 times the data, times as long", statistics.median(large / few for few, large in rounds), most=RESTORE_RATIO_MAX)
 
 
+# ---- reading ----
+
+def measure_read(cluster: Cluster, records: int) -> tuple[float, float]:
+    """Returns the seconds and the peak memory in MB.
+
+    The peak that wait4() reports would include this process, which the command is forked from. So it is read from /proc
+    while the command waits to write to the pipe, which holds far less than a chunk's records.
+    """
+    begin, printed, peak_kb = time.monotonic(), 0, 0
+    with subprocess.Popen([CAIRN, "backup", "read", cluster.nodes[1].configure()[-1], "t", "--format", "%s\\n"], stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, bufsize=0) as process, open(f"/proc/{process.pid}/status", "rb", buffering=0) as status:
+        assert process.stdout and process.stderr
+        while data := process.stdout.read(1 << 20):
+            printed += len(data)
+            if found := re.search(rb"VmHWM:\s*(\d+)", os.pread(status.fileno(), 4096, 0)):
+                peak_kb = int(found[1])
+        assert process.wait() == 0, process.stderr.read()
+
+    assert printed >= records * RECORD_BYTES and peak_kb
+    return time.monotonic() - begin, peak_kb / 1000
+
+
+def reading() -> None:
+    with both_stores() as stores:
+        for name, store in stores.items():
+            with contextlib.ExitStack() as stack:
+                clusters = lost_clusters(stack, store)
+                os.sync()
+                rounds = [[measure_read(cluster, records) for records, cluster in clusters.items()] for _ in range(pairs())]
+
+            print(f"backup read from store {name}")
+            for records, runs in zip(clusters, zip(*rounds, strict=True), strict=True):
+                show(f"{records * RECORD_BYTES / 1e6:.0f} MB", ", ".join(f"{seconds:.2f} s in {peak:.1f} MB" for seconds, peak in runs))
+            judge("10 times the data, times as long", statistics.median(large[0] / few[0] for few, large in rounds), most=READ_RATIO_MAX)
+            judge("10 times the data, times the peak memory", statistics.median(large[1] / few[1] for few, large in rounds),
+                  most=READ_MEMORY_RATIO_MAX)
+
+
 def main() -> None:
-    for part in select_rows({"cost": cost, "idle": idle, "compacted": compacted, "restore": restoring}, __doc__).values():
+    for part in select_rows({"cost": cost, "idle": idle, "compacted": compacted, "restore": restoring, "read": reading}, __doc__).values():
         part()
