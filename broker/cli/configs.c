@@ -5,6 +5,7 @@
  * right is for the cluster to say.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/confirm_deletion.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
@@ -230,6 +231,13 @@ static int change(const struct args *args, bool set)
         changes[count++] = (struct config_change){{word, size}, set ? str_of(word + size + 1) : STR_NULL};
     }
     struct client *client = client_open(args);
+    if (!confirm_deletion(
+            args, client,
+            config_request(&arena, owner.type, str_of(owner.name), changes, count)->resources.items)) {
+        client_close(client);
+        arena_free(&arena);
+        return 1;
+    }
 
     /* Only the broker itself can check its listeners and stores, so its address is needed. */
     bool is_local = false;

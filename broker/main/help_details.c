@@ -22,6 +22,7 @@
     "--group GROUP\tThose of a group\n"       \
     "--broker ID\tThose of one broker\n"      \
     "--all-brokers\tThe dynamic defaults of all brokers\n"
+#define HELP_YES "--yes\tDo not ask if the change deletes records\n"
 
 #define HELP_RESOURCES                                              \
     "--topic NAME\tA topic; can be repeated, as can the next two\n" \
@@ -180,8 +181,9 @@ static const struct help_details details[] = {
      HELP_WHOSE_CONFIGS "--defaults\tInclude default values\n",
      "cairn config list --topic orders --defaults\n"},
     {"config get", NULL, HELP_WHOSE_CONFIGS, "cairn config get retention.ms --topic orders\n"},
-    {"config set", NULL, HELP_WHOSE_CONFIGS, "cairn config set retention.ms=86400000 --topic orders\n"},
-    {"config unset", NULL, HELP_WHOSE_CONFIGS, "cairn config unset retention.ms --topic orders\n"},
+    {"config set", NULL, HELP_WHOSE_CONFIGS HELP_YES,
+     "cairn config set retention.ms=86400000 --topic orders\n"},
+    {"config unset", NULL, HELP_WHOSE_CONFIGS HELP_YES, "cairn config unset retention.ms --topic orders\n"},
     {"config explain", NULL, "", "cairn config explain retention.ms\n"},
     {"user add", NULL, HELP_MECHANISM, "cairn user add alice < password.txt\n"},
     {"user list", NULL, "", "cairn user list\n"},

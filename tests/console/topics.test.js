@@ -44,6 +44,27 @@ test("changes and resets a config", async (page, cluster) => {
     await waitFor(async () => !(await described()).includes("retention.ms"), "the config to go");
 });
 
+test("asks before a config deletes records, also if they cannot be counted", async (page, cluster) => {
+    await cluster.cairn(["topic", "create", "precious", "--partitions", "1"]);
+    await cluster.cairn(["produce", "precious"], lines(12));
+    const isSet = async config => (await cluster.cairn(["kafka-topics", "--describe", "--topic", "precious"])).includes(config);
+    await show(page, "topics/precious/configs?q=cleanup");
+    await click(page, "Edit cleanup.policy");
+    await fill(page, { Value: "compact" });
+    await submit(page, "Save");
+    await see(page.getByRole("dialog"), "this change deletes up to 12 of 12 records of topic precious");
+    assert.equal(await isSet("cleanup.policy=compact"), false);
+
+    await page.route("**/configs/preview", route => route.fulfill({ status: 503, json: { error: { code: "X", message: "<b>busy</b>" } } }));
+    await fill(page, { Value: "compact,delete" }); // A change needs a new count.
+    await submit(page, "Save");
+    await see(page.getByRole("dialog"), "may delete records that cannot be counted: <b>busy</b>");
+    assert.equal(await isSet("cleanup.policy=compact"), false);
+
+    await click(page.getByRole("dialog"), "Save anyway");
+    await waitFor(() => isSet("cleanup.policy=compact,delete"), "the config");
+});
+
 test("adds partitions, reassigns after a dry run, and elects the preferred leader", async (page, cluster) => {
     await cluster.cairn(["kafka-topics", "--create", "--topic", "moving", "--replica-assignment", "1:2"]);
     const first = async () => JSON.parse(await cluster.cairn(["topic", "describe", "moving", "-o", "json"]))[0];

@@ -19,6 +19,7 @@ function brokerConfigs(id) {
         source: id === "default" ? "DYNAMIC_DEFAULT_BROKER_CONFIG" : "DYNAMIC_BROKER_CONFIG",
         resource: watch("GET /v1/brokers/{id}/configs", { id }),
         change: body => call("PATCH /v1/brokers/{id}/configs", { params: { id }, body }),
+        preview: (body, signal) => call("POST /v1/brokers/{id}/configs/preview", { params: { id }, body, signal }),
     });
 }
 

@@ -94,6 +94,7 @@ function tabContent(name, tab, topic) {
         source: "DYNAMIC_TOPIC_CONFIG",
         resource: watch("GET /v1/topics/{topic}/configs", { topic: name }),
         change: body => call("PATCH /v1/topics/{topic}/configs", { params: { topic: name }, body }),
+        preview: (body, signal) => call("POST /v1/topics/{topic}/configs/preview", { params: { topic: name }, body, signal }),
     });
     default: return messageBrowser(name, topic?.partitionCount ?? 0);
     }

@@ -1,4 +1,5 @@
 // The configs of a topic, a broker or a group, and the dialogs that change them.
+import { asApiError } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { bytes, duration } from "../lib/format.js";
 import { param } from "../lib/router.js";
@@ -14,6 +15,7 @@ import { badge, button, empty, loaded, muted } from "./widgets.js";
  * @property {Config["source"]} source Of the values that are set for it.
  * @property {import("../lib/watch.js").Resource<Api.Configs>} resource
  * @property {(body: Api.ConfigChanges) => Promise<unknown>} change
+ * @property {(body: Api.PreviewedConfigs, signal: AbortSignal) => Promise<Api.DeletionPreview>} [preview] Of an owner that has records.
  */
 
 /** @type {Record<Config["source"], string>} */
@@ -41,6 +43,22 @@ function inUnits({ name, value }) {
 }
 
 /**
+ * Returns null if the change is about to delete no record.
+ * @param {ConfigOwner} owner
+ * @param {Api.PreviewedConfigs["configs"]} configs
+ * @param {AbortSignal} signal
+ */
+async function deletionWarning(owner, configs, signal) {
+    if (!owner.preview || !Object.keys(configs).some(name => DELETES_RECORDS.test(name))) {
+        return null;
+    }
+
+    const warning = await owner.preview({ configs }, signal).then(preview => preview.warning,
+        error => `this change may delete records that cannot be counted: ${asApiError(error).message}`);
+    return warning && h("p.warn", null, h("strong", null, "Warning: "), warning);
+}
+
+/**
  * @param {ConfigOwner} owner
  * @param {Config} [config] Without it, the dialog asks for the name.
  */
@@ -54,6 +72,7 @@ function editConfig(owner, config) {
                 config?.default && `Default: ${config.default}`),
             DELETES_RECORDS.test(config?.name ?? values.name ?? "") && h("p.warn", null, "This config can make brokers delete records for good."),
         ],
+        warn: (values, closed) => deletionWarning(owner, { [config?.name ?? values.name.trim()]: values.value }, closed),
         submit: async values => {
             const name = config?.name ?? values.name.trim();
             await owner.change({ configs: { [name]: values.value } });
@@ -73,6 +92,7 @@ function resetConfig(owner, { name }) {
         danger: true,
         body: () => h("p", null, `The value that is set for ${owner.name} is removed, and the default applies.`,
             DELETES_RECORDS.test(name) && " This can make brokers delete records for good."),
+        warn: (values, closed) => deletionWarning(owner, { [name]: null }, closed),
         submit: async () => {
             await owner.change({ configs: { [name]: null } });
             return `Reset ${name} of ${owner.name}`;

@@ -16,6 +16,7 @@ import { button, errorNotice, notice, toast } from "./widgets.js";
  * @property {(values: Values) => View} body
  * @property {(values: Values, closed: AbortSignal) => Promise<string | Report>} submit Makes the change, and returns a confirmation.
  * @property {(values: Values, closed: AbortSignal) => Promise<View>} [preview] Must have been seen for these values before they are submitted.
+ * @property {(values: Values, closed: AbortSignal) => Promise<View>} [warn] If it returns a warning, the values must be submitted again.
  * @property {boolean} [danger]
  * @property {string} [confirmName] Must be typed first.
  */
@@ -82,8 +83,9 @@ async function submit(dialog, form) {
         if (spec.confirmName && values.confirmation !== spec.confirmName) {
             throw new Error(`Type ${spec.confirmName} to confirm.`);
         }
-        if (spec.preview && !dialog.preview) {
-            const preview = await spec.preview(values, dialog.closed.signal);
+        const look = dialog.preview ? null : spec.preview ?? spec.warn;
+        const preview = await look?.(values, dialog.closed.signal);
+        if (look && (preview || spec.preview || dialog.values !== values || dialog.closed.signal.aborted)) {
             dialog.preview = dialog.values === values ? preview : null;
         } else {
             confirm(dialog, await spec.submit(values, dialog.closed.signal));
@@ -100,6 +102,8 @@ async function submit(dialog, form) {
 function formView(dialog) {
     const { spec } = dialog;
     const previewing = spec.preview && !dialog.preview;
+    const warning = spec.warn && dialog.preview;
+    const action = warning ? `${spec.action} anyway` : spec.action;
     const onsubmit = (/** @type {SubmitEvent} */ event) => {
         event.preventDefault();
         if (!dialog.busy) {
@@ -120,8 +124,8 @@ function formView(dialog) {
         errorNotice(dialog.error),
         h("div.dialog-foot", null,
             button("Cancel", closeDialog),
-            h("button", { type: "submit", class: spec.danger && !previewing ? "primary danger" : "primary", "aria-disabled": dialog.busy },
-                previewing ? "Preview" : spec.action)));
+            h("button", { type: "submit", class: warning || (spec.danger && !previewing) ? "primary danger" : "primary", "aria-disabled": dialog.busy },
+                previewing ? "Preview" : action)));
 }
 
 /**

@@ -1,6 +1,7 @@
 /* rest_configs.c - the configs of topics, brokers and groups; see openapi/configs.json. */
 #include "broker/controller/config_request.h"
 #include "broker/http/admin.h"
+#include "broker/http/routes/rest_config_preview.h"
 #include "broker/http/routes/rest_routes.h"
 #include "broker/http/routes/rest_topics.h"
 #include "messages.h"
@@ -115,21 +116,18 @@ static void reply_altered(struct rest_call *call)
         rest_reply(call, 204);
 }
 
-static void alter(struct rest_call *call, struct resource resource)
+static config_changes read_changes(struct rest_call *call, struct resource resource, const char *members)
 {
-    struct incremental_alter_configs_request_resource asked = {.resource_type = resource.type,
-                                                               .resource_name = resource.name};
-    struct incremental_alter_configs_request request = {.resources = {&asked, 1}};
+    config_changes asked = {.resource_type = resource.type, .resource_name = resource.name};
     rest_allow_parameters(call, "");
-    rest_allow_members(call, call->body, "configs,dryRun");
+    rest_allow_members(call, call->body, members);
     json_t *configs = rest_member(call, call->body, "configs", true);
     size_t count = json_object_size(configs);
-    request.validate_only = rest_member_bool(call, call->body, "dryRun", false);
     if (count == 0 || count > REST_CONFIGS_MAX)
         rest_fail(call, 400, "INVALID_REQUEST", "configs must be an object with 1 to %d strings or nulls",
                   REST_CONFIGS_MAX);
     if (call->ended)
-        return;
+        return asked;
     wire_array(&call->arena, &asked.configs, incremental_alter_configs_request_config, (int32_t)count);
     struct incremental_alter_configs_request_config *change = asked.configs.items;
     for (void *at = json_object_iter(configs); at; at = json_object_iter_next(configs, at), change++) {
@@ -138,6 +136,17 @@ static void alter(struct rest_call *call, struct resource resource)
         change->config_operation = json_is_null(value) ? OP_DELETE : OP_SET;
         change->value = json_is_null(value) ? STR_NULL : rest_value_str(call, value, "a config's value");
     }
+    return asked;
+}
+
+static void alter(struct rest_call *call, struct resource resource)
+{
+    config_changes asked = read_changes(call, resource, "configs,dryRun");
+    struct incremental_alter_configs_request request = {.resources = {&asked, 1}};
+    request.validate_only = rest_member_bool(call, call->body, "dryRun", false);
+    if (call->ended)
+        return;
+
     call->state = rest_ask(call, resource.broker, API_INCREMENTAL_ALTER_CONFIGS, 1, &request);
     rest_then(call, reply_altered);
 }
@@ -152,6 +161,14 @@ static void describe_topic(struct rest_call *call)
 static void alter_topic(struct rest_call *call)
 {
     alter(call, (struct resource){RESOURCE_TOPIC, call->params[0], REST_ANY_BROKER});
+}
+
+static void preview_topic(struct rest_call *call)
+{
+    const struct resource topic = {RESOURCE_TOPIC, call->params[0], REST_ANY_BROKER};
+    config_changes changes = read_changes(call, topic, "configs");
+    if (!call->ended && rest_topic_for(call, ACL_DESCRIBE_CONFIGS, topic.name))
+        rest_preview_deletion(call, changes);
 }
 
 static void describe_group(struct rest_call *call)
@@ -174,12 +191,21 @@ static void alter_broker(struct rest_call *call)
     alter(call, broker_resource(call, ACL_ALTER_CONFIGS));
 }
 
+static void preview_broker(struct rest_call *call)
+{
+    config_changes changes = read_changes(call, broker_resource(call, ACL_DESCRIBE_CONFIGS), "configs");
+    if (!call->ended && rest_authorize(call, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
+        rest_preview_deletion(call, changes);
+}
+
 const struct rest_route rest_config_routes[] = {
     {"GET", "/v1/topics/{topic}/configs", describe_topic},
     {"PATCH", "/v1/topics/{topic}/configs", alter_topic},
+    {"POST", "/v1/topics/{topic}/configs/preview", preview_topic},
     {"GET", "/v1/groups/{group}/configs", describe_group},
     {"PATCH", "/v1/groups/{group}/configs", alter_group},
     {"GET", "/v1/brokers/{id}/configs", describe_broker},
     {"PATCH", "/v1/brokers/{id}/configs", alter_broker},
+    {"POST", "/v1/brokers/{id}/configs/preview", preview_broker},
     {0},
 };

@@ -1,0 +1,13 @@
+/* confirm_deletion.h - warns of the records that a change of configs deletes (operations/deletion_preview.h).
+ */
+#ifndef BROKER_CLI_CONFIRM_DELETION_H
+#define BROKER_CLI_CONFIRM_DELETION_H
+
+#include "broker/cli/args.h"
+#include "broker/client/client.h"
+#include "broker/operations/retention.h"
+
+/* It asks only on a terminal, and not with --yes. false: the user has declined, and has been told so. */
+bool confirm_deletion(const struct args *args, struct client *client, const config_changes *changes);
+
+#endif
