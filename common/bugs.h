@@ -263,6 +263,12 @@ enum bug {
     BUG_LOOP_CHANGES_FILES, /* E4: a loop renames and rewrites a log's files itself. */
     BUG_LOOP_SAVES_VOTES,   /* E4: the control loop writes quorum-state itself. */
     BUG_TRUNCATION_PASSED,  /* K9: a follower appends before its log's files are truncated. */
+
+    BUG_DELETED_SHOWN,  /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
+    BUG_WAIT_SKIPPED,   /* Z2 with only,undelete: a deleted topic expires at once. */
+    BUG_RENAME_UNNOTED, /* Z3 with only,scripted-faults: a renamed directory has no checkpoints at first. */
+    BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
+    BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
 };
 
 #ifndef BUG

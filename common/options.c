@@ -89,6 +89,8 @@ const struct option broker_options[] = {
      .doc = "Topics that the broker creates at startup if they are missing, as NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY],... This is the format of KAFKA_CREATE_TOPICS in Docker Compose files."},
     {.name = "delete.topic.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "true",
      .doc = "Whether topics can be deleted."},
+    {.name = "deleted.topic.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = 31536000000,
+     .doc = "How long a deleted topic can be undeleted; 0 deletes it at once. Unless it is set, that is 24 hours in a new cluster and 0 in an upgraded one. The controllers' largest value counts."},
     {.name = "unclean.leader.election.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
      .doc = "Whether an out-of-sync replica may become leader when no in-sync replica is available. This can lose acknowledged records."},
     {.name = "offsets.topic.replication.factor", .type = OPTION_SHORT, .scope = OPTION_STATIC, .value = "3", .min = 1, .max = INT64_MAX,

@@ -208,10 +208,15 @@ static void wait_for_changes(struct plog *log)
     verify(log->changes->pending_size == 0);
 }
 
+bool plog_changes_are_broken(const struct plog *log)
+{
+    return log->changes && __atomic_load_n(&log->changes->is_broken, __ATOMIC_RELAXED);
+}
+
 enum err plog_finish_changes(struct plog *log)
 {
     wait_for_changes(log);
-    return log->changes && __atomic_load_n(&log->changes->is_broken, __ATOMIC_RELAXED) ? ERR_IO : OK;
+    return plog_changes_are_broken(log) ? ERR_IO : OK;
 }
 
 /* The texts follow the struct, in the same allocation. */

@@ -51,6 +51,7 @@ void plog_collect_changes(struct plog *log);
 NODISCARD enum err plog_finish_changes(struct plog *log);
 /* While this holds, a segment's file may not have its name yet. */
 bool plog_has_changes(struct plog *log);
+bool plog_changes_are_broken(const struct plog *log);  /* A final one has failed. */
 bool plog_changes_are_pending(const struct plog *log); /* The same, as of the last collection. */
 
 /* The usual changes. */

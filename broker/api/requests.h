@@ -115,6 +115,8 @@
     ROW(API_ALTER_MIRROR, 0, 0, 0, ON_BOTH, handle_alter_mirror, &all->controller)                           \
     ROW(API_ALTER_BALANCER, 0, 0, 0, ON_BOTH, handle_alter_balancer, &all->controller)                       \
     ROW(API_DESCRIBE_BALANCER, 0, 0, 0, ON_BOTH, handle_describe_balancer, &all->controller)                 \
+    ROW(API_ALTER_DELETED_TOPIC, 0, 0, 0, ON_BOTH, handle_alter_deleted_topic, &all->controller)             \
+    ROW(API_DESCRIBE_DELETED_TOPICS, 0, 0, 0, ON_BOTH, handle_describe_deleted_topics, &all->controller)     \
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \
     ROW(API_DESCRIBE_MIRRORS, 0, 0, 0, ON_BROKER, handle_describe_mirrors, &all->admin)                      \
     ROW(API_DESCRIBE_NODE, 0, 0, 0, ON_BROKER, handle_describe_node, &all->admin)                            \

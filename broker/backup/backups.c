@@ -229,8 +229,7 @@ void backups_on_record(struct backups *backups, const struct meta_record *record
 
     if (record->config.name.size > 0 && !str_is(record->config.key, BACKUP_KEY_JOINED)) {
         text_join(key, sizeof key, record->config.key, "");
-        partition =
-            replicas_find_named(backups->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
+        partition = replicas_find_any(backups->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
         if (partition)
             backed_up_refresh(partition);
     } else if (str_is(record->config.key, BACKUP_KEY_DEFAULT) ||

@@ -5,6 +5,7 @@
 #include "broker/checkpoint/encryption.h"
 #include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
@@ -95,9 +96,8 @@ static void add_offsets(const struct image *image, const struct group *group, st
 {
     const struct group_offset *offset;
     for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
-        const struct topic *topic = image_topic(image, str_of(offset->topic));
-        if (!topic_partition(topic, offset->partition) || strlen(offset->metadata) > INT16_MAX ||
-            (!uuid_is_zero(offset->topic_id) && !uuid_eq(offset->topic_id, topic->id)))
+        const struct topic *topic = image_topic_of_offset(image, str_of(offset->topic), offset->topic_id);
+        if (!topic_partition(topic, offset->partition) || strlen(offset->metadata) > INT16_MAX)
             continue;
         vec_push(&out->offsets, ((struct checkpoint_offset){str_of(group->id), str_of(offset->metadata),
                                                             topic->id, offset->partition,

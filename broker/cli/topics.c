@@ -2,6 +2,7 @@
 #include "broker/operations/topics.h"
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/deleted_topics.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"
@@ -114,6 +115,9 @@ static void list_one(void *table, const struct describe_topic_partitions_respons
 
 int cli_topic_list(const struct args *args)
 {
+    if (arg_flag(args, "--deleted"))
+        return cli_topic_list_deleted(args);
+
     struct table table = table_of(args, "topic");
     return print_topics(args, &table, list_one);
 }
@@ -246,6 +250,12 @@ static void warn_of_internal(const struct args *args)
 int cli_topic_delete(const struct args *args)
 {
     warn_of_internal(args);
+    if (arg_flag(args, "--permanent"))
+        return cli_topic_delete_permanently(args);
+    if (arg_text(args, "--id", NULL)) {
+        fputs("cairn: --id names a deleted topic, so it needs --permanent\n", stderr);
+        return 2;
+    }
 
     struct arena arena = {0};
     struct delete_topics_request *request = wire_new(&arena, delete_topics_request);

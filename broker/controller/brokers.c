@@ -8,6 +8,7 @@
 #include "broker/controller/backups.h"
 #include "broker/controller/controller.h"
 
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/directories.h"
 #include "broker/controller/replica_changes.h"
 #include "broker/controller/restored.h"
@@ -503,6 +504,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
             controller->balance_ms = now_ms - pause + 1000; /* The next brokers follow in a second. */
     }
     controller_review_tokens(controller, now_ms);
+    controller_review_deleted(controller, now_ms);
 }
 
 int64_t controller_deadline(const struct controller *controller)
@@ -516,6 +518,8 @@ int64_t controller_deadline(const struct controller *controller)
             next = live->heard_ms + controller->session_ms;
     int64_t silence = controller_silence_deadline(controller);
     int64_t tokens = controller_tokens_deadline(controller);
+    int64_t deleted = controller_deleted_deadline(controller);
     next = silence < next ? silence : next;
+    next = deleted < next ? deleted : next;
     return tokens < next ? tokens : next;
 }

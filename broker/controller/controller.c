@@ -68,9 +68,9 @@ void controller_decide(struct controller *controller, const struct meta_record *
                                                           .key = {NULL, -1},
                                                           .value = {value.data, (int32_t)value.size}});
     buf_free(&value);
-    if (record->type == META_TOPIC)
+    if (record->type == META_TOPIC || record->type == META_TOPIC_RENAMED)
         count_look(controller, topic_look(record->topic.name), 1);
-    if (record->type == META_TOPIC_GONE)
+    if (record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED)
         count_look(controller, image_topic_by_id(controller->image, record->topic.id)->look, -1);
     image_apply(controller->image, record);
     controller->image->next_offset++;

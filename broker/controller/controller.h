@@ -76,8 +76,14 @@ struct controller {
     bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct id_list down_voters;  /* Those that have not fetched for a while. */
-    struct allowance {           /* Of whoever asks, in partitions that come or go. */
-        struct rate *rate;       /* NULL: there is no limit. */
+    struct deleting {            /* For deleted_topics.h. */
+        int64_t stamp_ms;        /* The time of a deletion: no node's clock is known to be later. */
+        int64_t expiry_ms;       /* The time by which one expires: the nodes agree that it has come. */
+        int64_t reviewed_ms;     /* By the monotonic clock. */
+        struct str user;         /* Who sent the request in hand. */
+    } deletions;
+    struct allowance {     /* Of whoever asks, in partitions that come or go. */
+        struct rate *rate; /* NULL: there is no limit. */
         int64_t now_ms;
         bool strict; /* He understands it when he is refused something. */
     } allowance;

@@ -4,6 +4,7 @@
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/large.h"
 #include "common/vec.h"
 
@@ -49,7 +50,7 @@ static void elect_all(struct controller *controller, bool unclean, struct arena 
     int32_t count = 0;
     wire_array(arena, &response->replica_election_results, elect_leaders_response_replica_election_result,
                (int32_t)controller->image->topics.count);
-    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);) {
+    for (size_t at = 0; image_next_visible(controller->image, &at, &topic);) {
         struct elect_leaders_response_replica_election_result *result =
             &response->replica_election_results.items[count];
         struct str name = arena_str(arena, str_of(topic->name));

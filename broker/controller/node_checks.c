@@ -1,6 +1,7 @@
 /* node_checks.c - see node_checks.h. */
 #include "broker/controller/node_checks.h"
 
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/directories.h"
 #include "broker/controller/login_rules.h"
 
@@ -85,6 +86,8 @@ void node_checks_review(struct controller *controller)
         login_rules_make_due(controller);
         if (controller->has_seen_older_node)
             login_rules_on_upgrade(controller);
+        else if (controller->image->topics.count == 0) /* The cluster is new. */
+            controller_keep_deleted_by_default(controller);
     }
     directories_begin(controller);
 }

@@ -9,6 +9,7 @@
 
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/cordons.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "common/bugs.h"
 
@@ -268,7 +269,7 @@ void controller_list_reassignments(const struct image *image,
     wire_array(arena, &response->topics, list_partition_reassignments_response_topic,
                (int32_t)image->topics.count);
     response->topics.count = 0;
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);) {
+    for (size_t at = 0; image_next_visible(image, &at, &topic);) {
         struct list_partition_reassignments_response_topic *answer =
             &response->topics.items[response->topics.count];
         int32_t count = 0;

@@ -7,6 +7,7 @@
 #include "broker/controller/backups.h"
 #include "broker/controller/encryption.h"
 #include "broker/metadata/copy_lag.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/remote_deletions.h"
 #include "broker/metadata/tier_claim.h"
@@ -177,7 +178,7 @@ void controller_delete_remote(struct controller *controller, const struct topic 
 static void drop_states(struct controller *controller, struct str name, int32_t resource_type)
 {
     char key[TIER_INDEX_KEY];
-    for (int32_t i = 0; i < image_topic(controller->image, name)->partition_count; i++)
+    for (int32_t i = 0; i < image_any_topic(controller->image, name)->partition_count; i++)
         if (image_config(controller->image, resource_type, name, tier_index_key(i, key).data))
             controller_set_config(controller, resource_type, name, str_of(key), STR_NULL);
 }
@@ -185,7 +186,7 @@ static void drop_states(struct controller *controller, struct str name, int32_t 
 /* All partitions get one new leader epoch, which sets the old objects apart from any that come later. */
 void controller_drop_remote(struct controller *controller, struct str name, int32_t resource_type)
 {
-    const struct topic *topic = image_topic(controller->image, name);
+    const struct topic *topic = image_any_topic(controller->image, name);
     struct uuid id = topic->id;
     int32_t count = topic->partition_count, epoch = 0;
     bool keeps_former = resource_type == RESOURCE_BACKUP && image_is_tiered(controller->image, name) &&

@@ -11,6 +11,7 @@
 
 #include "broker/controller/assignments.h"
 #include "broker/controller/delete_protection.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/metadata/mirrors.h"
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
@@ -305,31 +306,39 @@ static bool may_create(const struct controller *controller, struct str name)
            controller_may(controller, ACL_CREATE, ACL_TOPIC, name);
 }
 
+int16_t controller_check_topic_name(const struct controller *controller, struct str name,
+                                    const struct topic *replaced, struct arena *arena, struct str *message)
+{
+    if (str_is(name, METADATA_TOPIC)) /* Its first partition would take the directory of the quorum. */
+        return refuse(message, KE_INVALID_REQUEST,
+                      STR("Creation of internal topic " METADATA_TOPIC " is prohibited."));
+    if (!may_create(controller, name))
+        return refuse(message, KE_TOPIC_AUTHORIZATION_FAILED, STR("Authorization failed."));
+    const char *bad = topic_name_fault(name);
+    if (bad)
+        return refuse(message, KE_INVALID_TOPIC_EXCEPTION, str_of(bad));
+    if (controller_is_full(controller))
+        return refuse(message, KE_POLICY_VIOLATION, STR(TOO_MUCH_TEXT));
+    if (image_topic(controller->image, name) != replaced)
+        return refuse(message, KE_TOPIC_ALREADY_EXISTS,
+                      arena_printf(arena, "Topic '%.*s' already exists.", STR_ARG(name)));
+    struct topic *other = replaced ? NULL : look_alike(controller, name);
+    if (other)
+        return refuse(
+            message, KE_INVALID_TOPIC_EXCEPTION,
+            arena_printf(arena, "Topic '%.*s' collides with existing topic: %s", STR_ARG(name), other->name));
+    return KE_NONE;
+}
+
 static int16_t create_topic(struct controller *controller, const struct create_topics_request *request,
                             const struct create_topics_request_topic *asked, struct arena *arena,
                             struct create_topics_response_topic *result)
 {
     struct str *message = &result->error_message;
-    if (str_is(asked->name, METADATA_TOPIC)) /* Its first partition would take the directory of the quorum. */
-        return refuse(message, KE_INVALID_REQUEST,
-                      STR("Creation of internal topic " METADATA_TOPIC " is prohibited."));
-    if (!may_create(controller, asked->name))
-        return refuse(message, KE_TOPIC_AUTHORIZATION_FAILED, STR("Authorization failed."));
-    const char *bad = topic_name_fault(asked->name);
-    if (bad)
-        return refuse(message, KE_INVALID_TOPIC_EXCEPTION, str_of(bad));
-    if (controller_is_full(controller))
-        return refuse(message, KE_POLICY_VIOLATION, STR(TOO_MUCH_TEXT));
-    if (image_topic(controller->image, asked->name))
-        return refuse(message, KE_TOPIC_ALREADY_EXISTS,
-                      arena_printf(arena, "Topic '%.*s' already exists.", STR_ARG(asked->name)));
-    struct topic *other = look_alike(controller, asked->name);
-    if (other)
-        return refuse(message, KE_INVALID_TOPIC_EXCEPTION,
-                      arena_printf(arena, "Topic '%.*s' collides with existing topic: %s",
-                                   STR_ARG(asked->name), other->name));
     struct plan plan = {0};
-    int16_t error = check_configs(controller, asked, arena, message);
+    int16_t error = controller_check_topic_name(controller, asked->name, NULL, arena, message);
+    if (!error)
+        error = check_configs(controller, asked, arena, message);
     if (!error)
         error = plan_topic(controller, asked, arena, &plan, message);
     if (!error)
@@ -409,6 +418,19 @@ static int16_t check_deletion(const struct controller *controller, const struct 
     return KE_TOPIC_AUTHORIZATION_FAILED;
 }
 
+int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
+                                   struct str *message)
+{
+    if (!config_bool(controller->settings.config, "delete.topic.enable"))
+        return refuse(message, KE_TOPIC_DELETION_DISABLED,
+                      STR("Topic deletion is disabled (delete.topic.enable)."));
+    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
+        return refuse(message, KE_POLICY_VIOLATION, STR(REGISTRY_MANAGED_REFUSAL));
+    if (topic_is_delete_protected(controller->image, str_of(topic->name)))
+        return refuse(message, KE_POLICY_VIOLATION, STR(DELETE_PROTECTION_REFUSAL));
+    return KE_NONE;
+}
+
 /* How often a request names each topic, by what it names it by. */
 struct deletions {
     struct map names, ids;
@@ -427,7 +449,7 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
 {
     bool by_id = name.size < 0;
     const struct topic *topic =
-        by_id ? image_topic_by_id(controller->image, id) : image_topic(controller->image, name);
+        by_id ? image_visible_topic(controller->image, id) : image_topic(controller->image, name);
     result->name = name;
     result->topic_id = id;
     if (by_id == uuid_is_zero(id))
@@ -444,22 +466,14 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
         map_get(&deletions->ids, topic->id.bytes, sizeof topic->id.bytes))
         return refuse(&result->error_message, KE_INVALID_REQUEST,
                       STR("The provided topic name maps to an ID that was already supplied."));
-    if (!config_bool(controller->settings.config, "delete.topic.enable"))
-        return refuse(&result->error_message, KE_TOPIC_DELETION_DISABLED,
-                      STR("Topic deletion is disabled (delete.topic.enable)."));
-    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
-        return refuse(&result->error_message, KE_POLICY_VIOLATION, STR(REGISTRY_MANAGED_REFUSAL));
-    if (topic_is_delete_protected(controller->image, str_of(topic->name)))
-        return refuse(&result->error_message, KE_POLICY_VIOLATION, STR(DELETE_PROTECTION_REFUSAL));
-    error = controller_spend(controller, topic->partition_count, &result->error_message);
+    error = controller_check_deletable(controller, topic, &result->error_message);
+    if (!error)
+        error = controller_spend(controller, topic->partition_count, &result->error_message);
     if (error)
         return error;
     result->name = arena_str(arena, str_of(topic->name));
     result->topic_id = topic->id;
-    log_event(controller->logger, LOG_INFO, "controller", "deleted a topic", "topic=%s", topic->name);
-    if (str_is(result->name, REGISTRY_TOPIC) && topic->partition_count == 1)
-        controller_fork_registry(controller);
-    controller_remove_topic(controller, topic);
+    controller_delete_topic(controller, topic);
     return KE_NONE;
 }
 

@@ -2,6 +2,7 @@
 #include "broker/group/consumer.h"
 
 #include "broker/group/group.h"
+#include "broker/metadata/deleted_topics.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 
@@ -274,7 +275,7 @@ bool consumer_resolve(struct consumer_member *member)
     member->topics = (topic_list){0};
     names_resolve(&member->names, image, &member->topics);
     for (size_t i = 0; match && i < match->found.count; i++)
-        if ((topic = image_topic_by_id(image, match->found.items[i])) && sees(member, topic))
+        if ((topic = image_visible_topic(image, match->found.items[i])) && sees(member, topic))
             vec_push(&member->topics, ((struct assign_topic){topic->id, topic->partition_count}));
     if (match) {
         topics_sort(&member->topics);
@@ -319,7 +320,7 @@ void consumer_add_topics(const struct group *group, struct read_topics *topics)
             continue; /* As a rule all read the same. */
         last = list;
         for (size_t i = 0; i < list->count; i++) {
-            const struct topic *topic = image_topic_by_id(image, list->items[i].id);
+            const struct topic *topic = image_visible_topic(image, list->items[i].id);
             if (topic)
                 map_put_str(&topics->names, str_of(topic->name), member);
         }

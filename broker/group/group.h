@@ -33,6 +33,8 @@ struct groups {
     struct map mirror_marks; /* See mirror_marks.h. */
     int64_t replay_ms;       /* When the record that is being replayed was written, since 1970. */
     struct timer regular;
+    struct map misplaced; /* These two are for renamed_offsets.h. */
+    struct timer renaming;
 };
 
 struct group_offset {

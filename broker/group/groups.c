@@ -6,6 +6,7 @@
 
 #include "broker/group/mirror_marks.h"
 #include "broker/group/pending_offsets.h"
+#include "broker/group/renamed_offsets.h"
 #include "broker/metadata/rules.h"
 #include "broker/replica/wall_clock.h"
 #include "common/marks.h"
@@ -242,7 +243,6 @@ static void look_after(struct timer *timer)
 
 void groups_topic_gone(struct coordinators *coordinators, const struct topic *gone)
 {
-    struct str topic = str_of(gone->name);
     struct shard *shard;
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
         struct groups *groups = shard->state;
@@ -254,8 +254,8 @@ void groups_topic_gone(struct coordinators *coordinators, const struct topic *go
         for (size_t g = 0; map_next(&groups->by_id, &g, &group);) {
             struct group_offset *offset;
             for (size_t o = 0; map_next(&group->offsets, &o, &offset);)
-                if (str_is(topic, offset->topic))
-                    group_forget_offset(group, topic, offset->partition);
+                if (offset_is_of_gone_topic(group, offset, gone))
+                    group_forget_offset(group, str_of(offset->topic), offset->partition);
             if (group->share)
                 share_group_topic_gone(group, gone->id);
         }
@@ -283,6 +283,7 @@ static void destroy(struct shard *shard, void *state)
     map_free(&groups->by_id);
     offsets_free_txns(groups);
     mirror_marks_free(groups);
+    renamed_offsets_free(groups);
     mem_free(groups);
 }
 
@@ -373,6 +374,7 @@ static void loaded(void *state)
             classic_loaded(group);
         else /* All that was ever said of it has been taken back. */
             free_group(group);
+    renamed_offsets_loaded(groups);
     set_regular(groups);
 }
 

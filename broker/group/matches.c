@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/coordinator.h"
 #include "broker/group/room.h"
+#include "broker/metadata/deleted_topics.h"
 
 enum { QUIET_MS = 60000 };
 
@@ -60,7 +61,7 @@ static bool gather(struct match *match)
     const struct coordinators *coordinators = matches->coordinators;
     for (; match->named < match->topics.count && matches->turn_topics > 0; matches->turn_topics--) {
         const struct topic *topic =
-            image_topic_by_id(coordinators->settings->image, match->topics.items[match->named++]);
+            image_visible_topic(coordinators->settings->image, match->topics.items[match->named++]);
         struct str name = topic ? str_of(topic->name) : STR("");
         if (topic_is_internal(name) || name.size > UINT8_MAX)
             name.size = 0;

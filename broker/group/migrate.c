@@ -8,6 +8,7 @@
 #include "broker/group/classic_parts.h"
 
 #include "broker/group/consumer_protocol.h"
+#include "broker/metadata/deleted_topics.h"
 
 static bool allows(const struct group *group, const char *direction)
 {
@@ -46,7 +47,7 @@ static void write_assignment(const struct consumer_member *member, struct buf *o
     wire_array(&arena, &assignment->assigned_partitions, consumer_protocol_assignment_assigned_partition,
                count);
     for (int32_t i = 0; i < count; i++) {
-        const struct topic *topic = image_topic_by_id(image, topics[i].topic_id);
+        const struct topic *topic = image_visible_topic(image, topics[i].topic_id);
         if (!topic)
             continue;
         struct consumer_protocol_assignment_assigned_partition *to =

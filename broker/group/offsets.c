@@ -3,6 +3,7 @@
 #include "broker/group/group.h"
 #include "broker/group/mirror_marks.h"
 #include "broker/group/pending_offsets.h"
+#include "broker/group/renamed_offsets.h"
 #include "broker/metadata/rules.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -38,7 +39,8 @@ const struct group_offset *group_committed(const struct group *group, struct str
     const struct topic *now =
         offset ? image_topic(coordinators_of(group->groups)->settings->image, topic) : NULL;
     bool other = now && !uuid_is_zero(offset->topic_id) && !uuid_eq(offset->topic_id, now->id);
-    return other ? NULL : offset;
+    other |= offset && !now && renamed_offsets_hide(group, offset);
+    return offset && !other ? offset : renamed_offsets_find(group, topic, partition).committed;
 }
 
 /* Keeps the later one. Takes over what `offset` points to. */
@@ -177,6 +179,15 @@ void pending_offsets_forget(struct group *group)
         forget_pending(group, txn);
 }
 
+const struct map *pending_offsets_next(const struct group *group, size_t *at)
+{
+    const struct txn_offsets *txn;
+    const struct map *offsets = NULL;
+    while (!offsets && map_next(&group->groups->txns, at, &txn))
+        offsets = map_get_str(&txn->groups, str_of(group->id));
+    return offsets;
+}
+
 bool group_is_unstable(const struct group *group, struct str topic, int32_t partition)
 {
     uint8_t key[PARTITION_KEY_MAX];
@@ -187,7 +198,7 @@ bool group_is_unstable(const struct group *group, struct str topic, int32_t part
         if (offsets && (topic.size < 0 || map_get(offsets, key, size)))
             return true;
     }
-    return false;
+    return topic.size >= 0 && renamed_offsets_find(group, topic, partition).pending;
 }
 
 /* ---- committing ---- */
@@ -237,10 +248,34 @@ bool group_had(const struct group *group, struct str member_id, int32_t epoch, c
     return member && consumer_had(member, partition_of(topic->id, partition), epoch);
 }
 
+static void put_offset(struct group *group, struct group_offset *offset)
+{
+    struct offset_commit_key key = {str_of(group->id), str_of(offset->topic), offset->partition};
+    struct offset_commit_value value = {.offset = offset->offset,
+                                        .leader_epoch = offset->leader_epoch,
+                                        .metadata = str_of(offset->metadata),
+                                        .commit_timestamp = offset->commit_ms,
+                                        .expire_timestamp = offset->expire_ms,
+                                        .topic_id = offset->topic_id};
+    /* Only version 1 has a time of its own at which the offset goes; the topic's id came with version 4. */
+    offset->record = coordinator_put(group->groups->shard, &offset_commit_key_message, &key,
+                                     &offset_commit_value_message, offset->expire_ms >= 0 ? 1 : 4, &value);
+}
+
+void group_copy_offset(struct group *group, const struct group_offset *offset, struct str topic)
+{
+    struct group_offset copy = *offset;
+    copy.topic = mem_copy_str(topic);
+    copy.metadata = mem_copy_str(str_of(offset->metadata));
+    copy.expire_ms = -1; /* The record has to have the topic's id. */
+
+    put_offset(group, &copy);
+    keep(group->groups, &group->offsets, &copy);
+}
+
 void group_commit(struct group *group, const struct commit *commit)
 {
     struct groups *groups = group->groups;
-    struct offset_commit_key key = {str_of(group->id), commit->topic, commit->partition};
     struct group_offset offset = {.topic = mem_copy_str(commit->topic),
                                   .topic_id = commit->topic_id,
                                   .partition = commit->partition,
@@ -250,17 +285,9 @@ void group_commit(struct group *group, const struct commit *commit)
                                       mem_copy_str(commit->metadata.size < 0 ? STR("") : commit->metadata),
                                   .commit_ms = replicas_stamp(coordinators_of(groups)->replicas),
                                   .expire_ms = commit->expire_ms};
-    struct offset_commit_value value = {.offset = offset.offset,
-                                        .leader_epoch = offset.leader_epoch,
-                                        .metadata = str_of(offset.metadata),
-                                        .commit_timestamp = offset.commit_ms,
-                                        .expire_timestamp = offset.expire_ms,
-                                        .topic_id = offset.topic_id};
     if (!commit->by_mirror)
         mirror_mark_own(group, commit->topic, commit->partition);
-    /* Only version 1 has a time of its own at which the offset goes; the topic's id came with version 4. */
-    offset.record = coordinator_put(groups->shard, &offset_commit_key_message, &key,
-                                    &offset_commit_value_message, commit->expire_ms >= 0 ? 1 : 4, &value);
+    put_offset(group, &offset);
     if (commit->producer_id >= 0 && !has_bug(BUG_OFFSETS_AT_ONCE))
         keep_for_txn(groups, commit->producer_id, str_of(group->id), &offset);
     else
@@ -309,7 +336,8 @@ void group_expire_offsets(struct group *group, int64_t wall_ms)
         asked = true;
         int64_t base = expiry_base(group, offset, &read);
         bool old = base >= 0 && (offset->expire_ms >= 0 || wall_ms - base >= keep_ms);
-        if (old && !group_is_unstable(group, str_of(offset->topic), offset->partition))
+        if (old && !group_is_unstable(group, str_of(offset->topic), offset->partition) &&
+            !renamed_offsets_keep(group, offset))
             group_forget_offset(group, str_of(offset->topic), offset->partition);
     }
     map_free(&read.names);

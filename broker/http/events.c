@@ -1,5 +1,6 @@
 /* events.c - see events.h. */
 #include "broker/http/events.h"
+#include "broker/metadata/deleted_topics.h"
 
 #include "common/printable.h"
 
@@ -125,10 +126,13 @@ void events_on_record(struct events *events, const struct image *image, int32_t 
         events_note(events, &event);
         break;
     case META_TOPIC_GONE:
-        gone = image_topic_by_id(image, record->topic.id);
-        event.type = EVENT_DELETED;
-        snprintf(event.subject, sizeof event.subject, "%s", gone ? gone->name : "?");
-        events_note(events, &event);
+    case META_TOPIC_RENAMED:
+        gone = image_visible_topic(image, record->topic.id);
+        event.type = gone ? EVENT_DELETED : EVENT_CREATED;
+        snprintf(event.subject, sizeof event.subject, "%.*s",
+                 STR_ARG(gone ? str_of(gone->name) : record->topic.name));
+        if (gone || record->type == META_TOPIC_RENAMED)
+            events_note(events, &event);
         break;
     default: break;
     }

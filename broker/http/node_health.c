@@ -7,6 +7,7 @@
 #include "broker/http/owner_health.h"
 #include "broker/http/registry_health.h"
 #include "broker/http/rule_findings.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 #include "broker/txn/txn.h"
@@ -177,7 +178,7 @@ static void put_controller_metrics(const struct admin *admin, struct buf *out)
     const struct image *image = admin->view->image;
     const struct topic *topic;
     int64_t fenced = 0, unregistered = 0;
-    for (size_t at = 0; admin->quorum->controller && map_next(&image->topics, &at, &topic);)
+    for (size_t at = 0; admin->quorum->controller && image_next_visible(image, &at, &topic);)
         for (int32_t p = 0; p < topic->partition_count; p++) {
             const struct meta_partition *partition = &topic->partitions[p];
             for (int32_t r = 0;

@@ -7,6 +7,7 @@
 #include "broker/http/access.h"
 #include "broker/http/metrics_loops.h"
 #include "broker/http/replica_health.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "common/printable.h"
@@ -116,7 +117,7 @@ static void print_summary(const struct image *image, const struct http_conn *con
     struct summary summary = {0};
     const struct topic *topic;
     struct broker_row *row;
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(image, &at, &topic);)
         if (access_may_describe(conn, ACL_TOPIC, str_of(topic->name)))
             add_topic(&summary, topic);
     if (summary.topics.count)

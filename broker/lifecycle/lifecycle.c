@@ -15,6 +15,7 @@
 #include "broker/cluster/login_report.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/login_rules.h"
+#include "broker/lifecycle/disk_space.h"
 #include "broker/lifecycle/publishing.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
@@ -412,6 +413,7 @@ static void report(struct registration *registration, bool shuts_down)
     }
     tell_logs(registration, &arena, request);
     stamps_put_heartbeat(registration, &arena, request);
+    disk_space_put_heartbeat(registration->replicas, &arena, request);
     address_checks_put(&registration->address_checks, &arena, request);
     if (registration->runtime->state == NODE_RUNNING)
         usage_put_page(&registration->usage, registration->replicas, request);

@@ -146,7 +146,7 @@ static const struct help_details details[] = {
      "--replication-factor N\tThe default is the brokers' default.replication.factor\n"
      "--config KEY=VALUE\tA topic config; can be repeated\n",
      "cairn topic create orders --partitions 3 --config retention.ms=86400000\n"},
-    {"topic list", NULL, "", "cairn topic list\n"},
+    {"topic list", NULL, "--deleted\tList the deleted topics that can be undeleted\n", "cairn topic list\n"},
     {"topic describe", NULL, "", "cairn topic describe orders\n"},
     {"topic add-partitions", NULL, "--count N\tHow many to add (default 1)\n",
      "cairn topic add-partitions orders --count 3\n"},
@@ -160,7 +160,16 @@ static const struct help_details details[] = {
     {"topic offsets", "Show each partition's earliest and latest offset.",
      "--time WHERE\tAlso show the offset at this place\n" HELP_WHERE,
      "cairn topic offsets orders --time -15m\n"},
-    {"topic delete", NULL, "", "cairn topic delete orders\n"},
+    {"topic delete", NULL,
+     "--permanent\tDo not keep it for undeleting; also for a deleted topic\n"
+     "--id ID\tWith --permanent: the deleted topic with this id\n",
+     "cairn topic delete orders\n"},
+    {"topic undelete", NULL,
+     "--as NEW\tGive it another name\n"
+     "--id ID\tThe topic's id, if several had its name\n"
+     "--replace\tDelete the topic that has the name; that can be undeleted too\n"
+     "--config KEY=VALUE\tSet retention.ms or retention.bytes first\n",
+     "cairn topic undelete orders --as orders-old\n"},
     {"schema list", NULL, "", "cairn schema list orders-value\n"},
     {"schema get", "Print a schema, by default the latest one of SUBJECT.",
      "--version N\tThis version of SUBJECT\n"

@@ -1,5 +1,6 @@
 /* main.c - `cairn COMMAND ...`: the table of commands, from which help is printed as well. */
 #include "broker/cli/cli.h"
+#include "broker/cli/deleted_topics.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/exit_status.h"
 #include "broker/client/terminal.h"
@@ -63,7 +64,7 @@ const struct command commands[] = {
      "transactions"},
     {"topic create", cli_topic_create,
      "NAME... [--partitions N] [--replication-factor N] [--config KEY=VALUE]...", "Create topics"},
-    {"topic list", cli_topic_list, "", "List topics"},
+    {"topic list", cli_topic_list, "[--deleted]", "List topics, or those that can be undeleted"},
     {"topic describe", cli_topic_describe, "[TOPIC...]", "Show partitions, leaders and replicas"},
     {"topic add-partitions", cli_topic_add, "TOPIC... [--count N]",
      "Add one partition, or N; this can change the partition that a key maps to"},
@@ -75,7 +76,10 @@ const struct command commands[] = {
      "      log that is online, and prints what is lost"},
     {"topic offsets", cli_topic_offsets, "TOPIC... [--time WHERE]",
      "Show each partition's earliest and latest offset, and its offset at a time (-15m, 2026-01-31T12:30)"},
-    {"topic delete", cli_topic_delete, "TOPIC...", "Delete topics with all their records"},
+    {"topic delete", cli_topic_delete, "TOPIC... [--permanent] [--id ID]",
+     "Delete topics; they can be undeleted for deleted.topic.retention.ms"},
+    {"topic undelete", cli_topic_undelete, "NAME [--as NEW] [--id ID] [--replace] [--config KEY=VALUE]...",
+     "Bring a deleted topic back with its records, configs and group offsets"},
     {"schema list", cli_schema_list, "[SUBJECT]",
      "List the schema registry's subjects with their latest version, or all versions of SUBJECT"},
     {"schema get", cli_schema_get, "[SUBJECT] [--version N] [--id ID]",

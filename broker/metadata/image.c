@@ -1,6 +1,7 @@
 /* image.c - see image.h. */
 #include "broker/metadata/image.h"
 
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "common/vec.h"
 
@@ -49,6 +50,16 @@ static void set_topic(struct image *image, struct topic *topic)
     struct str name = str_of(topic->name);
     topic_unref(map_put_str(&image->topics, name, topic));
     map_put(&image->topics_by_id, &topic->id, sizeof topic->id, topic);
+    if (topic->is_deleted)
+        map_put(&image->deleted, &topic->id, sizeof topic->id, topic);
+}
+
+static void name_topic(struct topic *topic, struct str name)
+{
+    mem_free(topic->name);
+    topic->name = mem_copy_text(name.data, (size_t)name.size);
+    topic->look = topic_look(name);
+    topic->is_deleted = topic_name_is_reserved(name);
 }
 
 /* A topic that this image alone holds and may change. */
@@ -84,16 +95,23 @@ static void apply_partition(struct image *image, const struct meta_partition *pa
     topic->partitions[partition->index] = *partition;
 }
 
-static void remove_topic(struct image *image, struct uuid id)
+/* The next topic of this name begins above its leader epochs. */
+static void free_name(struct image *image, const struct topic *topic)
 {
-    struct topic *topic = map_remove(&image->topics_by_id, &id, sizeof id);
-    verify(topic != NULL);
-    image->partition_count -= topic->partition_count;
+    map_remove(&image->deleted, &topic->id, sizeof topic->id);
     for (int32_t i = 0; i < topic->partition_count; i++)
         if (topic->partitions[i].leader_epoch >= image->fresh_epoch &&
             topic->partitions[i].leader_epoch < INT32_MAX)
             image->fresh_epoch = topic->partitions[i].leader_epoch + 1;
     map_remove_str(&image->topics, str_of(topic->name));
+}
+
+static void remove_topic(struct image *image, struct uuid id)
+{
+    struct topic *topic = map_remove(&image->topics_by_id, &id, sizeof id);
+    verify(topic != NULL);
+    image->partition_count -= topic->partition_count;
+    free_name(image, topic);
     topic_unref(topic);
 }
 
@@ -171,6 +189,8 @@ static void apply_config(struct image *image, int32_t type, struct str name, str
         image->mirror_count += type == RESOURCE_MIRROR;
         image->broker_configs += type == RESOURCE_BROKER;
     }
+    if (type == RESOURCE_DELETED_TOPIC)
+        deleted_topics_note_config(image, key, value);
     if (value.size < 0)
         mem_free(map_remove_str(&set->values, key));
     else
@@ -204,13 +224,42 @@ static void drop_config(struct image *image, int32_t type, struct str name)
         config_set_free(set);
 }
 
+/* The configs that are keyed by a topic's name. */
+static const int32_t topic_resources[] = {RESOURCE_TOPIC,  RESOURCE_MIRROR_TOPIC, RESOURCE_TIER,
+                                          RESOURCE_BACKUP, RESOURCE_BALANCER,     RESOURCE_DELETED_TOPIC};
+
+static void rename_config(struct image *image, int32_t type, struct str from, struct str to)
+{
+    char key[CONFIG_KEY_MAX];
+    drop_config(image, type, to);
+    struct config_set *set = map_remove(&image->configs, key, config_key(type, from, key));
+    if (!set)
+        return;
+
+    mem_free(set->name);
+    set->name = mem_copy_text(to.data, (size_t)to.size);
+    map_put(&image->configs, key, config_key(type, to, key), set);
+}
+
+static void rename_topic(struct image *image, struct uuid id, struct str name)
+{
+    struct topic *topic = own_topic(image, id);
+    for (size_t i = 0; i < countof(topic_resources); i++)
+        rename_config(image, topic_resources[i], str_of(topic->name), name);
+
+    free_name(image, topic);
+    name_topic(topic, name);
+    set_topic(image, topic);
+    image->topics_version++;
+}
+
 /* An older release would keep these without updating them, and they would be wrong after the next upgrade. */
 static void drop_node_checks(struct image *image)
 {
     VEC(struct config_set *) dropped = {0};
     struct config_set *set;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
-        if (resource_needs_node_checks(set->type))
+        if (resource_needs_node_checks(set->type) || set->type == RESOURCE_DELETED_TOPIC)
             vec_push(&dropped, set);
 
     for (size_t i = 0; i < dropped.count; i++)
@@ -249,8 +298,10 @@ bool image_fits(const struct image *image, const struct meta_record *record)
                record->broker.directory_count <= BROKER_DIRECTORIES_MAX &&
                record->broker.feature_count <= BROKER_FEATURES_MAX;
     case META_TOPIC:
+    case META_TOPIC_RENAMED:
         return !str_empty(record->topic.name) && record->topic.name.size <= TOPIC_NAME_MAX &&
-               !image_topic(image, record->topic.name) && !image_topic_by_id(image, record->topic.id);
+               !map_get_str(&image->topics, record->topic.name) &&
+               !image_topic_by_id(image, record->topic.id) == (record->type == META_TOPIC);
     case META_TOPIC_GONE: return image_topic_by_id(image, record->topic.id);
     case META_PARTITION: {
         const struct topic *topic = image_topic_by_id(image, record->partition.topic_id);
@@ -292,8 +343,7 @@ void image_apply(struct image *image, const struct meta_record *record)
         struct topic *topic = mem_zalloc(sizeof *topic);
         topic->refs = 1;
         topic->id = record->topic.id;
-        topic->name = mem_copy_text(record->topic.name.data, (size_t)record->topic.name.size);
-        topic->look = topic_look(record->topic.name);
+        name_topic(topic, record->topic.name);
         set_topic(image, topic);
         image->topics_version++;
         return;
@@ -301,15 +351,13 @@ void image_apply(struct image *image, const struct meta_record *record)
     case META_TOPIC_GONE: {
         struct topic *topic = image_topic_by_id(image, record->topic.id);
         verify(topic != NULL);
-        drop_config(image, RESOURCE_TOPIC, str_of(topic->name));
-        drop_config(image, RESOURCE_MIRROR_TOPIC, str_of(topic->name));
-        drop_config(image, RESOURCE_TIER, str_of(topic->name));
-        drop_config(image, RESOURCE_BACKUP, str_of(topic->name));
-        drop_config(image, RESOURCE_BALANCER, str_of(topic->name));
+        for (size_t i = 0; i < countof(topic_resources); i++)
+            drop_config(image, topic_resources[i], str_of(topic->name));
         remove_topic(image, record->topic.id);
         image->topics_version++;
         return;
     }
+    case META_TOPIC_RENAMED: rename_topic(image, record->topic.id, record->topic.name); return;
     case META_PARTITION: {
         int64_t before = image->partition_count;
         apply_partition(image, &record->partition);
@@ -392,6 +440,7 @@ void image_free(struct image *image)
     map_free(&image->tokens);
     map_free(&image->topics);
     map_free(&image->topics_by_id);
+    map_free(&image->deleted);
     map_free(&image->brokers);
     map_free(&image->configs);
     map_free(&image->features);
@@ -463,7 +512,8 @@ void image_each_record(const struct image *image,
 struct topic *image_topic(const struct image *image, struct str name)
 {
     /* A long name could be hashed once for each of millions of partitions. */
-    return name.size <= TOPIC_NAME_MAX ? map_get_str(&image->topics, name) : NULL;
+    struct topic *topic = name.size <= TOPIC_NAME_MAX ? map_get_str(&image->topics, name) : NULL;
+    return topic && !topic->is_deleted ? topic : NULL;
 }
 
 struct topic *image_topic_by_id(const struct image *image, struct uuid id)

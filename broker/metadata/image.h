@@ -21,7 +21,8 @@ struct topic {
     int refs;
     struct uuid id;
     char *name;
-    uint64_t look; /* See topic_look(). */
+    uint64_t look;   /* See topic_look(). */
+    bool is_deleted; /* Its name is a reserved one: see deleted_topics.h. */
     int32_t partition_count;
     size_t partition_cap;
     struct meta_partition *partitions;
@@ -61,6 +62,7 @@ enum resource_type {
     RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
     RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
     RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
+    RESOURCE_DELETED_TOPIC = 121, /* In the metadata only: see deleted_topics.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
@@ -83,6 +85,8 @@ struct image {
     int32_t fresh_epoch;
     struct map topics; /* Name -> struct topic. */
     struct map topics_by_id;
+    struct map deleted;  /* The same for those that are deleted, and can be undeleted. */
+    int64_t renamed_end; /* No topic has lost a name at this metadata offset or later. */
     struct map brokers;  /* Id -> struct image_broker. */
     struct map configs;  /* Type, name -> struct config_set. */
     struct map features; /* Name -> level plus one. */
@@ -115,8 +119,8 @@ void image_apply(struct image *image, const struct meta_record *record);
 void image_each_record(const struct image *image,
                        void (*each)(void *context, const struct meta_record *record), void *context);
 
-struct topic *image_topic(const struct image *image, struct str name); /* NULL: none. */
-struct topic *image_topic_by_id(const struct image *image, struct uuid id);
+struct topic *image_topic(const struct image *image, struct str name); /* NULL: none, or a deleted one. */
+struct topic *image_topic_by_id(const struct image *image, struct uuid id); /* Also a deleted one. */
 const struct meta_broker *image_broker(const struct image *image, int32_t id);
 /* Registered and not fenced. */
 bool image_broker_alive(const struct image *image, int32_t id);

@@ -220,9 +220,11 @@ static void encode(const struct meta_record *from, struct arena *arena, struct b
         record.broker_gone = &gone;
         break;
     case META_TOPIC:
+    case META_TOPIC_RENAMED:
         topic.id = binary(&from->topic.id);
         topic.name = text(arena, from->topic.name);
-        record.kind_case = CAIRN__RECORD__KIND_TOPIC;
+        record.kind_case =
+            from->type == META_TOPIC ? CAIRN__RECORD__KIND_TOPIC : CAIRN__RECORD__KIND_TOPIC_RENAMED;
         record.topic = &topic;
         break;
     case META_TOPIC_GONE:
@@ -423,7 +425,8 @@ static enum err decode(const Cairn__Record *from, struct arena *arena, struct me
         to->broker = (struct meta_broker){.id = from->broker_gone->id, .epoch = from->broker_gone->epoch};
         break;
     case CAIRN__RECORD__KIND_TOPIC:
-        to->type = META_TOPIC;
+    case CAIRN__RECORD__KIND_TOPIC_RENAMED: /* Both are a Topic in the same union. */
+        to->type = from->kind_case == CAIRN__RECORD__KIND_TOPIC ? META_TOPIC : META_TOPIC_RENAMED;
         to->topic.name = copy(arena, from->topic->name);
         good = read_uuid(from->topic->id, &to->topic.id);
         break;

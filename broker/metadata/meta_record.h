@@ -182,6 +182,7 @@ enum meta_type {
     META_ACL_GONE,
     META_TOKEN,
     META_TOKEN_GONE,
+    META_TOPIC_RENAMED,
 };
 
 struct meta_record {

@@ -1,5 +1,6 @@
 /* rules.c - the table of the rules, and their values; see rules.h. */
 #include "broker/metadata/rules.h"
+#include "broker/metadata/deleted_topics.h"
 
 #include "common/vec.h"
 
@@ -32,6 +33,7 @@ const struct cluster_rule cluster_rules[RULE_COUNT] = {
     {"offsets.retention.minutes", NULL, "10080", RULE_LARGEST, RULE_ON_BROKERS, RULE_KEEPS},
     {"transactional.id.expiration.ms", NULL, "604800000", RULE_LARGEST, RULE_ON_BROKERS, RULE_KEEPS},
     {"producer.id.expiration.ms", NULL, "86400000", RULE_LARGEST, RULE_ON_BROKERS, RULE_KEEPS},
+    {DELETED_RETENTION, NULL, DELETED_RETENTION_DEFAULT, RULE_LARGEST, RULE_ON_CONTROLLERS, RULE_COMPARED},
     {"log.cleaner.enable", NULL, "true", RULE_FLAG, RULE_ON_BROKERS, RULE_COMPARED},
     {"log.message.timestamp.type", "message.timestamp.type", "CreateTime", RULE_WORD, RULE_ON_BROKERS,
      RULE_COMPARED},

@@ -71,7 +71,7 @@ struct cluster_rule {
     enum rule_effect effect;
 };
 
-enum { RULE_COUNT = 20 };
+enum { RULE_COUNT = 21 };
 extern const struct cluster_rule cluster_rules[RULE_COUNT];
 
 const struct cluster_rule *rule_named(struct str name); /* NULL: there is none. */

@@ -6,6 +6,7 @@
  */
 #include "broker/mirror/sync.h"
 
+#include "broker/metadata/deleted_topics.h"
 #include "broker/mirror/acl_plan.h"
 #include "protocol/kafka_error.h"
 
@@ -111,7 +112,7 @@ static void list_topics(const struct sync_task *task, struct acl_facts *facts)
     const struct image *image = sync_image(task);
     const struct topic *topic;
 
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);) {
+    for (size_t at = 0; image_next_visible(image, &at, &topic);) {
         struct plan_topic listed = {str_of(topic->name), PLAN_LOCAL};
         struct mirrored_topic mirrored;
         if (topic_is_internal(listed.name))

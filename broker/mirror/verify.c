@@ -1,6 +1,7 @@
 /* verify.c - see verify.h. */
 #include "broker/mirror/verify.h"
 
+#include "broker/metadata/deleted_topics.h"
 #include "broker/mirror/selection.h"
 #include "broker/mirror/source_read.h"
 #include "broker/mirror/verify_compare.h"
@@ -394,7 +395,7 @@ static void begin(struct verification *self, struct partition *partition, const 
 void mirrors_verify(struct mirrors *mirrors, struct request *request)
 {
     const struct verify_mirror_request *asked = request->body;
-    const struct topic *topic = image_topic_by_id(mirrors->view->image, asked->topic_id);
+    const struct topic *topic = image_visible_topic(mirrors->view->image, asked->topic_id);
     struct mirrored_topic mirrored = {0};
     struct verification *self = arena_alloc(&request->arena, sizeof *self);
     *self = (struct verification){.mirrors = mirrors,

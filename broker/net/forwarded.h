@@ -31,6 +31,8 @@ static inline bool needs_controller(int16_t key)
     case API_ALTER_MIRROR:
     case API_ALTER_BALANCER:
     case API_DESCRIBE_BALANCER:
+    case API_ALTER_DELETED_TOPIC:
+    case API_DESCRIBE_DELETED_TOPICS:
     case API_ADD_RAFT_VOTER:
     case API_REMOVE_RAFT_VOTER: return true;
     default: return false;

@@ -29,6 +29,7 @@ void node_check(const struct node *node)
     if (node->quorum.controller)
         controller_check(node->quorum.controller);
     backlog_check(&node->replicas);
+    renames_check(&node->replicas);
     replication_check(&node->replication);
     lifecycle_check(&node->registration);
     coordinators_check(&node->coordinators);

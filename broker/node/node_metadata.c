@@ -6,6 +6,7 @@
 #include "broker/cluster/limits.h"
 #include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
+#include "broker/group/renamed_offsets.h"
 #include "broker/http/admin.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/freeing.h"
@@ -72,6 +73,13 @@ static void forget_topic(struct node *node, const struct topic *topic)
     }
 }
 
+static void rename_topic(struct node *node, const struct topic *before)
+{
+    replicas_topic_renamed(&node->replicas, image_topic_by_id(node->view.image, before->id));
+    for (int number = 0; number <= node->loops.started; number++)
+        groups_topic_renamed(node->loops.at[number]->coordinators, before);
+}
+
 /* The directories of a running broker get their numbers when the level is raised. */
 static void note_numbers(struct node *node, const struct meta_broker *broker)
 {
@@ -110,8 +118,8 @@ static void apply_paused(struct node *node, const struct meta_record *record)
     bool had_report = concerns_rules && node_has_report(node->view.image, node->runtime.id);
     if (!concerns_rules && (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER))
         node_take_settings(node);
-    struct topic *gone =
-        record->type == META_TOPIC_GONE ? image_topic_by_id(node->view.image, record->topic.id) : NULL;
+    bool loses_name = record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED;
+    struct topic *gone = loses_name ? image_topic_by_id(node->view.image, record->topic.id) : NULL;
     if (gone)
         topic_ref(gone);
     admin_on_record(node->admin, record);
@@ -148,6 +156,10 @@ static void apply_paused(struct node *node, const struct meta_record *record)
             replicas_topic_gone(&node->replicas, gone);
             forget_topic(node, gone);
             break;
+        case META_TOPIC_RENAMED:
+            rename_topic(node, gone);
+            replicas_configure(&node->replicas, record->topic.name);
+            break;
         case META_BROKER:
             fetchers_readdress(&node->replication);
             note_numbers(node, &record->broker);
@@ -183,6 +195,20 @@ void node_apply(struct node *node, const struct meta_record *record)
         apply_paused(node, record);
 }
 
+static void compare_topics(struct node *node, const struct image *old)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&old->topics, &at, &topic);) {
+        const struct topic *now = image_topic_by_id(node->view.image, topic->id);
+        if (!now) {
+            strays_topic_missing(&node->replicas, topic);
+            forget_topic(node, topic);
+        } else if (strcmp(now->name, topic->name) != 0) {
+            rename_topic(node, topic);
+        }
+    }
+}
+
 void node_adopt(struct node *node, struct image *image)
 {
     struct image *old = node->view.image;
@@ -209,12 +235,7 @@ void node_adopt(struct node *node, struct image *image)
     if (only_controls(node))
         limits_apply(&node->view, &node->server);
     if (node->runtime.published) {
-        struct topic *topic;
-        for (size_t at = 0; map_next(&old->topics, &at, &topic);)
-            if (!image_topic_by_id(image, topic->id)) {
-                strays_topic_missing(&node->replicas, topic);
-                forget_topic(node, topic);
-            }
+        compare_topics(node, old);
         if (!has_bug(BUG_SNAPSHOT_UNTOLD))
             replicas_update_all(&node->replicas, snapshot_take_assigned(&node->quorum, image));
         replicas_configure_broker(&node->replicas);

@@ -2,6 +2,7 @@
 #include "broker/quorum/clocks.h"
 
 #include "broker/controller/controller.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/time_gaps.h"
 #include "broker/quorum/quorum.h"
@@ -79,6 +80,15 @@ void clocks_brief_controller(const struct quorum *quorum)
     struct cut_times times = wall_clock_cut_times(quorum->replicas);
     quorum->controller->wall_ms = times.wall_ms;
     quorum->controller->cut_ahead_ms = times.cut_ms - times.wall_ms;
+    quorum->controller->deletions.stamp_ms = replicas_stamp(quorum->replicas);
+}
+
+void clocks_brief_deletions(const struct quorum *quorum)
+{
+    struct controller *controller = quorum->controller;
+    if (controller->image->deleted.count > 0)
+        controller->deletions.expiry_ms =
+            wall_clock_for_retention(quorum->replicas, deleted_retention_ms(&controller->settings));
 }
 
 static void drop_old_samples(struct clocks *clocks, int64_t now)

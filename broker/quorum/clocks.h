@@ -51,6 +51,7 @@ struct clocks {
 void clocks_on_fetch(struct quorum *quorum, int32_t node_id, const struct fetch_request *request);
 void clocks_on_controller_start(struct quorum *quorum); /* Before its first decision. */
 void clocks_brief_controller(const struct quorum *quorum);
+void clocks_brief_deletions(const struct quorum *quorum); /* Before deleted topics are reviewed. */
 void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_response *response);
 
 /* On a follower. */

@@ -209,6 +209,7 @@ void quorum_on_controller_timer(struct timer *timer)
     node_checks_review(quorum->controller);
     second_cluster_record_founding(quorum);
     cluster_rules_tick(quorum->controller, now);
+    clocks_brief_deletions(quorum);
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
     int64_t next = controller_deadline(quorum->controller),

@@ -204,7 +204,7 @@ enum err aside_replace_log(struct partition *partition, bool is_duplicate)
     struct replicas *replicas = partition->replicas;
     struct log_dir *dir = partition->dir;
     char name[PARTITION_NAME], from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     snprintf(from, sizeof from, "%s/%s", dir->path, name);
     strays_path(replicas, dir, name, "stray", to);
 

@@ -145,7 +145,7 @@ static void start_copy(struct aside_task *task, struct partition *partition,
     char name[PARTITION_NAME];
     aside_copy_free(copy);
     *copy = (struct aside_copy){.disk = partition->dir->disk, .manifest = *manifest};
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     strays_path(replicas, partition->dir, name, "delete", copy->draft);
     strays_path(replicas, partition->dir, name, "stray", copy->path);
     snprintf(copy->manifest.directory, sizeof copy->manifest.directory, "%s", strrchr(copy->path, '/') + 1);

@@ -250,7 +250,7 @@ static void fill_job(struct sync_job *job)
         if (!partition->log || partition->dir->failed)
             continue;
 
-        snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->topic, partition->index);
+        snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->home, partition->index);
         job->dir = partition->dir;
         job->entries[job->count++] = (struct sync_entry){.key = {partition->topic_id, partition->index},
                                                          .number = partition->number,

@@ -95,6 +95,7 @@ void backlog_add_deletion(struct replicas *replicas, struct log_dir *dir, const 
     struct backlog_entry *entry = add_entry(replicas);
     entry->is_deletion = true;
     entry->name = mem_copy_text(name, strlen(name));
+    renames_hold(replicas, name);
     entry->dir = dir;
     entry->log = log;
 }
@@ -107,8 +108,10 @@ static void forget_creation(struct backlog *backlog, const struct backlog_entry 
         map_free(&backlog->creations);
 }
 
-static void entry_free(struct backlog_entry *entry)
+static void entry_free(struct replicas *replicas, struct backlog_entry *entry)
 {
+    if (entry->name)
+        renames_release(replicas, entry->name);
     list_unlink(&entry->link);
     if (entry->log)
         plog_close(entry->log);
@@ -177,7 +180,7 @@ static void end_deletion(struct replicas *replicas, struct backlog_entry *entry)
                               broker_setting_int(replicas->settings, "log.segment.delete.delay.ms"));
     else if (!entry->dir->failed)
         replicas_set_aside(replicas, entry->dir, entry->name, false);
-    entry_free(entry);
+    entry_free(replicas, entry);
 }
 
 static void end_creation(struct replicas *replicas, struct backlog_entry *entry)
@@ -186,6 +189,9 @@ static void end_creation(struct replicas *replicas, struct backlog_entry *entry)
     forget_creation(&replicas->backlog, entry);
     entry->dir->partition_count--;
     if (topic) {
+        renames_release(replicas, entry->name);
+        mem_free(entry->name);
+        entry->name = NULL;
         replicas_create_in(replicas, entry->dir, topic, entry->key.index, entry->rank, entry->log);
         entry->log = NULL;
     } else if (entry->changed) { /* To the front: a replica of the same name may be waiting. */
@@ -194,7 +200,7 @@ static void end_creation(struct replicas *replicas, struct backlog_entry *entry)
         list_push(replicas->backlog.queue.next, &entry->link);
         return;
     }
-    entry_free(entry);
+    entry_free(replicas, entry);
 }
 
 static void done(struct job *base)
@@ -226,6 +232,13 @@ static void begin_deletion(struct replicas *replicas, struct backlog_entry *entr
     entry->new_path = mem_copy_text(path, strlen(path));
 }
 
+static void name_creation(const struct replicas *replicas, const struct topic *topic, int32_t index,
+                          char name[PARTITION_NAME])
+{
+    snprintf(name, PARTITION_NAME, "%s-%d",
+             renames_choose_home(replicas, str_of(topic->name), topic->id, index).text, index);
+}
+
 /* false: it is no work for the job, and has been dealt with. */
 static bool begin_creation(struct replicas *replicas, struct backlog_entry *entry)
 {
@@ -234,12 +247,13 @@ static bool begin_creation(struct replicas *replicas, struct backlog_entry *entr
     struct log_dir *dir = topic ? replicas_choose_dir(replicas, topic->name, entry->key.index) : NULL;
     if (!dir)
         return false;
-    snprintf(name, sizeof name, "%s-%d", topic->name, entry->key.index);
+    name_creation(replicas, topic, entry->key.index, name);
     if (dir->ballast == BALLAST_DROPPED || replicas_forget_name(replicas, dir, name)) {
         replicas_create_in(replicas, dir, topic, entry->key.index, entry->rank, NULL);
         return false;
     }
     entry->name = mem_copy_text(name, strlen(name));
+    renames_hold(replicas, name);
     entry->dir = dir;
     dir->partition_count++; /* So that the next one may go to another directory. */
     return true;
@@ -265,7 +279,7 @@ static bool awaits_checkpoint(struct replicas *replicas, const struct backlog_en
     if (!dir || entry->has_waited)
         return false;
 
-    snprintf(name, sizeof name, "%s-%d", topic->name, entry->key.index);
+    name_creation(replicas, topic, entry->key.index, name);
     if (replicas_name_is_free(replicas, dir, name))
         return false;
 
@@ -289,7 +303,7 @@ static void fill(struct backlog_job *job)
             begin_deletion(replicas, entry);
         } else if (!begin_creation(replicas, entry)) {
             forget_creation(backlog, entry);
-            entry_free(entry);
+            entry_free(replicas, entry);
             continue;
         }
         job->entries[job->count++] = entry;
@@ -340,7 +354,7 @@ void backlog_free(struct replicas *replicas)
     timer_cancel(replicas->timers, &replicas->backlog.timer);
     list_unlink(&replicas->backlog.checkpoint.link);
     list_each_safe(&replicas->backlog.queue, link)
-        entry_free(container_of(link, struct backlog_entry, link));
+        entry_free(replicas, container_of(link, struct backlog_entry, link));
     map_free(&replicas->backlog.creations);
 }
 

@@ -225,7 +225,7 @@ bool compaction_remove(struct partition *partition, const offset_ranges *ranges)
 static bool is_candidate(const struct partition *partition, int64_t now)
 {
     return partition->log && partition->log->config.compact && !partition->compaction && !partition->move &&
-           partition->compact_ms <= now;
+           !partition->is_deleted && !partition->other_home && partition->compact_ms <= now;
 }
 
 static enum err find_need(const struct partition *partition, int64_t wall_ms, struct clean_need *need)

@@ -215,8 +215,8 @@ static void configure_log(struct partition *partition, const union config_value 
     config->index_interval_bytes = values[KEY_INDEX_INTERVAL_BYTES].number;
     config->segment_index_bytes = values[KEY_SEGMENT_INDEX_BYTES].number;
     config->preallocate = values[KEY_PREALLOCATE].number;
-    config->retention_ms = values[KEY_RETENTION_MS].number;
-    config->retention_bytes = values[KEY_RETENTION_BYTES].number;
+    config->retention_ms = partition->is_deleted ? -1 : values[KEY_RETENTION_MS].number;
+    config->retention_bytes = partition->is_deleted ? -1 : values[KEY_RETENTION_BYTES].number;
     config->delete_retention_ms = values[KEY_DELETE_RETENTION_MS].number;
     config->min_compaction_lag_ms = values[KEY_MIN_COMPACTION_LAG_MS].number;
     config->max_compaction_lag_ms = values[KEY_MAX_COMPACTION_LAG_MS].number;
@@ -249,6 +249,7 @@ void partition_configure_with(struct partition *partition, const struct replica_
     if (own)
         override_defaults(own, &configs);
 
+    partition->is_deleted = topic_name_is_reserved(topic);
     mirrored_take_phase(partition);
     partition->registry_managed = topic_is_registry_managed(settings->image, topic);
     partition->validation = own ? topic_validation(settings, topic) : 0;

@@ -96,7 +96,7 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     int64_t start = same ? other->log->start_offset : 0;
     if (kept->log && start > kept->log->start_offset && start <= kept->log->end_offset)
         plog_cut_start(kept->log, start); /* What was deleted there does not come back. */
-    snprintf(name, sizeof name, "%s-%d", kept->topic, kept->index);
+    snprintf(name, sizeof name, "%s-%d", kept->home, kept->index);
     log_event(replicas->logger, LOG_WARN, "replica",
               "found the same replica in two log directories; removing the duplicate",
               "replica=%s kept=%s removed=%s", name, kept->dir->path, dir->path);
@@ -317,6 +317,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->touched);
     list_init(&replicas->isr_queue);
     backlog_init(replicas);
+    renames_init(replicas);
     checkpoint_waits_init(replicas);
     assignments_init(replicas);
     scrubbing_init(replicas);

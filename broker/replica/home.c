@@ -14,7 +14,7 @@
 
 static void path_of(const struct partition *partition, char path[SEGMENT_PATH_MAX])
 {
-    snprintf(path, SEGMENT_PATH_MAX, "%s/%s-%d", partition->dir->path, partition->topic, partition->index);
+    snprintf(path, SEGMENT_PATH_MAX, "%s/%s-%d", partition->dir->path, partition->home, partition->index);
 }
 
 struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, struct str topic,
@@ -27,6 +27,7 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
     partition->internal = topic_is_internal(topic) || partition->on_control;
     partition->dir = dir;
     partition->topic = mem_copy_text(topic.data, (size_t)topic.size);
+    partition->home = mem_copy_text(topic.data, (size_t)topic.size);
     partition->topic_id = topic_id;
     partition->index = index;
     partition->traffic = traffic_join(&replicas->traffics, topic);
@@ -39,6 +40,8 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
     dir->partition_count++;
     struct partition_key key = {topic_id, index};
     map_put(&replicas->partitions, &key, sizeof key, partition);
+    if (replicas->renames.held.count > 0)
+        renames_set_home(partition, str_of(renames_choose_home(replicas, topic, topic_id, index).text));
     return partition;
 }
 
@@ -133,7 +136,7 @@ enum err partition_open_log(struct partition *partition)
     char name[PARTITION_NAME];
     const struct log_dir *dir = partition->dir;
     bool clean = dir->clean && !partition->damaged;
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     return partition_take_log(partition, replica_open_log(dir, name, clean, partition->replicas->logger));
 }
 
@@ -143,11 +146,16 @@ static void skip_name(void *context, const char *name)
     (void)name;
 }
 
+static bool is_home_of(const struct partition *partition, const char *name)
+{
+    return str_is((struct str){name, (int32_t)(strrchr(name, '-') - name)}, partition->home);
+}
+
 /*
  * The same name under another id, or under none, is a stray (strays.h). Only one with neither id nor records
  * is deleted: a crash left it. ERR_SCARCE: there may be one.
  */
-static enum err make_way(struct partition *partition, const char *name)
+enum err partition_make_way(struct partition *partition, const char *name)
 {
     struct replicas *replicas = partition->replicas;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
@@ -162,6 +170,8 @@ static enum err make_way(struct partition *partition, const char *name)
         if (err_may_pass(err))
             return err;
         struct partition *left = there && !err ? replicas_find(replicas, old, partition->index) : NULL;
+        if (left && !is_home_of(left, name))
+            left = NULL;
         if (!there || left == partition)
             continue;
         if (left && has_bug(BUG_NAME_INHERITS)) {
@@ -186,10 +196,10 @@ void partition_begin_log(struct partition *partition, bool anew)
     char path[SEGMENT_PATH_MAX], name[PARTITION_NAME];
     struct uuid id = UUID_ZERO;
     path_of(partition, path);
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     partition->damaged = partition->waiting = false;
     bool is_new = anew || partition->is_new;
-    enum err err = is_new ? make_way(partition, name) : OK;
+    enum err err = is_new ? partition_make_way(partition, name) : OK;
     /* What is left is for deleting. A damaged log can go only when there is one in its place. */
     if (!err && is_new && dir->ballast == BALLAST_DROPPED && !partition->former)
         err = ERR_FULL;
@@ -251,6 +261,7 @@ static struct plog *close_but_log(struct partition *partition)
     list_unlink(&partition->pending_isr);
     scrubbing_leave(partition);
     moving_leave(partition);
+    renames_leave(partition);
     tiered_free(partition);
     backed_up_free(partition);
     struct partition_key key = {partition->topic_id, partition->index};
@@ -261,6 +272,7 @@ static struct plog *close_but_log(struct partition *partition)
     traffic_leave(&replicas->traffics, str_of(partition->topic));
     mem_free(partition->former);
     mem_free(partition->topic);
+    mem_free(partition->home);
     mem_free(partition);
     return log;
 }
@@ -327,7 +339,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     struct log_dir *left = partition->dir;
     struct plog *log;
     replicas_pause_all(replicas);
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     snprintf(path, sizeof path, "%s/%s", dir->path, name);
     replicas_note_gone(replicas, name);
     enum err err = replicas_forget_name(replicas, dir, name);
@@ -378,7 +390,7 @@ static void put_away(struct partition *partition, bool keep)
     char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
     struct log_dir *dir = partition->dir;
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     log_ends_forget(partition);
     struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);

@@ -106,11 +106,17 @@ static void prepare(struct job *job)
 
 static void add_partition(struct checkpoint_round *round, struct partition *partition)
 {
-    const char *topic = arena_str(&round->names, str_of(partition->topic)).data;
+    const char *topic = arena_str(&round->names, str_of(partition->home)).data;
+    const char *other = partition_other_home(partition);
+    if (other)
+        other = arena_str(&round->names, str_of(other)).data;
+
     for (enum checkpoint which = 0; which < CHECKPOINT_COUNT; which++) {
         int64_t value = partition_checkpoint_value(partition, which);
         if (value >= 0)
             vec_push(&round->entries[which], ((struct checkpoint_entry){topic, partition->index, value}));
+        if (value >= 0 && other)
+            vec_push(&round->entries[which], ((struct checkpoint_entry){other, partition->index, value}));
     }
 
     if (!partition->checkpoint.has_new_start)

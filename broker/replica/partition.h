@@ -144,6 +144,9 @@ struct partition {
     bool outdated;    /* Compaction on other replicas has not waited for its log: see renewal.c. */
     uint64_t number;  /* Unique: tells a job whether its partition is still the same. */
     char *topic;
+    char *home;             /* The topic's name on the disk, which follows `topic`: see renames.h. */
+    const char *other_home; /* Its directory is getting this name, or has just lost it; NULL: neither. */
+    bool is_deleted;        /* Its topic is, and can be undeleted. Retention and compaction pause. */
     struct uuid topic_id;
     int32_t index;
     struct topic_traffic *traffic; /* Of the topic. */

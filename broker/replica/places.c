@@ -42,7 +42,7 @@ struct log_dir *replicas_choose_dir(const struct replicas *replicas, const char 
 {
     struct log_dir *wanted = replicas_wanted_dir(replicas, topic, index);
     const struct image *image = replicas->settings->image;
-    const struct meta_partition *state = topic_partition(image_topic(image, str_of(topic)), index);
+    const struct meta_partition *state = topic_partition(image_any_topic(image, str_of(topic)), index);
     if (!wanted && replicas->dirs.count > 1 && state && move_is_filling(state, replicas->node_id))
         wanted = moving_choose_dir(replicas);
     return wanted ? wanted : replicas_emptiest_dir(replicas);

@@ -90,7 +90,7 @@ static void start_over(struct partition *partition, enum renewal why)
 {
     char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     aside_replace_log(partition, false);
     partition->number = ++replicas->next_number; /* As in partition_change_dir(). */
     partition->flushing = false;
@@ -139,7 +139,7 @@ bool partition_renew(struct partition *partition, const struct meta_partition *b
 void partition_salvage(struct partition *partition)
 {
     char name[PARTITION_NAME], path[SEGMENT_PATH_MAX];
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     snprintf(path, sizeof path, "%s/%s", partition->dir->path, name);
     map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
     map_remove_str(&partition->dir->offsets[CHECKPOINT_WATERMARK], str_of(name));

@@ -26,6 +26,12 @@ struct partition *replicas_find_named(const struct replicas *replicas, struct st
     return found ? replicas_find(replicas, found->id, index) : NULL;
 }
 
+struct partition *replicas_find_any(const struct replicas *replicas, struct str topic, int32_t index)
+{
+    const struct topic *found = image_any_topic(replicas->settings->image, topic);
+    return found ? replicas_find(replicas, found->id, index) : NULL;
+}
+
 const struct topic *replicas_assigned_topic(const struct replicas *replicas, struct uuid topic_id,
                                             int32_t index)
 {
@@ -43,6 +49,7 @@ void replicas_free(struct replicas *replicas)
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
     backlog_free(replicas);
+    renames_free(replicas);
     checkpoint_waits_free(replicas);
     assignments_free(replicas);
     log_ends_free(replicas);
@@ -76,11 +83,19 @@ static struct partition *create_missing(struct replicas *replicas, const struct 
     return partition;
 }
 
+static struct str home_of(const struct plog *log)
+{
+    const char *name = strrchr(log->dir, '/') + 1;
+    return (struct str){name, (int32_t)(strrchr(name, '-') - name)};
+}
+
 static struct partition *create_empty(struct replicas *replicas, struct log_dir *dir,
                                       const struct topic *topic, int32_t index, struct plog *log)
 {
     struct partition *partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
     partition->replaced = ids_has(&topic->partitions[index].offline, replicas->node_id);
+    if (log) /* The topic may have been renamed while the log was created. */
+        renames_set_home(partition, home_of(log));
     if (log)
         partition->created = partition_take_log(partition, (struct opened_log){.log = log}) == OK;
     else
@@ -288,7 +303,7 @@ void replicas_configure(struct replicas *replicas, struct str topic)
     replicas_pause_all(replicas);
     replica_defaults_read(replicas->settings, &defaults);
     if (topic.size >= 0) {
-        const struct topic *known = image_topic(replicas->settings->image, topic);
+        const struct topic *known = image_any_topic(replicas->settings->image, topic);
         for (int32_t i = 0; known && i < known->partition_count; i++)
             if ((partition = replicas_find(replicas, known->id, i)))
                 partition_configure_with(partition, &defaults);

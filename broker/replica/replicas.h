@@ -16,6 +16,7 @@
 #include "broker/replica/cluster_time.h"
 #include "broker/replica/moving.h"
 #include "broker/replica/partition.h"
+#include "broker/replica/renames.h"
 #include "broker/replica/shared_rate.h"
 #include "common/timers.h"
 
@@ -77,6 +78,7 @@ struct replicas {
     struct log_dir *dir_apart; /* Of the metadata alone; NULL: that is in one of those. */
     struct map partitions;     /* Topic id and index -> struct partition. */
     struct backlog backlog;
+    struct renames renames;
     struct assignments assignments;
     log_ends_list log_ends;
     struct traffics traffics;
@@ -156,6 +158,8 @@ void replicas_free(struct replicas *replicas);
 /* On the control loop these pause the owner of the partition; partition_try_pause() comes first. */
 struct partition *replicas_find(const struct replicas *replicas, struct uuid topic_id, int32_t index);
 struct partition *replicas_find_named(const struct replicas *replicas, struct str topic, int32_t index);
+/* The same for a name in the metadata, which may be that of a deleted topic. */
+struct partition *replicas_find_any(const struct replicas *replicas, struct str topic, int32_t index);
 
 /* The metadata has a new state of a partition; the image is up to date. */
 void replicas_update(struct replicas *replicas, const struct meta_partition *state);
@@ -287,6 +291,8 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
 enum err partition_open_log(struct partition *partition); /* Both of these. */
 /* Of a new partition, or one that begins anew; or once more, since it could not be opened. */
 void partition_begin_log(struct partition *partition, bool anew);
+/* Sets aside the directories with this name, TOPIC-N, that are not this replica's. */
+enum err partition_make_way(struct partition *partition, const char *name);
 void partition_remove(struct partition *partition); /* With its records. */
 void partition_disown(struct partition *partition); /* The same, but its files stay, under another name. */
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */

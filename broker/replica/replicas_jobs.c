@@ -118,7 +118,7 @@ static int64_t checkpoint_value(struct partition *partition, enum checkpoint whi
 {
     char name[PARTITION_NAME];
     if (!partition->log) {
-        snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+        snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
         return log_dir_offset(partition->dir, which, name, -1);
     }
     if (!loops_may_use(partition->replicas->loops, partition->loop))
@@ -150,15 +150,18 @@ static void take_entries(const struct replicas *replicas, const struct log_dir *
     entries->count = 0;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         int64_t value = partition->dir == dir ? partition_checkpoint_value(partition, which) : -1;
+        const char *other = partition_other_home(partition);
         if (value >= 0)
-            vec_push(entries, ((struct checkpoint_entry){partition->topic, partition->index, value}));
+            vec_push(entries, ((struct checkpoint_entry){partition->home, partition->index, value}));
+        if (value >= 0 && other)
+            vec_push(entries, ((struct checkpoint_entry){other, partition->index, value}));
     }
 }
 
 bool partition_is_noted_beyond(const struct partition *partition, int64_t offset)
 {
     char name[PARTITION_NAME];
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     return partition->noted_point > offset ||
            log_dir_offset(partition->dir, CHECKPOINT_RECOVERY, name, 0) > offset;
 }

@@ -141,13 +141,22 @@ void strays_note_record(struct replicas *replicas, const struct meta_record *rec
         note_dropped(replicas, gone->id, i);
 }
 
+/* 2 for the topic's name, 1 for one that it had before it was deleted or undeleted, and otherwise 0. */
+static int name_rank(const struct replicas *replicas, const struct topic *topic, struct str name)
+{
+    if (str_is(name, topic->name))
+        return 2;
+    return topic_name_is_reserved(name) || str_eq(name, topic_public_name(replicas->settings->image, topic));
+}
+
 /* Of two names with the same topic id, the topic's own is the replica and the other one a copy. */
 static void prefer_own_name(struct replicas *replicas, const struct unclaimed *other)
 {
     const struct topic *topic = replicas_assigned_topic(replicas, other->topic_id, other->index);
     struct partition *copy = replicas_find(replicas, other->topic_id, other->index);
     struct str name = {other->name, other->topic_size};
-    if (!topic || !str_is(name, topic->name) || (copy && str_is(name, copy->topic))) {
+    if (!topic ||
+        name_rank(replicas, topic, name) <= (copy ? name_rank(replicas, topic, str_of(copy->home)) : 0)) {
         replicas_set_aside(replicas, other->dir, other->name, true);
         return;
     }

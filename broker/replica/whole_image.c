@@ -113,6 +113,8 @@ void replicas_update_all(struct replicas *replicas, struct assigned *assigned)
         remove_reassigned(replicas, &defaults);
     }
 
+    if (!replicas->settled)
+        renames_start(replicas);
     apply_all(replicas, assigned, &defaults);
     assigned_free(assigned);
 }

@@ -5,6 +5,7 @@
  * offsets of a transaction return exactly if its records do.
  */
 #include "broker/coordinator/coordinator.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/restore/cut.h"
 #include "common/bugs.h"
 #include "messages.h"
@@ -149,10 +150,10 @@ static void add_offset(struct cut *cut, const struct commit *commit, struct chec
     const struct offset_commit_value *value =
         coordinator_decode(&offset_commit_value_message,
                            (struct bytes){commit->value.data, (int32_t)commit->value.size}, &arena);
-    const struct topic *topic = key && value ? image_topic(cut->settings.image, key->topic) : NULL;
+    const struct topic *topic =
+        key && value ? image_topic_of_offset(cut->settings.image, key->topic, value->topic_id) : NULL;
 
-    bool is_of_topic = topic && topic_partition(topic, key->partition) &&
-                       (uuid_is_zero(value->topic_id) || uuid_eq(value->topic_id, topic->id));
+    bool is_of_topic = topic && topic_partition(topic, key->partition);
     if (is_of_topic && value->metadata.size <= INT16_MAX)
         vec_push(&out->offsets,
                  ((struct checkpoint_offset){arena_str(&cut->arena, key->group),

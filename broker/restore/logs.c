@@ -1,4 +1,5 @@
 /* logs.c - from a plan to a broker's logs; see plan.h. */
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/restore/restore_shares.h"
@@ -61,8 +62,7 @@ static enum err open_directory(struct local_log *local, const struct plog_config
 static bool open_log(struct restore *restore, struct local_log *local)
 {
     const struct meta_partition *partition = topic_partition(local->topic, local->index);
-    if (!partition || !ids_has(&partition->replicas, restore->node_id) ||
-        topic_name_fault(str_of(local->topic->name)))
+    if (!partition || !ids_has(&partition->replicas, restore->node_id) || !topic_has_valid_name(local->topic))
         return true;
     const struct plog_config config = {
         .segment_bytes = SEGMENT_BYTES,

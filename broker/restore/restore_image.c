@@ -7,6 +7,7 @@
 #include "broker/controller/roster.h"
 #include "broker/metadata/client_auth.h"
 #include "broker/metadata/clock_record.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/levels.h"
@@ -255,7 +256,8 @@ static void drop_node_record(void *context, const struct meta_record *record)
     bool of_controllers = type == RESOURCE_CONTROLLER && !str_is(record->config.name, REGISTRY_IDS);
     bool of_nodes = of_controllers || type == RESOURCE_UNREGISTERED || type == RESOURCE_BALANCER ||
                     (resource_needs_node_checks(type) && !is_guard);
-    if (!of_nodes && !of_lost_broker && !lists_signers)
+    bool is_metadata_offset = type == RESOURCE_DELETED_TOPIC && deleted_key_is_name(record->config.key);
+    if (!of_nodes && !of_lost_broker && !lists_signers && !is_metadata_offset)
         return;
     removal.config.value = STR_NULL;
     image_apply(draft->image, &removal);

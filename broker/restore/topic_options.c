@@ -1,12 +1,13 @@
 /* topic_options.c - --topic-config and --ignore-topic; see plan.h. */
 #include "broker/controller/controller.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/restore/plan.h"
 
 static bool check_topic(struct restore *restore, const struct image *source, const char *flag,
                         struct str name)
 {
-    if (!image_topic(source, name))
+    if (!image_any_topic(source, name))
         findings_refuse(restore->findings, "%s: the backup has no topic %.*s", flag, STR_ARG(name));
     else if (topic_is_internal(name) || topic_is_registry_managed(source, name))
         findings_refuse(restore->findings, "%s: %.*s is an internal topic", flag, STR_ARG(name));
@@ -68,7 +69,7 @@ void restore_topics_change(const struct restore *restore, struct restore_draft *
 static bool plan_ignores(const struct restore_plan *plan, struct str name)
 {
     const finding_list *notes = &plan->metadata.findings.differences;
-    const struct topic *topic = image_topic(plan->metadata.image, name);
+    const struct topic *topic = image_any_topic(plan->metadata.image, name);
     bool ignores = topic && !image_is_uploaded(plan->metadata.image, topic);
     struct buf start = {0};
 

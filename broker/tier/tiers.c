@@ -168,7 +168,7 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
     char key[TIER_INDEX_KEY];
     text_join(key, sizeof key, record->config.key, "");
     struct partition *partition =
-        replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
+        replicas_find_any(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
     if (partition)
         tiered_take_state(partition);
 }

@@ -5,9 +5,11 @@
  * of leaders and of the coordinator. Writing one twice does no harm.
  */
 #include "broker/coordinator/partition_key.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/tiers.h"
+#include "broker/txn/namesakes.h"
 #include "broker/txn/txn.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -76,7 +78,7 @@ static struct txn_partition *find_partition(const struct txn *txn, struct str to
 static int32_t leader_of(const struct image *image, const struct txn_partition *partition)
 {
     const struct meta_partition *known =
-        topic_partition(image_topic(image, str_of(partition->topic)), partition->partition);
+        topic_partition(image_any_topic(image, str_of(partition->topic)), partition->partition);
     return known ? known->leader : -2;
 }
 
@@ -152,7 +154,7 @@ static void send_to(struct txn *txn, int32_t broker, const struct image *image)
         struct write_txn_markers_request_topic *out = &marker->topics.items[marker->topics.count++];
         out->name = str_of(partition->topic);
         if (image_checks_nodes(image))
-            out->topic_id = image_topic(image, out->name)->id;
+            out->topic_id = image_any_topic(image, out->name)->id;
         out->partition_indexes.items = &partition->partition;
         out->partition_indexes.count = 1;
         partition->marking = true;
@@ -169,6 +171,8 @@ static void send_missing(struct txn *txn)
 {
     const struct image *image = txn->txns->shard->coordinators->settings->image;
     struct txn_partition *partition;
+    if (!has_bug(BUG_NAMESAKE_UNMARKED))
+        txn_add_namesakes(txn, image);
     for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {
         int32_t leader = leader_of(image, partition);
         if (partition->marking)

@@ -61,6 +61,8 @@ void txn_add_partition(struct txn *txn, struct str topic, int32_t partition)
         txn->previous_id = -1; /* Who goes on has heard of his new id. */
         txn->start_ms = wall_ms(txn);
         txn->begun_ms = env_now(coordinators_of(txn)->env);
+        txn->metadata_offset =
+            txn->txns->shard->loading ? 0 : coordinators_of(txn)->settings->image->next_offset;
         timeout_set_timer(txn);
     }
     if (txn_has_partition(txn, topic, partition))

@@ -65,9 +65,10 @@ struct txn {
     enum txn_state state;
     int64_t start_ms, update_ms; /* Since 1970; the former -1: none has begun. */
     int64_t begun_ms;            /* Of an ongoing one, by this node's monotonic clock; see timeout.h. */
-    struct map partitions;       /* struct txn_partition: without a marker yet, once it ends. */
-    struct timer timer;          /* For its timeout, or for the next try to write markers. */
-    struct list waiting;         /* Requests that want to begin something when this has ended. */
+    int64_t metadata_offset; /* What this node had applied when it began; 0: not known. See namesakes.h. */
+    struct map partitions;   /* struct txn_partition: without a marker yet, once it ends. */
+    struct timer timer;      /* For its timeout, or for the next try to write markers. */
+    struct list waiting;     /* Requests that want to begin something when this has ended. */
 };
 
 extern const struct coordinator_kind txn_kind;

@@ -15,6 +15,7 @@
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/truth.h"
 
 struct arrival {
@@ -142,6 +143,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
         buf_printf(out,
                    "log.retention.bytes=%lld\nlog.retention.ms=%lld\nlog.retention.check.interval.ms=500\n",
                    (long long)plan->retention_bytes, (long long)plan->retention_ms);
+    undelete_settings(plan, out);
     mistakes_settings(machine, out);
     if (broker && plan->script && plan->script->settings)
         buf_printf(out, "%s", plan->script->settings);

@@ -8,6 +8,7 @@
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
@@ -48,6 +49,7 @@ static struct known *find_known(struct client *client, struct place place)
 /* A broker that is behind may tell of an older leader: the epoch says so. */
 static void learn(struct client *client, const struct metadata_response_topic *topic)
 {
+    undelete_check_metadata(client->process.world, topic);
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct metadata_response_partition *partition = &topic->partitions.items[i];
         struct place place = {topic->topic_id, partition->partition_index};

@@ -52,6 +52,7 @@ static const struct {
     [WITH_SCRIPTED_FAULTS] = {"scripted-faults", 50, 0},
     [WITH_CLEAN_SHUTDOWNS] = {"clean-shutdowns", 70, 0},
     [WITH_LARGE_IMAGES] = {"large-images", 25, 0},
+    [WITH_UNDELETE] = {"undelete", 60, BIT(TOPIC_DELETION)},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

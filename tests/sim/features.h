@@ -50,6 +50,7 @@ enum sim_feature {
     WITH_SCRIPTED_FAULTS,
     WITH_CLEAN_SHUTDOWNS,
     WITH_LARGE_IMAGES,
+    WITH_UNDELETE,
     SIM_FEATURES,
 };
 

@@ -1,5 +1,6 @@
 /* logs.c - reading the bytes of a log past the node that owns them; see truth.h. */
 #include "tests/sim/broker.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/truth.h"
 
 const struct inode *log_segment_inode(const struct sim_disk *disk, const struct segment *segment)
@@ -7,7 +8,7 @@ const struct inode *log_segment_inode(const struct sim_disk *disk, const struct 
     /* The task that gives the file its name may be pending, or have failed. The file stays open then. */
     if (segment->file && (disk->pending.count || disk->machine->flaw.struck))
         return sim_disk_inode_of(flaw_file_below(segment->file));
-    return sim_disk_find(disk, segment->path);
+    return undelete_find_file(disk, segment->path);
 }
 
 const struct buf *log_segment_bytes(const struct sim_disk *disk, const struct segment *segment)

@@ -98,6 +98,8 @@ void truth_free(struct world *world)
     }
     map_free(&world->truth->partitions);
     map_free(&world->truth->deleted);
+    map_free(&world->truth->kept);
+    map_free(&world->truth->purged);
     vec_free(&world->truth->promises);
     vec_free(&world->truth->rotted);
     for (int i = 0; i <= MACHINES_MAX; i++)
@@ -146,11 +148,11 @@ static struct history *history_of(struct world *world, const struct partition *p
         struct place place = {partition->topic_id, partition->index};
         history = mem_zalloc(sizeof *history);
         init_history(history);
-        snprintf(history->name, sizeof history->name, "%s-%d", partition->topic, partition->index);
-        snprintf(history->topic, sizeof history->topic, "%s", partition->topic);
+        snprintf(history->topic, sizeof history->topic, "%s", truth_first_name(world, partition));
+        snprintf(history->name, sizeof history->name, "%s-%d", history->topic, partition->index);
         history->place = place;
-        history->mirrored = source_topic(world, str_of(partition->topic)) != NULL;
-        history->compacted = is_compacted(world, partition->topic) && !history->mirrored;
+        history->mirrored = source_topic(world, str_of(history->topic)) != NULL;
+        history->compacted = is_compacted(world, history->topic) && !history->mirrored;
         map_put(&world->truth->partitions, &place, sizeof place, history);
     }
     return history;
@@ -236,7 +238,7 @@ static void extend(struct world *world, struct history *history, int64_t start_o
  */
 static bool is_unseen(const struct world *world, const struct history *history)
 {
-    if (history->unseen || truth_is_deleted(world, history->place))
+    if (history->unseen || truth_is_gone(world, history->place))
         return true;
     for (int i = 1; i <= world->plan.nodes && history != &world->truth->metadata; i++) {
         const struct node *node = broker_node(&world->machines[i]);
@@ -265,7 +267,7 @@ static void agree(struct world *world, const struct machine *machine, const stru
         world_fail(world, broken, "%s: the follower %s takes %lld for committed, and only %lld is",
                    history->name, machine->host, (long long)watermark, (long long)history->end);
     /* A power failure can bring back what is left of a deleted topic. */
-    if (from < log->start_offset && truth_is_deleted(world, history->place))
+    if (from < log->start_offset && truth_is_gone(world, history->place))
         from = log->start_offset;
     struct log_walk walk;
     log_walk_init(&walk, machine, log, from > log->start_offset ? from : log->start_offset);
@@ -291,7 +293,7 @@ static void agree(struct world *world, const struct machine *machine, const stru
                        batch->leader_epoch, (long long)batch->base_offset, known->epoch);
     }
     if (history->end < watermark && /* Or its start may be gone. */
-        !excused(truth_is_deleted(world, history->place), "P1: the topic may be deleted (also P10)"))
+        !excused(truth_is_gone(world, history->place), "P1: the topic may be deleted (also P10)"))
         world_fail(world, broken, "%s: %s commits up to %lld, and its log ends before", history->name,
                    machine->host, (long long)watermark);
     history->agreed[machine->number] = watermark;
@@ -354,7 +356,7 @@ static void check_remote_producers(const struct world *world, const struct machi
     const struct sequence *sequence;
     struct str key;
     int64_t id, start = tier_start(world, history->place, 0);
-    if (truth_is_deleted(world, history->place) ||
+    if (truth_is_gone(world, history->place) ||
         excused(!ids_has(&partition->state.isr, machine->number), "I2: a tiered replica is not in the ISR"))
         return;
     for (size_t at = 0; map_next_key(&history->producers, &at, &key, &sequence);) {
@@ -542,7 +544,7 @@ void truth_check_promises(struct world *world)
     for (size_t i = 0; i < world->truth->promises.count; i++) {
         const struct promise *promise = &world->truth->promises.items[i];
         const struct history *history = find_history(world, promise->place.topic_id, promise->place.index);
-        if (!truth_is_deleted(world, promise->place) &&
+        if (!truth_is_gone(world, promise->place) &&
             !check_batch(world, history, &promise->batch, "P1", "a producer was promised records"))
             world_fail(world, "P1", "acknowledged records at %lld are lost", (long long)promise->batch.base);
     }

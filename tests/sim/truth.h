@@ -110,6 +110,7 @@ struct truth {
     struct acks1 *acks1;                          /* See acks1.h. */
     struct unclean *unclean;                      /* See unclean.h; NULL: the seed has no such topic. */
     struct map deleted;                           /* Topic ids -> when, in µs. */
+    struct map kept, purged; /* The same for undelete.h, and those that a client has ended. */
     VEC(struct promise) promises;
     struct decisions *decisions;             /* See decisions.h. */
     struct map shares;                       /* See shares.h. */
@@ -168,10 +169,14 @@ const char *truth_topic(const struct world *world, struct place place); /* NULL:
 
 const char *truth_name(const struct world *world, struct place place); /* "TOPIC-N", also when deleted. */
 
+/* The name under which its topic was created. */
+const char *truth_first_name(const struct world *world, const struct partition *partition);
+
 /* From now on this topic may be gone; one with the same name that comes later is another. */
 void truth_delete(struct world *world, const char *topic,
                   struct uuid *id); /* `id` stays when nobody has it. */
 bool truth_is_deleted(const struct world *world, struct place place);
+bool truth_is_gone(const struct world *world, struct place place); /* The same, and it is not kept. */
 bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us); /* Was one deleted? */
 
 /* health.c. true: every node and partition is well, and all replicas are equal. `why` says what is missing.

@@ -1,4 +1,6 @@
 /* truth_topics.c - the names of topics, and which ones are deleted; see truth.h. */
+#include "tests/sim/broker.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/truth.h"
 
 const char *truth_topic(const struct world *world, struct place place)
@@ -13,9 +15,30 @@ const char *truth_name(const struct world *world, struct place place)
     return history ? history->name : "an unknown partition";
 }
 
+const char *truth_first_name(const struct world *world, const struct partition *partition)
+{
+    const char *name = brokers_first_name(world, partition->topic_id);
+    return name ? name : partition->topic;
+}
+
 bool truth_is_deleted(const struct world *world, struct place place)
 {
     return map_get(&world->truth->deleted, &place.topic_id, sizeof place.topic_id) != NULL;
+}
+
+/* A node applies the permanent deletion before the checkers see it. */
+bool truth_is_gone(const struct world *world, struct place place)
+{
+    if (!truth_is_deleted(world, place))
+        return false;
+
+    const struct image *image = brokers_image(world);
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        if (node && node->view.image->next_offset >= image->next_offset)
+            image = node->view.image;
+    }
+    return !plan_has(&world->plan, WITH_UNDELETE) || !image_topic_by_id(image, place.topic_id);
 }
 
 bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us)

@@ -12,6 +12,7 @@
 #include "broker/controller/cluster_rules.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/decommission.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/directories.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/node_checks.h"
@@ -125,7 +126,9 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
         if (api->view->acl_rules.on)                                        \
             controller->asker = (struct asker){may_ask, request};           \
         controller->observer = (struct observer){audit_change, request};    \
+        controller->deletions.user = request_who(request).user;             \
         call;                                                               \
+        controller->deletions.user = STR_NULL;                              \
         controller->observer = (struct observer){0};                        \
         controller->asker = (struct asker){0};                              \
         reply_when_committed(api, request, response, spread);               \
@@ -151,6 +154,11 @@ ADMIN_HANDLER(create_topics, create_topics_response, true, set_allowance(api, re
 ADMIN_HANDLER(delete_topics, delete_topics_response, true, set_allowance(api, request, 5);
               controller_delete_topics(controller, request->body, request->version, arena, response);
               response->throttle_time_ms = pause_of(&controller->allowance))
+ADMIN_HANDLER(alter_deleted_topic, alter_deleted_topic_response, true, set_allowance(api, request, 0);
+              controller_alter_deleted(controller, request->body, arena, response);
+              response->throttle_time_ms = pause_of(&controller->allowance))
+ADMIN_HANDLER(describe_deleted_topics, describe_deleted_topics_response, false,
+              controller_describe_deleted(controller, arena, response))
 ADMIN_HANDLER(create_partitions, create_partitions_response, true, set_allowance(api, request, 3);
               controller_create_partitions(controller, request->body, arena, response);
               response->throttle_time_ms = pause_of(&controller->allowance))
@@ -263,6 +271,7 @@ void handle_broker_heartbeat(struct controller_api *api, struct request *request
     if (!response->error_code) {
         watch_session(api);
         request->conn->broker_id = asked->broker_id;
+        controller_free_disks(controller, asked);
         reachability_on_heartbeat(controller, asked, env_now(api->runtime->env));
         response->usage_wanted = balancing_on_heartbeat(api->quorum, asked);
     }

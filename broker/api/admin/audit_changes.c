@@ -3,6 +3,7 @@
 
 #include "broker/api/admin/controller_api.h"
 #include "broker/controller/controller.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/mirrors.h"
@@ -91,11 +92,22 @@ static const char *topic_name(const struct request *request, struct uuid id)
     return image_topic_by_id(controller_api_of(request)->quorum->controller->image, id)->name;
 }
 
-static void audit_topic_deletion(const struct request *request, struct uuid id)
+static void audit_topic_deletion(const struct request *request, const struct meta_record *record)
 {
-    char text[UUID_TEXT];
-    audit_request(request, AUDIT_CHANGE, "topic deleted", "resource_type=TOPIC resource=%s topic_id=%s",
-                  topic_name(request, id), uuid_print(id, text));
+    const struct image *image = controller_api_of(request)->quorum->controller->image;
+    const struct topic *topic = image_topic_by_id(image, record->topic.id);
+    struct str name = topic_public_name(image, topic);
+    char id[UUID_TEXT];
+    uuid_print(topic->id, id);
+
+    if (record->type == META_TOPIC_RENAMED && topic->is_deleted)
+        audit_request(request, AUDIT_CHANGE, "topic undeleted",
+                      "resource_type=TOPIC resource=%.*s topic_id=%s former_name=%.*s",
+                      STR_ARG(record->topic.name), id, STR_ARG(name));
+    else
+        audit_request(request, AUDIT_CHANGE, "topic deleted",
+                      "resource_type=TOPIC resource=%.*s topic_id=%s permanent=%s", STR_ARG(name), id,
+                      record->type == META_TOPIC_GONE ? "true" : "false");
 }
 
 /* An unclean election gives up the records that the new leader lacks. */
@@ -157,8 +169,8 @@ void audit_change(const void *context, const struct meta_record *record)
                       record->type == META_TOKEN ? "delegation token set" : "delegation token deleted",
                       "token=%.*s owner=%.*s", STR_ARG(audit_text(record->token.id)),
                       STR_ARG(audit_text(record->token.owner)));
-    else if (record->type == META_TOPIC_GONE)
-        audit_topic_deletion(request, record->topic.id);
+    else if (record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED)
+        audit_topic_deletion(request, record);
     else if (record->type == META_PARTITION && request->key == API_ELECT_LEADERS)
         audit_election(request, &record->partition);
     else if (record->type == META_BROKER_GONE)

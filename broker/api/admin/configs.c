@@ -6,6 +6,7 @@
  */
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/rules.h"
 
@@ -401,7 +402,7 @@ void handle_list_config_resources(struct admin_api *api, struct request *request
         wanted[asked->resource_types.items[i]] = true;
     }
     struct topic *topic;
-    for (size_t at = 0; wanted[RESOURCE_TOPIC] && map_next(&image->topics, &at, &topic);)
+    for (size_t at = 0; wanted[RESOURCE_TOPIC] && image_next_visible(image, &at, &topic);)
         list[count++] = (found){str_of(topic->name), RESOURCE_TOPIC};
     struct image_broker *broker;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)

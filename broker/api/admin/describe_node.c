@@ -1,13 +1,14 @@
 /* describe_node.c - DescribeNode: what only this broker knows of itself, for the HTTP API of any node. */
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
+#include "broker/metadata/deleted_topics.h"
 
 /* `cairn doctor` learns how many topics it cannot see, so that it does not call them healthy. */
 static void filter_health(const struct admin_api *api, struct request *request,
                           struct describe_node_response *response)
 {
     const struct topic *topic;
-    for (size_t at = 0; map_next(&api->view->image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(api->view->image, &at, &topic);)
         response->hidden_topics += !may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name));
 
     int32_t kept = 0;

@@ -65,7 +65,7 @@ static void describe_dir(struct admin_api *api, const struct log_dir *dir, const
     }
     for (size_t at = 0; map_next(&api->replicas->partitions, &at, &partition);) {
         const struct plog *log = partition->dir == dir ? partition->log : partition_moving_to(partition, dir);
-        if (log && (!wanted || map_get_int(wanted, (intptr_t)partition)))
+        if (log && !partition->is_deleted && (!wanted || map_get_int(wanted, (intptr_t)partition)))
             list[count++] = (struct found){partition, log};
     }
     qsort(list, (size_t)count, sizeof *list, by_topic);

@@ -11,6 +11,7 @@
 #include "broker/api/common/access.h"
 
 #include "broker/metadata/registry_topic.h"
+#include "common/bugs.h"
 
 static const struct rule {
     int16_t key;
@@ -88,6 +89,7 @@ static const int16_t checked_by_handlers[] = {
     API_ADD_PARTITIONS_TO_TXN, API_TXN_OFFSET_COMMIT, API_WRITE_TXN_MARKERS,
     API_DESCRIBE_TRANSACTIONS, API_LIST_TRANSACTIONS,
     API_CREATE_TOPICS, API_DELETE_TOPICS, API_CREATE_PARTITIONS,
+    API_ALTER_DELETED_TOPIC, API_DESCRIBE_DELETED_TOPICS,
     API_DESCRIBE_CONFIGS, API_ALTER_CONFIGS, API_INCREMENTAL_ALTER_CONFIGS, API_ALTER_CLIENT_QUOTAS,
     API_ALTER_USER_SCRAM_CREDENTIALS, API_ALTER_PARTITION_REASSIGNMENTS,
     API_CREATE_DELEGATION_TOKEN, API_RENEW_DELEGATION_TOKEN, API_EXPIRE_DELEGATION_TOKEN,
@@ -160,6 +162,8 @@ int16_t check_topic_access(const struct request *request, enum acl_operation ope
                            struct uuid id)
 {
     const struct api_common *common = api_common_of(request);
+    if (image_is_deleted(common->view->image, id) && !has_bug(BUG_DELETED_SHOWN))
+        return str_empty(name) ? KE_UNKNOWN_TOPIC_ID : KE_UNKNOWN_TOPIC_OR_PARTITION;
     const struct topic *topic =
         common->view->acl_rules.on && str_empty(name) ? image_topic_by_id(common->view->image, id) : NULL;
     if (!common->view->acl_rules.on || (str_empty(name) && !topic))

@@ -3,6 +3,7 @@
 #define BROKER_API_COMMON_ACCESS_H
 
 #include "broker/api/common/api_common.h"
+#include "broker/metadata/deleted_topics.h"
 
 /* Is this request as a whole allowed? If not, it is answered. Ask only when an authorizer is configured. */
 bool access_granted(struct request *request);
@@ -39,8 +40,10 @@ int16_t check_topic_access(const struct request *request, enum acl_operation ope
                            struct uuid id);
 static inline bool may_describe(const struct request *request, const char *topic)
 {
-    return !api_common_of(request)->view->acl_rules.on ||
-           may_by_acls(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic), true);
+    const struct cluster_view *view = api_common_of(request)->view;
+    if (view->image->deleted.count > 0 && topic_name_is_reserved(str_of(topic)))
+        return false;
+    return !view->acl_rules.on || may_by_acls(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic), true);
 }
 bool may_write_somewhere(const struct request *request); /* What an idempotent producer needs. */
 /* For clients that ask for `authorized operations`: a bit for each that he may do. */

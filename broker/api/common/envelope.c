@@ -169,12 +169,24 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
     }
 }
 
+/* Of cairn.version. 0: every controller knows the request. */
+static int32_t level_needed(const struct request *request)
+{
+    switch (request->key) {
+    case API_ALTER_BALANCER:
+    case API_DESCRIBE_BALANCER: return CAIRN_BALANCER;
+    case API_ALTER_DELETED_TOPIC:
+    case API_DESCRIBE_DELETED_TOPICS: return CAIRN_NODE_CHECKS;
+    default: return 0;
+    }
+}
+
 /* An older controller would close the connection that all forwarded requests share. */
 static bool is_too_new(const struct api_common *common, const struct request *request)
 {
     int32_t leader = raft_known_leader(&common->quorum->raft);
-    return (request->key == API_ALTER_BALANCER || request->key == API_DESCRIBE_BALANCER) && leader >= 0 &&
-           leader != common->runtime->id && !node_supports_level(common->view->image, leader, CAIRN_BALANCER);
+    return level_needed(request) && leader >= 0 && leader != common->runtime->id &&
+           !node_supports_level(common->view->image, leader, level_needed(request));
 }
 
 /* In a cluster that is just forming, the controller's level is not known yet. */
@@ -183,8 +195,11 @@ static void refuse_too_new(const struct api_common *common, struct request *requ
     if (node_is_registered(common->view->image, raft_known_leader(&common->quorum->raft)))
         request_refuse(
             request, KE_UNSUPPORTED_VERSION,
-            STR("The active controller does not support cairn.version 6, which the balancer needs; "
-                "finish the rolling upgrade first."));
+            arena_printf(&request->arena,
+                         "The active controller does not support cairn.version %d, which %s needs; "
+                         "finish the rolling upgrade first.",
+                         level_needed(request),
+                         level_needed(request) == CAIRN_BALANCER ? "the balancer" : "undeleting"));
     else
         request_refuse(request, KE_NOT_CONTROLLER,
                        STR("The active controller has not registered yet; try again in a moment."));

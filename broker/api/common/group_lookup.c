@@ -4,6 +4,7 @@
 #include "broker/api/common/access.h"
 #include "broker/group/consumer.h"
 #include "broker/group/group.h"
+#include "broker/metadata/deleted_topics.h"
 
 int16_t find_groups(struct api_common *common, struct str group_id, struct groups **groups)
 {
@@ -73,7 +74,7 @@ void *name_partitions(const struct api_common *common, const struct partition_se
         wire_make(arena, &consumer_group_describe_response_topic_partition_schema, topics);
     *count = 0;
     for (int32_t i = 0; i < topics; i++) {
-        const struct topic *topic = image_topic_by_id(common->view->image, from[i].topic_id);
+        const struct topic *topic = image_visible_topic(common->view->image, from[i].topic_id);
         if (!topic)
             continue;
         struct consumer_group_describe_response_topic_partition *to = &named[(*count)++];

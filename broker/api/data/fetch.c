@@ -8,6 +8,7 @@
 #include "broker/api/data/fetch_idle.h"
 #include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
@@ -163,7 +164,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
         if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
             fetch_proofs_add(&proofs, &parts[i], out);
         const struct meta_partition *partition =
-            topic_partition(image_topic_by_id(api->view->image, slot->topic_id), slot->index);
+            topic_partition(image_visible_topic(api->view->image, slot->topic_id), slot->index);
         if (partition && request->conn &&
             (out->error_code == KE_NOT_LEADER_OR_FOLLOWER || out->error_code == KE_FENCED_LEADER_EPOCH))
             HINT_LEADER(api->common, request, partition, out, response);

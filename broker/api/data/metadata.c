@@ -6,6 +6,7 @@
 #include "broker/api/data/metadata_all.h"
 #include "broker/cluster/identity.h"
 #include "broker/controller/roster.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/net/migration.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replication/replication.h"
@@ -121,7 +122,7 @@ static const struct topic *asked_topic(const struct metadata_api *api,
                                        const struct metadata_request_topic *asked)
 {
     return asked->name.size >= 0 ? image_topic(api->view->image, asked->name)
-                                 : image_topic_by_id(api->view->image, asked->topic_id);
+                                 : image_visible_topic(api->view->image, asked->topic_id);
 }
 
 /* true: there is no such topic, and it has to be created. */
@@ -260,7 +261,7 @@ static void answer(struct request *request)
         int32_t count = 0;
         wire_array(arena, &response->topics, metadata_response_topic,
                    (int32_t)api->view->image->topics.count);
-        for (size_t at = 0; map_next(&api->view->image->topics, &at, &topic);)
+        for (size_t at = 0; image_next_visible(api->view->image, &at, &topic);)
             if (may_describe(request, topic->name))
                 describe_topic(api, request, topic, arena, &response->topics.items[count++]);
         response->topics.count = count;
@@ -313,7 +314,7 @@ static bool is_settled(const struct request *request)
             return false;
     if (!fetchers_miss_any(api->replication))
         return true;
-    for (size_t at = 0; asks_for_all(request) && map_next(&api->view->image->topics, &at, &topic);)
+    for (size_t at = 0; asks_for_all(request) && image_next_visible(api->view->image, &at, &topic);)
         if (!has_leaders(api, topic))
             return false;
     struct map seen = {0};
@@ -466,7 +467,7 @@ static struct str *wanted_names(const struct metadata_api *api,
         arena, (all ? api->view->image->topics.count : (size_t)asked->topics.count) * sizeof *names);
     struct topic *topic;
     int32_t most = 0;
-    for (size_t at = 0; all && map_next(&api->view->image->topics, &at, &topic);)
+    for (size_t at = 0; all && image_next_visible(api->view->image, &at, &topic);)
         names[most++] = str_of(topic->name);
     for (int32_t i = 0; i < asked->topics.count; i++)
         names[most++] = asked->topics.items[i].name;

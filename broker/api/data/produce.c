@@ -7,6 +7,7 @@
 #include "broker/api/data/produce_review.h"
 #include "broker/api/data/produce_validation.h"
 #include "broker/api/data/producing.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 
 static void on_timeout(struct timer *timer)
@@ -49,7 +50,7 @@ static void produce_one(struct produce_api *api, struct producing *producing, st
     result->base_offset = -1;
     if (!partition) {
         const struct topic *known = topic_name.size > 0 ? image_topic(api->view->image, topic_name)
-                                                        : image_topic_by_id(api->view->image, topic_id);
+                                                        : image_visible_topic(api->view->image, topic_id);
         result->error_code =
             known || topic_name.size > 0 ? absent_error(known, asked->index) : KE_UNKNOWN_TOPIC_ID;
         return;

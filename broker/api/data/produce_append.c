@@ -5,6 +5,7 @@
 #include "broker/api/data/astray.h"
 #include "broker/api/data/produce_posted.h"
 #include "broker/api/data/produce_validation.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
 
@@ -21,7 +22,7 @@ static void hint_leaders(struct produce_api *api, struct request *request, struc
                 continue;
             const struct topic *known = topic->name.size > 0
                                             ? image_topic(api->view->image, topic->name)
-                                            : image_topic_by_id(api->view->image, topic->topic_id);
+                                            : image_visible_topic(api->view->image, topic->topic_id);
             const struct meta_partition *partition = topic_partition(known, result->index);
             if (!partition)
                 continue;

@@ -6,6 +6,8 @@
 #include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 #include "broker/group/mirror_marks.h"
+#include "broker/group/renamed_offsets.h"
+#include "broker/metadata/deleted_topics.h"
 #include "common/marks.h"
 
 static int16_t check_partition(const struct topic *topic, int32_t partition)
@@ -39,6 +41,8 @@ static int16_t check_room(const struct group *group, const struct topic *topic, 
     bool modest = metadata.size <= MODEST && (!in_txn || strlen(group->id) <= MODEST);
     if (coordinator_batch_is_full(shard))
         return KE_INVALID_COMMIT_OFFSET_SIZE;
+    if (renamed_offsets_block_commit(group, topic, partition))
+        return KE_COORDINATOR_LOAD_IN_PROGRESS;
     if (in_txn && !coordinators_may_keep(shard->coordinators, LASTING_PENDING, modest ? 2 : 1))
         return KE_COORDINATOR_NOT_AVAILABLE;
     if (coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, modest ? 2 : 1))
@@ -68,6 +72,7 @@ static int16_t open_group(struct group_api *api, struct str group_id, const stru
         return KE_COORDINATOR_NOT_AVAILABLE;
     if (!*group)
         *group = group_make(groups, group_id);
+    renamed_offsets_move(*group);
     return group_check_commit(*group, right);
 }
 
@@ -80,9 +85,9 @@ static bool is_late(const struct group_api *api, const struct request *request, 
     int32_t epoch = body->generation_id_or_member_epoch;
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
-        const struct topic *topic = request->version >= 10
-                                        ? image_topic_by_id(api->view->image, body->topics.items[t].topic_id)
-                                        : image_topic(api->view->image, body->topics.items[t].name);
+        const struct topic *topic =
+            request->version >= 10 ? image_visible_topic(api->view->image, body->topics.items[t].topic_id)
+                                   : image_topic(api->view->image, body->topics.items[t].name);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, epoch, topic,
@@ -108,7 +113,7 @@ void handle_offset_commit(struct group_api *api, struct request *request)
         const struct offset_commit_request_topic *asked = &body->topics.items[t];
         struct offset_commit_response_topic *out = &response->topics.items[t];
         const struct topic *topic = request->version >= 10
-                                        ? image_topic_by_id(api->view->image, asked->topic_id)
+                                        ? image_visible_topic(api->view->image, asked->topic_id)
                                         : image_topic(api->view->image, asked->name);
         out->name = asked->name;
         out->topic_id = asked->topic_id;
@@ -159,7 +164,7 @@ enum { TXN_COMMIT_BY_ID = 6 }; /* The version that has topic ids and exact error
 static const struct topic *find_txn_topic(const struct group_api *api, const struct request *request,
                                           const struct txn_offset_commit_request_topic *asked)
 {
-    return request->version >= TXN_COMMIT_BY_ID ? image_topic_by_id(api->view->image, asked->topic_id)
+    return request->version >= TXN_COMMIT_BY_ID ? image_visible_topic(api->view->image, asked->topic_id)
                                                 : image_topic(api->view->image, asked->name);
 }
 
@@ -384,7 +389,7 @@ static void fetch_group(struct request *request, const struct offset_fetch_reque
         const struct offset_fetch_request_group_topic *from = &asked->topics.items[t];
         topic_out *to = &out->topics.items[t];
         const struct topic *topic =
-            version >= 10 ? image_topic_by_id(api->view->image, from->topic_id) : NULL;
+            version >= 10 ? image_visible_topic(api->view->image, from->topic_id) : NULL;
         to->name = topic ? str_of(topic->name) : from->name;
         to->topic_id = from->topic_id;
         wire_array(arena, &to->partitions, offset_fetch_response_group_topic_partition,

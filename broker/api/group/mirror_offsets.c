@@ -11,6 +11,7 @@
 #include "broker/api/group/group_api.h"
 #include "broker/group/mirror_marks.h"
 #include "broker/group/share_mirror.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/share/ledger.h"
 #include "common/marks.h"
@@ -35,7 +36,7 @@ struct share_delivery {
 static const struct topic *mirrored_partition(const struct delivery *self, struct uuid id, int32_t index)
 {
     const struct image *image = self->api->view->image;
-    const struct topic *topic = image_topic_by_id(image, id);
+    const struct topic *topic = image_visible_topic(image, id);
     if (!topic_partition(topic, index))
         return NULL;
     struct mirrored_topic mirrored = image_mirrored_topic(image, str_of(topic->name));
@@ -100,7 +101,7 @@ static int16_t take_offset(const struct delivery *self, struct group *group,
 {
     struct shard *shard = group->groups->shard;
     const struct topic *topic = mirrored_partition(self, sent->topic_id, sent->index);
-    if (!topic_partition(image_topic_by_id(self->api->view->image, sent->topic_id), sent->index))
+    if (!topic_partition(image_visible_topic(self->api->view->image, sent->topic_id), sent->index))
         return KE_UNKNOWN_TOPIC_ID;
     if (sent->offset < 0 || sent->metadata.size > INT16_MAX || str_has_nul(sent->metadata))
         return KE_INVALID_REQUEST;
@@ -254,7 +255,7 @@ static int16_t choose_starts(const struct delivery *self, struct commit_mirror_o
 
     for (int32_t i = 0; i < sent->offsets.count; i++) {
         struct commit_mirror_offsets_request_offset start = sent->offsets.items[i];
-        if (!topic_partition(image_topic_by_id(image, start.topic_id), start.index))
+        if (!topic_partition(image_visible_topic(image, start.topic_id), start.index))
             return KE_UNKNOWN_TOPIC_ID;
         if (start.offset < 0 || start.source_offset < start.offset)
             return KE_INVALID_REQUEST;

@@ -2,6 +2,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/share/share_sessions.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "common/marks.h"
 
@@ -118,7 +119,7 @@ static void on_acks(struct job *job)
 static int16_t check_part(const struct share_part *part, const struct share_acker *who,
                           const struct share_acks *acks)
 {
-    const struct topic *topic = image_topic_by_id(part->task->api->view->image, part->topic_id);
+    const struct topic *topic = image_visible_topic(part->task->api->view->image, part->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
     if (!may(part->task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))

@@ -11,6 +11,7 @@
 #include "broker/api/share/share_sessions.h"
 #include "broker/cluster/peers.h"
 #include "broker/group/group.h"
+#include "broker/metadata/deleted_topics.h"
 
 enum { ENDS_MS = 5000 };
 enum { LETTERS_MOST = 10000 }; /* Under way for all who ask, unless it is for a single group. */
@@ -113,7 +114,7 @@ static void on_ledgers(struct share_round *round)
             out->start_offset = found->start;
             out->leader_epoch = found->leader_epoch;
             if (!found->error && found->start >= 0)
-                ask_for_end(asked->describing, image_topic_by_id(api->view->image, found->topic_id), out,
+                ask_for_end(asked->describing, image_visible_topic(api->view->image, found->topic_id), out,
                             found->done);
         }
     end_one(asked->describing);
@@ -135,7 +136,7 @@ static void list_all(const struct share_api *api, const struct group *group, str
     const struct topic_partitions *topics = group ? pset_write(&group->share->ready, arena, &count) : NULL;
     wire_array(arena, &out->topics, describe_share_group_offsets_response_topic, count);
     for (int32_t t = 0; t < count; t++) {
-        const struct topic *topic = image_topic_by_id(api->view->image, topics[t].topic_id);
+        const struct topic *topic = image_visible_topic(api->view->image, topics[t].topic_id);
         if (!topic)
             continue;
         struct describe_share_group_offsets_response_topic *to = &out->topics.items[kept++];

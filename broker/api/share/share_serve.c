@@ -14,6 +14,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/share/share_sessions.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 
 enum { STALLED_RETRY_MS = 50 };
@@ -133,7 +134,7 @@ static bool asks_owner(struct share_task *task, struct share_slot *slot, int own
 
 static int16_t check_slot(const struct share_task *task, const struct share_slot *slot, bool is_here)
 {
-    const struct topic *topic = image_topic_by_id(task->api->view->image, slot->topic_id);
+    const struct topic *topic = image_visible_topic(task->api->view->image, slot->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
     if (!may(task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))

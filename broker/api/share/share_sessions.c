@@ -3,6 +3,7 @@
 
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/share/share_homes.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/round.h"
 
@@ -40,7 +41,7 @@ struct share_part *share_task_part(struct share_task *task, struct uuid topic_id
 
 const struct meta_partition *share_part_state(const struct share_part *part)
 {
-    return topic_partition(image_topic_by_id(part->task->api->view->image, part->topic_id), part->index);
+    return topic_partition(image_visible_topic(part->task->api->view->image, part->topic_id), part->index);
 }
 
 void share_task_done(struct share_task *task)

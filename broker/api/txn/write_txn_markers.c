@@ -165,6 +165,14 @@ static void audit_marker(const struct request *request, const struct write_txn_m
                   marker->transaction_result ? "COMMIT" : "ABORT");
 }
 
+/* A coordinator names the topic's id, which also finds one that was deleted or undeleted meanwhile. */
+static struct partition *find_partition(const struct txn_api *api,
+                                        const struct write_txn_markers_request_topic *topic, int32_t index)
+{
+    return uuid_is_zero(topic->topic_id) ? replicas_peek_named(api->replicas, topic->name, index)
+                                         : replicas_peek(api->replicas, topic->topic_id, index);
+}
+
 void handle_write_txn_markers(struct txn_api *api, struct request *request)
 {
     const struct write_txn_markers_request *body = request->body;
@@ -188,10 +196,7 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
             for (int32_t p = 0; p < topic->partition_indexes.count; p++) {
                 struct write_txn_markers_response_partition *result =
                     &out->topics.items[t].partitions.items[p];
-                struct partition *partition =
-                    replicas_peek_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
-                if (partition && !txn_means_topic(topic->topic_id, partition->topic_id))
-                    partition = NULL;
+                struct partition *partition = find_partition(api, topic, topic->partition_indexes.items[p]);
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
                 if (partition && !refused && audit_is_on(&request->server->audit))

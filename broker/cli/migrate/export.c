@@ -167,6 +167,7 @@ static void check_all(struct import *run)
     }
     export->state.image->next_offset = run->plan.offset;
     export->state.image->epoch = run->plan.epoch;
+    export_drop_deleted(export);
     export_snapshot(&export->state, export->listeners.ways[REMOTE_CONTROLLER].listener,
                     (int64_t)time(NULL) * 1000, &run->findings, &export->snapshot);
     convert_config(export);

@@ -9,6 +9,7 @@
  *   export_snapshot.c     writes Kafka's
  *   export_properties.c   Kafka's server.properties, with export_configs.c and export_security.c
  *   export_dirs.c         which replicas are carried; checkpoints, the clean shutdown file, meta.properties
+ *   export_deleted.c      deleted topics that could still be undeleted
  *   export_shares.c       share group state that Kafka could not continue
  *   export_log.c          converts the copy of one replica
  */
@@ -33,6 +34,12 @@ struct export
     struct buf snapshot;       /* Kafka's. */
     struct export_dir *dirs;   /* One for each of run.dirs. */
 };
+
+/* ---- export_deleted.c ---- */
+
+void export_drop_deleted(struct export *export); /* From its image. It names each of them. */
+/* Is this the directory of a replica that the node stopped before renaming? See replica/renames.h. */
+bool export_awaits_rename(const struct export *export, const char *path);
 
 /* ---- export_dirs.c ---- */
 

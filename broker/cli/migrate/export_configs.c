@@ -4,6 +4,7 @@
 #include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/delete_protection.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/validation.h"
 #include "common/config.h"
@@ -192,6 +193,8 @@ const char *export_config_fault(const struct image *image, int32_t type, const c
                "serve them";
     if (type == RESOURCE_TOPIC && strcmp(key, DELETE_PROTECTION) == 0)
         return "Kafka cannot protect one topic from deletion";
+    if (strcmp(key, DELETED_RETENTION) == 0)
+        return "Kafka cannot undelete a topic";
     if (strcmp(key, BACKUP_ENABLE) == 0)
         return "Kafka has no backup";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)

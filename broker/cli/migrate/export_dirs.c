@@ -120,6 +120,11 @@ static void look_at(void *context, const char *name)
         if (strcmp(image_topic_by_id(survey->export->state.image, topic_id)->name, "__share_group_state") ==
             0)
             export_shares_review(survey->export->state.image, path, survey->findings);
+    } else if (export_awaits_rename(survey->export, path)) {
+        findings_refuse(
+            survey->findings,
+            "%s does not have its topic's name yet. Start the node, which renames it, and stop it again",
+            path);
     } else {
         survey->export->run.lacks_replicas |=
             partition && meta_counts_on(partition, survey->export->run.node_id);

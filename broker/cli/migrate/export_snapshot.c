@@ -386,6 +386,7 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_CLUSTER_RULES:
     case RESOURCE_NODE_OWNERS:
     case RESOURCE_CLOCKS:
+    case RESOURCE_DELETED_TOPIC:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(
@@ -494,6 +495,7 @@ static void put_record(void *context, const struct meta_record *record)
     case META_TOKEN: put_token(writer, &record->token); break;
     case META_BROKER_GONE:
     case META_TOPIC_GONE:
+    case META_TOPIC_RENAMED:
     case META_ACL_GONE:
     case META_TOKEN_GONE: verify(false); /* An image lists no removals. */
     }

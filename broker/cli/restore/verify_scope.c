@@ -7,6 +7,7 @@
 #include "broker/cli/balancer_client.h"
 #include "broker/cli/restore/verify.h"
 #include "broker/diagnosis/backup_status.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/shell/config_file.h"
 #include "broker/shell/shell.h"
@@ -76,7 +77,7 @@ static void compare_partition(void *context, const char *name)
     const char *dash = strrchr(name, '-');
     struct stat created;
     if (!dash || !import_is_partition(name) || strcmp(name, METADATA_PARTITION) == 0 ||
-        image_topic(cut->settings.image, (struct str){name, (int32_t)(dash - name)}) ||
+        image_any_topic(cut->settings.image, (struct str){name, (int32_t)(dash - name)}) ||
         stat(TEXT("%s/%s/partition.metadata", comparing->dir, name), &created) != 0)
         return;
 

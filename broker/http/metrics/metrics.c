@@ -7,6 +7,7 @@
  */
 #include "broker/http/metrics/metrics.h"
 #include "broker/http/replica_health.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 
@@ -201,7 +202,7 @@ static void label_partition(struct report *report, const char *topic, int32_t in
 
 static void tell_orphan(struct report *report, const struct told *told)
 {
-    const struct topic *topic = image_topic_by_id(report->admin->view->image, told->topic_id);
+    const struct topic *topic = image_visible_topic(report->admin->view->image, told->topic_id);
     const struct meta_partition *state = topic_partition(topic, told->index);
     if (!state || state->leader >= 0)
         return;
@@ -218,7 +219,7 @@ static void tell_orphan(struct report *report, const struct told *told)
 static void tell(struct report *report, const struct told *told)
 {
     struct partition *partition = replicas_peek(report->admin->replicas, told->topic_id, told->index);
-    if (!partition)
+    if (!partition || partition->is_deleted)
         return;
     label_partition(report, partition->topic, partition->index);
     if (partition->traffic->report != report->number) {
@@ -311,7 +312,7 @@ static void choose(struct report *report)
 static void find_orphans(struct report *report)
 {
     const struct topic *topic;
-    for (size_t at = 0; map_next(&report->admin->view->image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(report->admin->view->image, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (topic->partitions[i].leader < 0)
                 vec_push(&report->partitions, ((struct told){topic->id, i, false, true, 0}));

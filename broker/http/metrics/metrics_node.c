@@ -3,6 +3,7 @@
 #include "broker/http/metrics_loops.h"
 #include "broker/http/node_health.h"
 #include "broker/http/replica_health.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
 #include "messages.h"
@@ -245,7 +246,7 @@ static void tell_controller(const struct admin *admin, struct buf *out)
         alive += !broker->info.fenced;
         fenced += broker->info.fenced;
     }
-    for (size_t at = 0; active && map_next(&image->topics, &at, &topic);)
+    for (size_t at = 0; active && image_next_visible(image, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct meta_partition *partition = &topic->partitions[i];
             offline += partition->leader < 0;
@@ -256,9 +257,9 @@ static void tell_controller(const struct admin *admin, struct buf *out)
     TELL("activebrokercount", "Unfenced brokers; 0 on a standby controller", alive);
     TELL("fencedbrokercount", "Fenced brokers; 0 on a standby controller", fenced);
     TELL("globaltopiccount", "Topics in the cluster; 0 on a standby controller",
-         active ? (int64_t)image->topics.count : 0);
+         active ? image_visible_topic_count(image) : 0);
     TELL("globalpartitioncount", "Partitions in the cluster; 0 on a standby controller",
-         active ? image->partition_count : 0);
+         active ? image_visible_partition_count(image) : 0);
     TELL("offlinepartitionscount", "Offline partitions, which have no leader; 0 on a standby controller",
          offline);
     TELL("preferredreplicaimbalancecount",
@@ -312,9 +313,9 @@ static void tell_for_all(const struct admin *admin, struct buf *out)
         buf_free(&text);
     }
     metric_gauge(out, "kafka_brokers", "Number of unfenced brokers", alive);
-    if (admin->view->image->topics.count)
+    if (image_visible_topic_count(admin->view->image))
         metric_begin(out, "kafka_topic_partitions", "gauge", "Number of partitions of a topic");
-    for (size_t at = 0; map_next(&admin->view->image->topics, &at, &topic);) {
+    for (size_t at = 0; image_next_visible(admin->view->image, &at, &topic);) {
         labels.size = 0;
         label_put(&labels, "topic", str_of(topic->name));
         metric_put(out, "kafka_topic_partitions", &labels, topic->partition_count);

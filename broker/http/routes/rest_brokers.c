@@ -2,6 +2,7 @@
 #include "broker/http/replica_health.h"
 #include "broker/http/routes/rest_cluster.h"
 #include "broker/http/samples.h"
+#include "broker/metadata/deleted_topics.h"
 
 #include <math.h>
 
@@ -20,7 +21,7 @@ static struct partition_health partition_health(const struct cluster_view *view)
 {
     struct partition_health health = {0};
     const struct topic *topic;
-    for (size_t at = 0; map_next(&view->image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(view->image, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct meta_partition *partition = &topic->partitions[i];
             bool lacks_replica = partition->isr.count < partition->replicas.count;
@@ -57,8 +58,8 @@ static void reply_overview(struct rest_call *call)
     json_out_int(out, "controllerEpoch", admin->quorum->raft.durable.epoch);
     json_out_int(out, "brokers", (int64_t)image->brokers.count);
     json_out_int(out, "brokersUp", (int64_t)up);
-    json_out_int(out, "topics", (int64_t)image->topics.count);
-    json_out_int(out, "partitions", image->partition_count);
+    json_out_int(out, "topics", image_visible_topic_count(image));
+    json_out_int(out, "partitions", image_visible_partition_count(image));
     json_out_int(out, "underReplicated", health.under_replicated);
     json_out_int(out, "underMinIsr", health.under_min_isr);
     json_out_int(out, "offline", health.offline);
@@ -93,7 +94,7 @@ static void count_replicas(struct rest_call *call, struct map *counts)
     const struct topic *topic;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
         map_put_int(counts, broker->info.id, arena_zalloc(&call->arena, sizeof(struct replica_counts)));
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(image, &at, &topic);)
         for (const struct meta_partition *partition = topic->partitions;
              partition < topic->partitions + topic->partition_count; partition++)
             for (int32_t r = 0; r < partition->replicas.count; r++) {

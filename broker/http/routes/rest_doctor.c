@@ -2,6 +2,7 @@
 #include "broker/diagnosis/findings.h"
 #include "broker/http/routes/rest_balancer.h"
 #include "broker/http/routes/rest_groups.h"
+#include "broker/metadata/deleted_topics.h"
 
 enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10 };
 
@@ -167,7 +168,7 @@ static void check_partitions(struct rest_call *call, struct examination *examina
 {
     const struct cluster_view *view = call->admin->view;
     const struct topic *topic;
-    for (size_t at = 0; map_next(&view->image->topics, &at, &topic);) {
+    for (size_t at = 0; image_next_visible(view->image, &at, &topic);) {
         struct diagnosed_partition facts = {.topic = str_of(topic->name)};
         if (!rest_may_describe_topic(call, facts.topic))
             continue;

@@ -9,6 +9,7 @@
 #include "broker/http/admin.h"
 #include "broker/http/replica_health.h"
 #include "broker/http/routes/rest_routes.h"
+#include "broker/metadata/deleted_topics.h"
 
 #include <stdlib.h>
 
@@ -199,7 +200,7 @@ static void list_topics(struct rest_call *call)
     read_sort(call, listing);
     if (call->ended)
         return;
-    for (size_t at = 0; map_next(&call->admin->view->image->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(call->admin->view->image, &at, &topic);)
         if ((internal || !topic_is_internal(str_of(topic->name))) && name_contains(topic->name, part) &&
             rest_may(call, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name), true))
             add_topic(listing, topic);

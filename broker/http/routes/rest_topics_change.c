@@ -1,6 +1,7 @@
 /* rest_topics_change.c - the routes that create, delete and change a topic; see openapi/topics.json. */
 #include "broker/http/admin.h"
 #include "broker/http/routes/rest_topics.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/operations/topics.h"
 #include "messages.h"
 
@@ -281,7 +282,7 @@ static void ask_leaders(struct rest_call *call)
 {
     struct deletion *deletion = call->state;
     const struct image *image = call->admin->view->image;
-    const struct topic *topic = image_topic_by_id(image, deletion->topic_id);
+    const struct topic *topic = image_visible_topic(image, deletion->topic_id);
     const struct image_broker *broker;
     struct delete_records_request_topic asked = {.name = call->params[0]};
     struct delete_records_request request = {.topics = {&asked, 1}, .timeout_ms = REST_CHANGE_MS};

@@ -15,11 +15,22 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
 enum { DEGRADED_PAUSE_MS = 200 };
-enum operation { OP_CREATE, OP_DELETE, OP_GROW, OP_CONFIGURE, OP_MOVE, OP_ELECT, OP_TRIM, OP_COUNT };
+enum operation {
+    OP_CREATE,
+    OP_DELETE,
+    OP_GROW,
+    OP_CONFIGURE,
+    OP_MOVE,
+    OP_ELECT,
+    OP_TRIM,
+    OP_UNDELETE,
+    OP_COUNT
+};
 
 struct subject { /* A topic by its name, as it should be. */
     const char *name;
@@ -164,6 +175,14 @@ static void *trim(struct admin *admin, struct arena *arena)
     return request;
 }
 
+static void *undelete(struct admin *admin, struct arena *arena)
+{
+    void *request = undelete_request(admin->client.process.world, arena);
+    if (!request) /* It has expired since. */
+        admin->subject = NULL;
+    return request;
+}
+
 /* ---- what is told ---- */
 
 static int16_t create_error(const void *response)
@@ -217,6 +236,7 @@ static const struct {
     [OP_MOVE] = {"move", API_ALTER_PARTITION_REASSIGNMENTS, 0, move, move_error, KE_NONE},
     [OP_ELECT] = {"elect", API_ELECT_LEADERS, 2, elect, elect_error, KE_NONE},
     [OP_TRIM] = {"trim", API_DELETE_RECORDS, 2, trim, trim_error, KE_NONE},
+    [OP_UNDELETE] = {"undelete beside", API_ALTER_DELETED_TOPIC, 0, undelete, undelete_error, KE_NONE},
 };
 
 static bool is_slow(const struct world *world, int machine)
@@ -359,6 +379,7 @@ static enum operation draw_operation(struct world *world)
         [OP_MOVE] = 6 * plan_has(plan, WITH_REASSIGNMENT),
         [OP_ELECT] = plan->admin,
         [OP_TRIM] = 6 * plan_has(plan, WITH_DELETE_RECORDS),
+        [OP_UNDELETE] = brokers_image(world)->deleted.count ? 8 : 0,
     };
     enum operation drawn = OP_COUNT;
     for (int i = 0, sum = 0; i < OP_COUNT; i++) {

@@ -2,6 +2,7 @@
 #include "tests/sim/api/node_acks.h"
 
 #include "broker/txn/txn.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"
 #include "tests/sim/loops.h"
@@ -37,23 +38,26 @@ static void note_txn_batch(struct world *world, const struct history *history,
 }
 
 static void check_marker(const struct seen_call *call, const struct write_txn_markers_request_marker *marker,
-                         const struct write_txn_markers_response_topic *topic, struct arena *arena)
+                         const struct write_txn_markers_response_topic *topic, struct uuid topic_id,
+                         struct arena *arena)
 {
     long long id = marker->producer_id;
+    const char *first_name = brokers_first_name(call->world, topic_id);
+    struct str name = first_name ? str_of(first_name) : topic->name;
     for (int32_t p = 0; p < topic->partitions.count; p++) {
         int32_t index = topic->partitions.items[p].partition_index;
 
         /* Until its promotion a mirrored partition rejects a transaction's records, and needs no marker. */
-        bool needs_none = source_topic(call->world, topic->name) &&
-                          !facts_were_ever_true(
-                              call->world, arena_printf(arena, TXN_RECORDS, STR_ARG(topic->name), index, id));
+        bool needs_none =
+            source_topic(call->world, name) &&
+            !facts_were_ever_true(call->world, arena_printf(arena, TXN_RECORDS, STR_ARG(name), index, id));
         if (topic->partitions.items[p].error_code ||
             excused(needs_none, "K6: a mirrored partition needed no marker"))
             continue;
 
-        struct str text = arena_printf(arena, MARKER, STR_ARG(topic->name), index, id, marker->producer_epoch,
+        struct str text = arena_printf(arena, MARKER, STR_ARG(name), index, id, marker->producer_epoch,
                                        marker->transaction_result, marker->coordinator_epoch);
-        facts_check(call, (struct fact_claim){.invariant = "K6", .topic = topic->name, .text = text});
+        facts_check(call, (struct fact_claim){.invariant = "K6", .topic = name, .text = text});
     }
 }
 
@@ -64,7 +68,7 @@ static void check_markers(const struct seen_call *call, const void *body, struct
     for (int32_t m = 0; m < response->markers.count; m++)
         for (int32_t t = 0; t < response->markers.items[m].topics.count; t++)
             check_marker(call, &request->markers.items[m], &response->markers.items[m].topics.items[t],
-                         arena);
+                         request->markers.items[m].topics.items[t].topic_id, arena);
 }
 
 static void note_txn_state(struct world *world, int32_t leader, const struct record *record,

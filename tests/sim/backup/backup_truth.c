@@ -151,7 +151,7 @@ static void check_purge(const struct machine *machine, const struct partition *p
         excused(world->plan.tier.is_tiered && plan_has_topic(history->topic),
                 "V7: the topic may be tiered") ||
         excused(history->mirrored, "V7: a mirror follows its source's start offset") ||
-        excused(truth_is_deleted(world, history->place), "V7: the topic may be deleted"))
+        excused(truth_is_gone(world, history->place), "V7: the topic may be deleted"))
         return;
 
     /* A loop that was blocked may delete the records and then learn of the backup, both in one event. No pass

@@ -7,6 +7,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/storage/deletions.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/tier/tier.h"
 
 struct stage { /* The metadata behind one batch. */
@@ -17,7 +18,7 @@ struct stage { /* The metadata behind one batch. */
 struct brokers {
     struct image *image;
     VEC(struct stage) stages;
-    struct map topic_ids; /* All that there ever were. */
+    struct map topic_ids; /* All that there ever were -> their first names. */
     int64_t former_epoch[MACHINES_MAX + 1];
     int64_t fenced_at[MACHINES_MAX + 1];  /* Offset of the record that has last put it out of service. */
     int64_t applied_us[MACHINES_MAX + 1]; /* When each node last got more metadata. */
@@ -36,6 +37,9 @@ void brokers_free(struct world *world)
     struct brokers *brokers = world->truth->brokers;
     image_free(brokers->image);
     vec_free(&brokers->stages);
+    char *name;
+    for (size_t at = 0; map_next(&brokers->topic_ids, &at, &name);)
+        mem_free(name);
     map_free(&brokers->topic_ids);
     mem_free(brokers);
 }
@@ -153,15 +157,21 @@ static void note_record(struct world *world, const struct record *record)
         note_broker(world, &change.broker, record->offset);
     if (change.type == META_PARTITION)
         note_partition(world, &change.partition);
-    if (change.type == META_TOPIC &&
-        map_put(&brokers->topic_ids, &change.topic.id, sizeof change.topic.id, brokers))
+    if (change.type == META_TOPIC && map_put(&brokers->topic_ids, &change.topic.id, sizeof change.topic.id,
+                                             mem_copy_str(change.topic.name)))
         world_fail(world, "M5", "%.*s gets the id of an earlier topic", STR_ARG(change.topic.name));
     balancer_truth_on_metadata(world, &change);
     deletions_on_metadata(world, &change);
+    undelete_on_metadata(world, &change);
     tier_note(world, &change);
     backup_note_metadata(world, &change);
     image_apply(brokers->image, &change);
     arena_free(&arena);
+}
+
+const char *brokers_first_name(const struct world *world, struct uuid topic_id)
+{
+    return map_get(&world->truth->brokers->topic_ids, &topic_id, sizeof topic_id);
 }
 
 void brokers_note(struct world *world, const struct record_batch *batch)

@@ -28,5 +28,7 @@ void brokers_told(const struct world *world, int32_t node, int64_t asked_us,
 const struct image *brokers_image(const struct world *world); /* All that is committed. */
 /* Of its registration before the latest one; -1: there was none. */
 int64_t brokers_former_epoch(const struct world *world, int32_t id);
+/* Of a topic, when it was created. NULL: that is not committed as far as is known. */
+const char *brokers_first_name(const struct world *world, struct uuid topic_id);
 
 #endif

@@ -72,6 +72,7 @@ void controller_acks_note(struct world *world, int32_t leader, const struct reco
                         uuid_print(change.broker.incarnation, id));
         break;
     case META_TOPIC: facts_add_event(world, TOPIC ": created", uuid_print(change.topic.id, id)); break;
+    case META_TOPIC_RENAMED:
     case META_TOPIC_GONE: facts_add_event(world, TOPIC ": deleted", uuid_print(change.topic.id, id)); break;
     case META_CONFIG:
         facts_replace(world, leader, CONFIG, change.config.type, STR_ARG(change.config.name),

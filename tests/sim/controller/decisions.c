@@ -20,6 +20,7 @@
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/replication.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/storage/undelete.h"
 #include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
@@ -89,6 +90,10 @@ static void check_epochs(const struct step *step)
         mirrored.set && (!mirrored.promoted_epoch || next->leader_epoch == mirrored.promoted_epoch);
     may_jump |= tier_is_disabled(image, image_topic_by_id(image, next->topic_id)->name); /* So does that. */
     may_jump |= backup_may_have_ended(step->decisions->world, image, next->topic_id);
+    /* An undeleted topic begins above all topics that were deleted. */
+    if (next->leader_epoch == image->fresh_epoch && next->leader == old->leader && rise > 0 &&
+        undelete_is_kept(step->decisions->world, next->topic_id))
+        return;
     if (rise > 1 && next->leader == old->leader &&
         excused(may_jump, "P8: a mirror, or the end of uploads, may skip leader epochs"))
         return;

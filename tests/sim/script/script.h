@@ -8,7 +8,7 @@
  *   script.c    which ones run, and their plan       groups.c    group and transaction coordinators
  *   steps.c     requests, faults and waiting         shares.c    share-partitions and dead letters
  *   moves.c     the balancer and reassignments       schemas.c   the registry
- *   backups.c   the backup and the restore
+ *   backups.c   the backup and the restore           undelete.c  deleted topics
  */
 #ifndef TESTS_SIM_SCRIPT_H
 #define TESTS_SIM_SCRIPT_H
@@ -43,7 +43,7 @@ struct script {
 };
 
 extern const struct script group_scripts[], share_scripts[], schema_scripts[], backup_scripts[],
-    move_scripts[];
+    move_scripts[], undelete_scripts[];
 
 /* ---- script.c ---- */
 

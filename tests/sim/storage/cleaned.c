@@ -154,6 +154,6 @@ void cleaned_watch(const struct machine *machine, const struct partition *partit
     cleaned->replicas[machine->number].swaps = partition->log->swaps;
     cleaned->replicas[machine->number].is_behind = is_behind;
 
-    if (has_changed && !truth_is_deleted(world, history->place))
+    if (has_changed && !truth_is_gone(world, history->place))
         check_log(machine, partition->log, history, watermark);
 }

@@ -164,7 +164,7 @@ int64_t deletions_start(const struct world *world, struct place place)
 bool deletions_may_lack(const struct world *world, struct place place, int64_t offset)
 {
     const struct history *history = find_history(world, place);
-    return truth_is_deleted(world, place) || offset < deletions_start(world, place) ||
+    return truth_is_gone(world, place) || offset < deletions_start(world, place) ||
            (history && keys_may_miss(history, offset));
 }
 
@@ -224,7 +224,7 @@ void deletions_watch(const struct machine *machine, const struct partition *part
     struct world *world = machine->world;
     int64_t start = partition->log->start_offset;
     cleaned_note_clock(machine, history);
-    if (start <= history->allowed_start || truth_is_deleted(world, history->place))
+    if (start <= history->allowed_start || truth_is_gone(world, history->place))
         return;
 
     const struct source_topic *source = source_topic(world, str_of(history->topic));
@@ -312,7 +312,7 @@ static void check_removal(const struct machine *machine, const char *path)
     const struct world *world = machine->world;
     const struct history *history =
         find_owner(world, sim_disk_find(&machine->disk, path), str_of(strrchr(path, '/') + 1));
-    if (!history || truth_is_deleted(world, history->place) || count_copies(machine, history) > 1)
+    if (!history || truth_is_gone(world, history->place) || count_copies(machine, history) > 1)
         return;
     if (!is_left_out(world, history->topic, history->place.index, machine->number) &&
         !excused(is_copied_again(machine, history),
@@ -374,7 +374,7 @@ void deletions_on_metadata(struct world *world, const struct meta_record *record
 {
     if (record->type == META_PARTITION)
         note_assignment(world, &record->partition);
-    if (record->type != META_TOPIC_GONE)
+    if (record->type != META_TOPIC_GONE && record->type != META_TOPIC_RENAMED)
         return;
 
     if (!truth_is_deleted(world, (struct place){record->topic.id, 0}))

@@ -1,11 +1,13 @@
 /* platter.c - see platter.h. */
 #include "tests/sim/storage/platter.h"
 
+#include "broker/replica/strays.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/storage/undelete.h"
 
 #include <stdio.h>
 
@@ -53,7 +55,7 @@ void platter_free(struct world *world)
 /* ---- what is flushed ---- */
 
 /* What the path would lead to if the power failed now and nothing more got through. */
-static const struct inode *find_on_platter(const struct sim_disk *disk, const char *path)
+static const struct inode *find_path_on_platter(const struct sim_disk *disk, const char *path)
 {
     const struct inode *inode = disk->root;
     while (inode && *path) {
@@ -63,6 +65,27 @@ static const struct inode *find_on_platter(const struct sim_disk *disk, const ch
         inode = map_get_str(&inode->platter_names, name);
     }
     return inode;
+}
+
+/* A start finds a replica by its topic's id, so its directory may have any replica's name on the platter. */
+static const struct inode *find_on_platter(const struct sim_disk *disk, const char *path)
+{
+    const struct inode *found = find_path_on_platter(disk, path);
+    if (found || !plan_has(&disk->machine->world->plan, WITH_UNDELETE))
+        return found;
+
+    char dir_path[SEGMENT_PATH_MAX + 8];
+    const char *file = strrchr(path, '/');
+    text_join(dir_path, sizeof dir_path, (struct str){path, (int32_t)(file - path)}, "");
+    const struct inode *dir = undelete_find_file(disk, dir_path);
+    *strrchr(dir_path, '/') = 0;
+
+    const struct inode *parent = find_path_on_platter(disk, dir_path), *child;
+    struct str name;
+    for (size_t at = 0; parent && map_next_key(&parent->platter_names, &at, &name, &child);)
+        if (child == dir && strays_index_of(name) >= 0)
+            return map_get_str(&dir->platter_names, str_of(file + 1));
+    return NULL;
 }
 
 /* The next start gives such a one its name. */
@@ -193,7 +216,7 @@ static void check_kept(const struct world *world, const struct machine *machine,
     bool rotted = machine->had_rot && rot_was_in(world, former->place);
     if (!partition || !former->log)
         return;
-    snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->topic, partition->index);
+    snprintf(path, sizeof path, "%s/%s-%d", partition->dir->path, partition->home, partition->index);
     if (sim_disk_find(&machine->disk, path) != former->dir)
         return; /* Another disk, or it had moved or begun anew. */
     if (partition->damaged && !excused(rotted, "S4: a log is damaged, and the replica has had bit rot"))
@@ -209,7 +232,7 @@ static void check_kept(const struct world *world, const struct machine *machine,
 
 static void note_opened(const struct world *world, const struct machine *machine, struct watched *watched)
 {
-    watched->dir = sim_disk_find(&machine->disk, watched->log->dir);
+    watched->dir = undelete_find_file(&machine->disk, watched->log->dir);
     /* What was mended may not be flushed again yet. */
     watched->flushed =
         excused(machine->had_rot && rot_was_in(world, watched->place), "S1: the replica has had bit rot")

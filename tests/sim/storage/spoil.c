@@ -243,7 +243,7 @@ void spoil_directory(struct world *world, struct machine *machine)
     if (partition->isr.min < 2 || partition->state.isr.count < 2)
         return;
     struct inode *dir = (struct inode *)(uintptr_t)sim_disk_find(&machine->disk, partition->dir->path);
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     world_say(world, "--- all nodes are killed, and %s loses %s", machine->host, name);
     for (int i = 1; i <= world->plan.nodes; i++)
         process_kill(&world->machines[i]);

@@ -240,7 +240,7 @@ static void add_segment(const struct world *world, struct remote_log *remote,
                    (long long)last->end);
     set_referenced(world, remote, segment, true);
     vec_push(&remote->segments, *segment);
-    if (!excused(truth_is_deleted(world, remote->place), "O1: the topic may be deleted"))
+    if (!excused(truth_is_gone(world, remote->place), "O1: the topic may be deleted"))
         check_contents(world, remote->place, next);
 }
 
@@ -255,7 +255,7 @@ static void note_state(const struct world *world, struct remote_log *remote,
     if (next.start < remote->state.start)
         world_fail(world, "O1", "%s: its start moves from %lld to %lld", name, (long long)remote->state.start,
                    (long long)next.start);
-    if (!truth_is_deleted(world, remote->place) && !mirror_check_start(world, remote->place, next.start))
+    if (!truth_is_gone(world, remote->place) && !mirror_check_start(world, remote->place, next.start))
         tier_expiry_check_start(remote->expiry, next.start);
     if (next.head.id != remote->state.head.id)
         add_segment(world, remote, state, &next);
@@ -394,7 +394,7 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
         return true;
     struct remote_log *remote = remote_of(world, history->place);
     bool serves = !partition->tier || !partition->tier->behind;
-    if (truth_is_deleted(world, history->place))
+    if (truth_is_gone(world, history->place))
         return serves;
 
     tier_expiry_permit(remote->expiry, deletions_requested(world, history->place));
@@ -430,7 +430,7 @@ void tier_check_error(const struct world *world, struct place place, int64_t off
     bool moved =
         error == KE_FENCED_LEADER_EPOCH || error == KE_UNKNOWN_LEADER_EPOCH || error == KE_UNKNOWN_TOPIC_ID;
     if (!world->plan.tier.is_tiered || !error || moved || client_error_passes(error) ||
-        truth_is_deleted(world, place))
+        truth_is_gone(world, place))
         return;
     if (error != KE_OFFSET_OUT_OF_RANGE || offset >= tier_start(world, place, 0))
         world_fail(world, "O3", "a consumer gets %s at %lld of %s, which starts at %lld",
@@ -442,7 +442,7 @@ void tier_check_read(const struct world *world, struct place place, const struct
                      int hidden)
 {
     if (!world->plan.tier.is_tiered || batch->base_offset >= tier_remote_end(world, place) ||
-        truth_is_deleted(world, place))
+        truth_is_gone(world, place))
         return;
     const struct committed *known = truth_batch(world, place, batch->base_offset);
     if (!batch_crc_ok(batch) || known->base != batch->base_offset || known->crc != batch->crc ||

@@ -143,7 +143,7 @@ bool ledger_is_closed(const struct world *world, struct buf *why)
 {
     const struct history *history;
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
-        if (history->open.count && !truth_is_deleted(world, history->place)) {
+        if (history->open.count && !truth_is_gone(world, history->place)) {
             buf_printf(why, "%s has an open transaction at %lld", history->name,
                        (long long)history->batches.items[history->open.items[0]].base);
             return false;

@@ -1,6 +1,7 @@
 /* markers.c - T5 and T6; see markers.h. */
 #include "tests/sim/txn/markers.h"
 
+#include "broker/metadata/deleted_topics.h"
 #include "broker/txn/txn.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
@@ -287,7 +288,7 @@ void markers_note(const struct world *world, const struct history *history, cons
 static const struct logged_producer *find_producer(const struct world *world, int64_t producer_id,
                                                    struct str topic_name, int32_t index)
 {
-    const struct topic *topic = image_topic(brokers_image(world), topic_name);
+    const struct topic *topic = image_any_topic(brokers_image(world), topic_name);
     if (!topic)
         return NULL;
     struct producer_key key = producer_key((struct place){topic->id, index}, producer_id);
