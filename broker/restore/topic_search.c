@@ -1,6 +1,8 @@
 /* topic_search.c - finds a topic among the kept checkpoints; see topic_backup.h. */
 #include "broker/restore/topic_backup.h"
 
+#include "broker/metadata/deleted_topics.h"
+
 struct namesake {
     struct uuid id;
     int64_t seen_ms; /* The time of the last checkpoint that has it. */
@@ -24,11 +26,11 @@ int64_t topic_backup_window_start_ms(const struct topic_backup *backup)
     return delay_ms < newest_ms ? newest_ms - delay_ms : 0;
 }
 
-/* Returns NULL unless the image uploads a topic of the wanted name. */
-static const struct topic *uploaded_topic(const struct topic_backup *backup, const struct image *image)
+/* A deleted topic that can still be undeleted goes by the name that it had. */
+static bool has_wanted_name(const struct topic_backup *backup, const struct image *image,
+                            const struct topic *topic)
 {
-    const struct topic *topic = image_topic(image, str_of(backup->name));
-    return topic && image_is_uploaded(image, topic) ? topic : NULL;
+    return str_is(topic_public_name(image, topic), backup->name) && image_is_uploaded(image, topic);
 }
 
 static bool is_wanted(const struct topic_backup *backup, struct uuid id)
@@ -74,18 +76,21 @@ static bool take_metadata(void *context, struct tier_checkpoint *metadata)
 {
     struct search *self = context;
     struct topic_backup *backup = self->backup;
-    const struct topic *topic = uploaded_topic(backup, metadata->image), *other;
-    const struct namesake *unnamed = topic ? map_get(&self->unnamed, &topic->id, sizeof topic->id) : NULL;
-    if (unnamed)
-        vec_push(&self->found, *unnamed);
+    const struct topic *topic, *wanted = NULL;
 
-    for (size_t at = 0; map_next(&metadata->image->topics, &at, &other);)
-        if (image_is_uploaded(metadata->image, other))
-            map_remove(&self->unnamed, &other->id, sizeof other->id);
+    for (size_t at = 0; map_next(&metadata->image->topics, &at, &topic);) {
+        const struct namesake *unnamed = map_get(&self->unnamed, &topic->id, sizeof topic->id);
+        if (unnamed && has_wanted_name(backup, metadata->image, topic)) {
+            vec_push(&self->found, *unnamed);
+            wanted = is_wanted(backup, topic->id) ? topic : wanted;
+        }
+        if (image_is_uploaded(metadata->image, topic))
+            map_remove(&self->unnamed, &topic->id, sizeof topic->id);
+    }
 
-    if (unnamed && is_wanted(backup, topic->id) && !backup->topic) {
+    if (wanted && !backup->topic) {
         backup->earlier = *metadata;
-        backup->topic = topic;
+        backup->topic = wanted;
         *metadata = (struct tier_checkpoint){0};
     }
     return self->unnamed.count > 0;
@@ -136,7 +141,7 @@ static void refuse_choice(const struct search *self)
     for (size_t i = 0; i < self->found.count; i++) {
         const struct namesake *namesake = &self->found.items[i];
         findings_refuse(findings, "  --id %s: %s, last in a checkpoint at %s", uuid_print(namesake->id, id),
-                        image_topic_by_id(newest, namesake->id) ? "exists" : "deleted",
+                        image_visible_topic(newest, namesake->id) ? "exists" : "deleted",
                         restore_time_print(namesake->seen_ms, time));
     }
     if (self->unnamed.count)
@@ -148,11 +153,17 @@ static void refuse_choice(const struct search *self)
 bool topic_backup_find(struct topic_backup *backup)
 {
     struct search self = {.backup = backup};
-    const struct topic *current = uploaded_topic(backup, newest_metadata(backup)->image);
-    if (current)
-        vec_push(&self.found, ((struct namesake){current->id, backup->source->set.newest_ms}));
-    if (current && is_wanted(backup, current->id))
-        backup->topic = current;
+    const struct image *newest = newest_metadata(backup)->image;
+    const struct topic *topic;
+
+    for (size_t at = 0; map_next(&newest->topics, &at, &topic);) {
+        if (!has_wanted_name(backup, newest, topic))
+            continue;
+
+        vec_push(&self.found, ((struct namesake){topic->id, backup->source->set.newest_ms}));
+        if (is_wanted(backup, topic->id))
+            backup->topic = topic;
+    }
 
     bool good = (backup->topic && backup->id) || search_earlier_metadata(&self);
     if (good && (!backup->topic || (!backup->id && self.found.count > 1))) {

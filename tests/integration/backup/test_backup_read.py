@@ -46,10 +46,11 @@ def test_the_json_of_a_deleted_topic_loads_into_a_new_one(cluster):
     assert sorted(cluster.cairn("consume", "t", "--until-end", "-o", "json").splitlines()) == before
 
 
-def test_topics_of_one_name_are_told_apart_by_id(cluster):
+@pytest.mark.parametrize("options", [[], ["--permanent"]])
+def test_topics_of_one_name_are_told_apart_by_id(cluster, options):
     fill(cluster)
     old_id = topic_id(cluster, "t")
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", *options)
     cluster.create("t")
     produce(cluster, "t", [("k", "new")])
     wait_for_backup(cluster)

@@ -200,7 +200,8 @@ def test_expired_objects_of_an_idle_partition_go_after_the_delay(clusters, tmp_p
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 
-def test_a_deleted_tiered_topic_is_read_with_its_expired_records(clusters, tmp_path):
+@pytest.mark.parametrize("options", [[], ["--permanent"]])
+def test_a_deleted_tiered_topic_is_read_with_its_expired_records(clusters, tmp_path, options):
     cluster = start(clusters, tmp_path)
     cluster.create("other")
     cluster.create("t", **TIERED)
@@ -209,7 +210,7 @@ def test_a_deleted_tiered_topic_is_read_with_its_expired_records(clusters, tmp_p
     expire(cluster, len(EARLY))
     wait_for_cut(cluster.nodes[1])
 
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", *options)
     wait_for_backup(cluster)
     assert read(cluster, "t", "--at", before) == read(cluster, "t") == EARLY_VALUES
 
