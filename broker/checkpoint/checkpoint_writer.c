@@ -62,6 +62,7 @@ enum err checkpoint_writer_open(struct checkpoint_writer *writer)
     char key[STORE_KEY_MAX];
     writer->why.size = 0;
     enum err err = list_objects(&listing);
+    writer->changes.inherited_sequence = writer->sequence;
     if (err || !listing.state_size)
         return err;
     checkpoint_key(writer->prefix, &listing.state, key);
@@ -212,7 +213,8 @@ static bool is_delayed(const struct checkpoint_writer *writer, const struct chec
 
     return successor > writer->delayed.passed_sequence &&
            (spacing == 1 || next_kept_round < successor ||
-            precedes_deletion(writer, name->sequence, successor));
+            precedes_deletion(writer, name->sequence, successor) ||
+            checkpoint_changes_need(&writer->changes, name, successor));
 }
 
 /*
@@ -297,9 +299,15 @@ static enum err put_schemas(struct checkpoint_writer *writer, const struct check
     enum err err = put_encoded(writer, round, &checkpoint);
     buf_free(&records);
 
-    if (!err)
-        writer->last_schemas_revision = round->schemas_revision;
-    return err;
+    if (err)
+        return err;
+
+    const struct schemas_revision last = writer->last_schemas_revision;
+    if (last.generation != round->schemas_revision.generation ||
+        last.next_offset != round->schemas_revision.next_offset)
+        checkpoint_changes_add(&writer->changes, writer->sequence);
+    writer->last_schemas_revision = round->schemas_revision;
+    return OK;
 }
 
 enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkpoint_round *round)
@@ -327,6 +335,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
                                                     .image = round->image,
                                                     .renews[CHECKPOINT_SCHEMAS] = round->schemas_id});
         writer->last_metadata_offset = err ? -1 : round->stamp.metadata_offset;
+        if (!err)
+            checkpoint_changes_compare(&writer->changes, writer->sequence, round->image);
     }
     if (!err && !renewal.renews[CHECKPOINT_STATE])
         err = put_state(writer, round);
@@ -344,6 +354,7 @@ void checkpoint_writer_free(struct checkpoint_writer *writer)
 {
     vec_free(&writer->names);
     vec_free(&writer->deletions);
+    vec_free(&writer->changes.sequences);
     vec_free(&writer->delayed.marks);
     vec_free(&writer->unexamined.marks);
     buf_free(&writer->last_state);

@@ -6,7 +6,7 @@
 #ifndef BROKER_CHECKPOINT_CHECKPOINT_WRITER_H
 #define BROKER_CHECKPOINT_CHECKPOINT_WRITER_H
 
-#include "broker/checkpoint/checkpoint.h"
+#include "broker/checkpoint/changes.h"
 
 struct registry_snapshot;
 
@@ -48,7 +48,8 @@ struct checkpoint_writer {
     struct round_history unexamined; /* Those since the restore point was found, by the wall clock. */
     struct point_proof proof;
     VEC(int64_t) deletions; /* The sequences of the latest rounds that followed the deletion of a topic. */
-    int encrypted_count;    /* Metadata objects that this process has written with its key. */
+    struct checkpoint_changes changes;
+    int encrypted_count; /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {

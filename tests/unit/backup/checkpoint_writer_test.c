@@ -45,6 +45,7 @@ struct content {
     int64_t examined_ms; /* These two are of the restore point that the broker knows. */
     int64_t point_ms;
     int32_t fresh_epoch;
+    struct image *image; /* NULL: the round writes no metadata. */
 };
 
 static void write_round(struct content content)
@@ -57,7 +58,9 @@ static void write_round(struct content content)
                                      .delay_ms = delay_ms,
                                      .point_ms = content.point_ms,
                                      .examined_ms = content.examined_ms,
-                                     .fresh_epoch = content.fresh_epoch};
+                                     .fresh_epoch = content.fresh_epoch,
+                                     .has_metadata = content.image != NULL,
+                                     .image = content.image};
     struct tier_checkpoint state = {.kind = CHECKPOINT_STATE, .stamp = round.stamp};
 
     round.id = checkpoint_make_id(&round.stamp, 0);
@@ -145,6 +148,53 @@ Test(checkpoint_writer, a_state_is_not_renewed_across_the_deletion_of_a_topic)
 
     write_round((struct content){.fresh_epoch = 1});
     cr_expect_eq(vec_last(&writer.names).kind, CHECKPOINT_STATE);
+}
+
+static void write_image(struct image *image, int rounds)
+{
+    for (int i = 0; i < rounds; i++)
+        write_round((struct content){.examined_ms = now_ms, .image = image});
+}
+
+static bool has_metadata_of(int64_t sequence)
+{
+    for (size_t i = 0; i < writer.names.count; i++)
+        if (writer.names.items[i].kind == CHECKPOINT_METADATA && writer.names.items[i].sequence == sequence)
+            return true;
+    return false;
+}
+
+static void set_config(struct image *image, int32_t type)
+{
+    image_apply(image,
+                &(struct meta_record){.type = META_CONFIG, .config = {type, STR("t"), STR("key"), STR("7")}});
+}
+
+/* Otherwise every 25th round stays. */
+Test(checkpoint_writer, the_metadata_around_a_change_stays_for_the_delay_and_across_a_restart)
+{
+    struct image *image = image_new();
+    delay_ms = 400 * INTERVAL_MS;
+    write_image(image, 5);
+    set_config(image, RESOURCE_TOPIC);
+    write_image(image, 5);
+    set_config(image, RESOURCE_BACKUP);
+    write_image(image, 10);
+
+    struct store *store = writer.store;
+    checkpoint_writer_free(&writer);
+    writer = (struct checkpoint_writer){.store = store, .broker_id = 1};
+    checkpoint_prefix("cluster", 1, writer.prefix);
+    cr_assert_eq(checkpoint_writer_open(&writer), OK);
+    write_image(image, 10);
+    for (int64_t sequence = 1; sequence <= 15; sequence++)
+        cr_expect_eq(has_metadata_of(sequence), sequence == 1 || sequence == 5 || sequence == 6, "round %d",
+                     (int)sequence);
+
+    delay_ms = 20 * INTERVAL_MS;
+    write_image(image, 100);
+    cr_expect(!has_metadata_of(1) && !has_metadata_of(5) && !has_metadata_of(6));
+    image_free(image);
 }
 
 Test(checkpoint_writer, their_number_is_limited_while_no_restore_point_is_found)
