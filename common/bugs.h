@@ -248,6 +248,7 @@ enum bug {
     BUG_CHECKPOINTED_AHEAD, /* V15 with only,backup,groups: a checkpoint has each offset plus one. */
     BUG_CHECKPOINTED_UNCUT, /* V15 with only,backup,transactions: the newest checkpoint's offsets return. */
     BUG_EPOCHS_REUSED,      /* V14 with only,backup: leader epochs go on from those of the records. */
+    BUG_LATE_RESTORED,      /* V16 with only,backup: a restore to a time keeps the first later batch. */
 
     BUG_MARKER_DECIDES,  /* G8 with only,mixed-commits: a transaction's offset replaces a later one. */
     BUG_LOAD_REORDERS,   /* G8 with only,mixed-commits,aimed-faults: it does so only while loading. */

@@ -1,6 +1,7 @@
 /* tier_committed.c - see tier_committed.h. */
 #include "storage/tier_committed.h"
 
+#include "common/bugs.h"
 #include "storage/tier_batches.h"
 
 struct batch_cursor {
@@ -24,6 +25,7 @@ struct reading {
     struct map outcomes; /* By producer id. */
     bool is_past_time;   /* A later timestamp has ended the records outside transactions. */
     bool is_stopped;
+    bool only_finds_end;
 };
 
 static int64_t greater(int64_t a, int64_t b)
@@ -83,7 +85,7 @@ static enum err next_batch(struct reading *self, struct batch_cursor *cursor, st
             *batch = (struct record_batch){0};
             if (err || !cursor->bytes.size)
                 return err;
-            if (cursor == &self->main &&
+            if (cursor == &self->main && !self->only_finds_end &&
                 !self->reader->on_download(self->reader, (int64_t)cursor->bytes.size))
                 self->is_stopped = true;
         }
@@ -134,6 +136,12 @@ static bool is_committing(const struct tier_reader *reader, int64_t producer_id)
     return false;
 }
 
+static bool commits_in_time(const struct reading *self, const struct record_batch *batch,
+                            struct txn_marker marker)
+{
+    return marker.commit && batch->max_timestamp <= self->range->at_ms;
+}
+
 /* Reads ahead to the producer's next marker, unless that is known. */
 static enum err find_outcome(struct reading *self, int64_t producer_id, bool *counts)
 {
@@ -150,7 +158,7 @@ static enum err find_outcome(struct reading *self, int64_t producer_id, bool *co
 
         if (read_marker(&batch, &marker)) {
             struct outcomes *found = outcomes_of(self, batch.producer_id);
-            vec_push(&found->counts, marker.commit && batch.max_timestamp <= self->range->at_ms);
+            vec_push(&found->counts, commits_in_time(self, &batch, marker));
         }
     }
 
@@ -241,5 +249,103 @@ enum err tier_read_committed(struct tier_reader *reader, struct buf *why)
     map_free(&self.outcomes);
     close_cursor(&self.main, why);
     close_cursor(&self.ahead, why);
+    return err;
+}
+
+/* ---- the end of a restored log ---- */
+
+/* Moves the main cursor to the first record that is not known to be from before the time. */
+static enum err skip_earlier(struct reading *self)
+{
+    const struct tier_range *range = self->range;
+    struct tier_access *access = &self->main.access;
+    int64_t known_end = greater(range->start, range->earlier_end);
+    int64_t offset = range->end;
+
+    for (size_t i = range->runs.count; i-- > 0;) {
+        access->state = range->runs.items[i];
+        if (tier_segment_count(&access->state) == 0)
+            continue;
+
+        offset = access->state.head.end < offset ? access->state.head.end : offset;
+        while (offset > greater(known_end, greater(access->state.start, access->state.first_base))) {
+            struct remote_segment segment = {0};
+            enum err err = tier_find_offset(&access->walk, offset - 1, &segment);
+            if (err || segment.uploaded_ms < range->at_ms) {
+                self->main.offset = offset;
+                return err;
+            }
+            offset = segment.base;
+        }
+    }
+
+    self->main.offset = known_end;
+    return OK;
+}
+
+/* Sets *offset to that of the batch's first record that is later than the time, if it has one. */
+static enum err find_late_record(struct reading *self, const struct record_batch *batch, int64_t *offset)
+{
+    struct record_iter records;
+    struct record record;
+    if ((batch->attributes & BATCH_TRANSACTIONAL) || batch->max_timestamp <= self->range->at_ms) {
+        note_timestamp(self, batch->base_offset, batch->max_timestamp);
+        *offset = batch->base_offset;
+        return OK;
+    }
+
+    enum err err = record_iter_init(&records, batch, BATCH_UNPACKED_MAX);
+    while (!err && !self->is_past_time && record_next(&records, &record)) {
+        if (record.offset >= self->range->start)
+            note_timestamp(self, record.offset, record.timestamp);
+        *offset = record.offset;
+    }
+
+    if (!err && records.in.bad)
+        err = ERR_CORRUPT;
+    record_iter_free(&records);
+    return err;
+}
+
+static enum err move_end(struct reading *self, const struct record_batch *batch, struct tier_end *end)
+{
+    struct txn_marker marker;
+    enum err err = OK;
+
+    if (!self->is_past_time) {
+        int64_t offset = batch->base_offset;
+        err = find_late_record(self, batch, &offset);
+        if (!self->is_past_time || has_bug(BUG_LATE_RESTORED))
+            end->late = batch_next_offset(batch);
+        else if (offset > batch->base_offset)
+            end->late = offset;
+        end->end = end->late;
+    }
+
+    bool counts =
+        (batch->attributes & BATCH_TRANSACTIONAL) && is_committing(self->reader, batch->producer_id);
+    if (read_marker(batch, &marker))
+        counts |= commits_in_time(self, batch, marker);
+    if (counts)
+        end->end = batch_next_offset(batch);
+    return err;
+}
+
+enum err tier_find_end(struct tier_reader *reader, struct tier_end *end, struct buf *why)
+{
+    struct reading self = {.reader = reader, .range = reader->range, .only_finds_end = true};
+    tier_access_init(&self.main.access, reader->store, &reader->place, &(struct tier_state){0});
+
+    enum err err = skip_earlier(&self);
+    *end = (struct tier_end){self.main.offset, self.main.offset};
+    while (!err && self.main.offset < self.range->end) {
+        struct record_batch batch;
+        err = next_batch(&self, &self.main, &batch);
+        if (err || !batch.size)
+            break;
+        err = move_end(&self, &batch, end);
+    }
+
+    close_cursor(&self.main, why);
     return err;
 }

@@ -40,4 +40,10 @@ struct tier_reader {
 /* Any missing or damaged object is an error, which `why` names. Records before it have been delivered. */
 NODISCARD enum err tier_read_committed(struct tier_reader *reader, struct buf *why);
 
+/*
+ * Finds where a log has to end to hold these records and no others. It reads only the segments that were
+ * uploaded since the time, and calls neither function of the reader.
+ */
+NODISCARD enum err tier_find_end(struct tier_reader *reader, struct tier_end *end, struct buf *why);
+
 #endif

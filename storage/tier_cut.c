@@ -301,6 +301,8 @@ static enum err copy_batches(void *context, const struct buf *bytes)
             err = ERR_CORRUPT;
         } else if (batch_next_offset(&batch) <= from || batch_next_offset(&batch) <= copied) {
             continue;
+        } else if (tail->end && !tier_end_keeps(tail->end, &batch)) {
+            err = copied < tail->end->late ? tier_end_put_rest(tail->end, &batch, &out) : OK;
         } else if (must_abort(self, &batch, &marker)) {
             size_t start = out.size;
             marker.commit = false;
@@ -399,7 +401,8 @@ static enum err copy_run(struct copying *self)
 {
     struct tier_access *access = self->access;
     const struct tier_state *state = &access->state;
-    bool follows_gap = self->log->end_offset > 0 && self->log->end_offset < state->first_base;
+    bool follows_gap =
+        !self->tail->end && self->log->end_offset > 0 && self->log->end_offset < state->first_base;
     enum err err = follows_gap ? pass_gap(self, state->first_base) : OK;
     if (!err && state->head.sequence && !state->head.index_size)
         return copy_without_index(self, &state->head);

@@ -16,6 +16,7 @@
 #ifndef STORAGE_TIER_CUT_H
 #define STORAGE_TIER_CUT_H
 
+#include "storage/tier_end.h"
 #include "storage/tier_survey.h"
 
 enum tier_loss_kind { LOSS_OLDEST, LOSS_MIDDLE, LOSS_NEWEST, LOSS_INDEX };
@@ -56,6 +57,7 @@ struct tier_tail {
     tier_runs later;          /* Borrowed. */
     producer_list committing; /* Borrowed. Transactions of these that stay open are committed instead. */
     bool is_backup; /* Nothing is kept in the store, and each run counts only from its `start` on. */
+    const struct tier_end *end; /* Of a restore to a time, which lacks no object; otherwise NULL. */
     /* The result: */
     int64_t aborted;  /* Transactions. */
     bool local_fault; /* The error is of the log, not of the store. */

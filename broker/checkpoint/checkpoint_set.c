@@ -30,12 +30,17 @@ struct loading {
     struct buf key_problem;                 /* Why it cannot be decrypted, or empty. */
 };
 
+void loaded_checkpoint_free(struct loaded_checkpoint *loaded)
+{
+    checkpoint_free(&loaded->content);
+    buf_free(&loaded->bytes);
+    *loaded = (struct loaded_checkpoint){0};
+}
+
 void checkpoint_set_free(struct checkpoint_set *set)
 {
-    for (size_t i = 0; i < set->checkpoints.count; i++) {
-        checkpoint_free(&set->checkpoints.items[i].content);
-        buf_free(&set->checkpoints.items[i].bytes);
-    }
+    for (size_t i = 0; i < set->checkpoints.count; i++)
+        loaded_checkpoint_free(&set->checkpoints.items[i]);
     for (size_t i = 0; i < set->damaged.count; i++)
         mem_free(set->damaged.items[i]);
 
@@ -288,6 +293,27 @@ enum err checkpoint_each_metadata(struct store *store, const char *prefix, const
     }
 
     buf_free(&self.key_problem);
+    vec_free(&self.listed);
+    return err;
+}
+
+enum err checkpoint_each_schemas(struct store *store, const char *prefix, struct schemas_visitor visitor,
+                                 struct buf *why)
+{
+    struct checkpoint_set one = {0};
+    struct loading self = {.set = &one, .store = store, .prefix = prefix, .why = why};
+
+    enum err err = store->ops->list(store, prefix, "", note_checkpoint, &self, why);
+    for (size_t i = 0; !err && i < self.listed.count; i++) {
+        if (self.listed.items[i].name.kind != CHECKPOINT_SCHEMAS)
+            continue;
+
+        err = load_one(&self, &self.listed.items[i]);
+        if (one.checkpoints.count)
+            visitor.take(visitor.context, &one.checkpoints.items[0]);
+        checkpoint_set_free(&one);
+    }
+
     vec_free(&self.listed);
     return err;
 }

@@ -17,6 +17,8 @@ struct loaded_checkpoint {
     struct tier_checkpoint content; /* Its stamp has been advanced by the renewals. */
 };
 
+void loaded_checkpoint_free(struct loaded_checkpoint *loaded); /* It leaves an empty one. */
+
 struct checkpoint_set {
     VEC(struct loaded_checkpoint) checkpoints; /* The intact ones, broker by broker, newest first. */
     const struct tier_checkpoint *metadata;    /* The newest, which alone has its image; NULL: none. */
@@ -51,5 +53,15 @@ struct metadata_visitor {
 NODISCARD enum err checkpoint_each_metadata(struct store *store, const char *prefix,
                                             const struct config *config, struct metadata_visitor visitor,
                                             struct buf *why);
+
+struct schemas_visitor {
+    /* It may move the checkpoint away, and leave an empty one. */
+    void (*take)(void *context, struct loaded_checkpoint *schemas);
+    void *context;
+};
+
+/* Visits all checkpoints of the schema registry, except those that are damaged. */
+NODISCARD enum err checkpoint_each_schemas(struct store *store, const char *prefix,
+                                           struct schemas_visitor visitor, struct buf *why);
 
 #endif

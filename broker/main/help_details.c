@@ -299,6 +299,8 @@ static const struct help_details details[] = {
      "cairn backup read server.properties prices --at -30m -o json\n"},
     {"restore", NULL,
      "--dry-run\tCheck and report, and write nothing\n" HELP_GENERATION
+     "--at TIME\tRestore the cluster as it was then, as in 2026-01-31T12:30 or -15m\n"
+     "--restore-access\tWith --at, bring back the users, passwords, ACLs and tokens that were removed since\n"
      "--brokers IDS\tAll new brokers, as in 1,2,3, if their ids or their number differ\n"
      "--new\tMake a new plan, instead of using that of an earlier restore\n"
      "--once\tDo nothing if the node has data, and never restore the cluster a second time\n"
@@ -310,7 +312,7 @@ static const struct help_details details[] = {
      "--ignore-topic TOPIC\tDo not let this topic hold the cut back; can be repeated\n"
      "--topic-config TOPIC:KEY=VALUE\tChange a topic's config before the start; can be repeated\n"
      "--allow-weaker-security\tRestore although FILE protects less than the lost cluster did\n" HELP_OVERRIDE,
-     "cairn restore server.properties --dry-run\n"},
+     "cairn restore server.properties --dry-run\ncairn restore server.properties --at -30m\n"},
     {"export", NULL, HELP_MIGRATION, "cairn export server.properties --dry-run --to /var/lib/kafka\n"},
     {"certs dev", NULL,
      "--dir DIR\tWhere to write them (default cairn-certs)\n"

@@ -204,11 +204,12 @@ const struct command commands[] = {
      "Print a topic's committed records from the remote store that a node's server.properties FILE names,\n"
      "      also of a deleted topic, or as it was at TIME (2026-01-31T12:30, -15m)"},
     {"restore", cli_restore,
-     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--once] [--after-gaps] [--latest-cut] "
+     "FILE [--dry-run] [--at TIME] [--restore-access] "
+     "[--from GENERATION] [--brokers IDS] [--new] [--once] [--after-gaps] [--latest-cut] "
      "[--keep-plan] [--drill] [--plan DIR] [--ignore-topic TOPIC]... [--topic-config TOPIC:KEY=VALUE]... "
      "[--allow-weaker-security] [--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
-     "      while its directories are empty"},
+     "      while its directories are empty. With --at, as it was at TIME (2026-01-31T12:30, -15m)"},
     {"export", cli_export,
      "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
      "[--override KEY=VALUE]...",

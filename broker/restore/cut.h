@@ -50,6 +50,7 @@ struct cut_partition { /* One that is tiered or backed up. */
     struct tier_cut base;     /* Its backup's base. */
     tier_runs runs;           /* All that is copied into its local log, one after another. */
     int64_t start, end;       /* Its offsets, without the abort markers that are appended. */
+    int64_t late;             /* With cut.is_past: see struct tier_end. */
     int64_t lost_offset;      /* From here on its newest backup lacks an object; -1: it does not. */
     bool has_former_backup;   /* It is tiered, and its runs are those of its former backup. */
     bool has_moved_cut;       /* Its backup has begun again, and the cut has gone back to the one before. */
@@ -76,6 +77,7 @@ struct cut {
     int32_t slowest_index;
     int32_t leader_epoch;     /* The highest in any restored segment. */
     bool is_shut_down;        /* The cut is after a controlled shutdown, and so leaves nothing out. */
+    bool is_past;             /* The time is the operator's, and nothing later is restored (past.h). */
     int64_t closed_ms;        /* When the last broker stopped. */
     int64_t running_cut_ms;   /* The cut without that shutdown. */
     producer_list committing; /* Their open transactions are committed instead of aborted. */

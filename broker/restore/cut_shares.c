@@ -121,6 +121,31 @@ static int64_t earliest_last_state_ms(const struct cut *cut)
     return earliest_ms;
 }
 
+/* A restore to a time has the groups of the checkpoints just before and after it, also for a deleted topic.
+ */
+static const struct checkpoint_groups *join_versions(struct cut_shares *self,
+                                                     const struct shares_version *versions, size_t count)
+{
+    struct checkpoint_groups *joined = arena_zalloc(&self->arena, sizeof *joined);
+    size_t most = versions[0].shares->offsets.count + versions[count - 1].shares->offsets.count;
+    struct map seen = {0};
+    uint8_t key[SHARE_KEY_MAX];
+    joined->offsets.items = arena_alloc(&self->arena, (most + 1) * sizeof *joined->offsets.items);
+    verify(count <= 2);
+
+    for (size_t v = 0; v < count; v++)
+        for (size_t i = 0; i < versions[v].shares->offsets.count; i++) {
+            const struct checkpoint_offset *offset = &versions[v].shares->offsets.items[i];
+            size_t size =
+                share_map_key((struct share_id){offset->group, offset->topic_id, offset->index}, key);
+            if (!map_put(&seen, key, size, joined))
+                joined->offsets.items[joined->offsets.count++] = *offset;
+        }
+
+    map_free(&seen);
+    return joined;
+}
+
 static void take_state_partition(struct cut_shares *self, int32_t index)
 {
     const struct cut *cut = self->cut;
@@ -136,13 +161,17 @@ static void take_state_partition(struct cut_shares *self, int32_t index)
     const struct shares_version *oldest = &versions.items[last];
     bool is_late = oldest->stamp->written_ms >= cut->cut_ms;
     int64_t absent_ms = is_late ? earliest_last_state_ms(cut) : 0;
-    for (size_t i = 0; i <= last; i++)
+    size_t first = 0;
+    if (cut->is_past && last > 0)
+        first = is_late ? last : last - 1;
+    for (size_t i = first; i <= last; i++)
         take_version(self, &versions.items[i], i == last && !absent_ms);
 
     if (is_late && !absent_ms && oldest->shares->offsets.count && oldest->stamp->written_ms > self->late_ms)
         self->late_ms = oldest->stamp->written_ms;
     lower_to(&self->unread_ms, absent_ms ? absent_ms : current_until(oldest->stamp));
-    self->newest[index] = versions.items[0].shares;
+    self->newest[index] = cut->is_past ? join_versions(self, &versions.items[first], last + 1 - first)
+                                       : versions.items[0].shares;
     vec_free(&versions);
 }
 

@@ -135,7 +135,8 @@ static bool write_tail(struct restore *restore, struct target *target,
         .cut_ms = plan->cut_ms,
         .leader_epoch = plan->leader_epoch,
         .committing = plan->committing,
-        .is_backup = is_whole};
+        .is_backup = is_whole,
+        .end = plan->ends.count ? &plan->ends.items[entry - plan->locals.partitions.items] : NULL};
     struct tier_access access;
     tier_place_cluster(&place, image_store_cluster_id(plan->metadata.image));
     tier_access_init(&access, restore->store, &place, &entry->state);

@@ -2,6 +2,7 @@
 #include "broker/restore/plan.h"
 
 #include "broker/checkpoint/encryption.h"
+#include "broker/restore/past.h"
 #include "common/siphash.h"
 
 enum { DAY_MS = 86400000 };
@@ -9,6 +10,7 @@ enum { DAY_MS = 86400000 };
 bool restore_draft_make(struct restore *restore, struct restore_source *source, struct restore_draft *draft)
 {
     if (!restore_source_choose(restore, source) ||
+        (restore->options.time.is_set && !past_find(restore, source)) ||
         !restore_topics_check(restore, source->set.metadata->image))
         return false;
 
@@ -20,6 +22,7 @@ bool restore_draft_make(struct restore *restore, struct restore_source *source, 
                                     .plan = {.generation = restore->generation,
                                              .source_generation = source->generation,
                                              .made_ms = restore->now_ms,
+                                             .time = restore->options.time,
                                              .locals.kind = CHECKPOINT_STATE}};
     source->findings = (struct findings){0};
 

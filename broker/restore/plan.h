@@ -12,6 +12,7 @@
  *   restore_guards.c   the protection that listeners, users and ACLs had
  *   restore_history.c  what has happened since the last plan
  *   restore_format.c   the plan's bytes
+ *   past*.c            the cluster as of --at (broker/restore/past.h)
  *   topic_options.c    --topic-config and --ignore-topic
  *   addresses.c        whether this node has an address of the source
  *   expiry.c           the records that retention is about to delete
@@ -38,9 +39,10 @@ struct restore_source {             /* One generation of one cluster. */
     char cluster[TIER_CLUSTER_MAX]; /* As keys spell it. */
     uint64_t generation;
     struct checkpoint_set set;
-    struct findings findings; /* Damaged objects, as differences. */
-    struct buf key_problem;   /* With set.lacks_key. */
-    int32_t other_copies;     /* Of the chosen one: its cluster's generations that it does not continue. */
+    struct findings findings;  /* Damaged objects, as differences. */
+    struct buf key_problem;    /* With set.lacks_key. */
+    int32_t other_copies;      /* Of the chosen one: its cluster's generations that it does not continue. */
+    struct restore_past *past; /* Of the chosen one in a restore to a time; otherwise NULL. */
 };
 
 typedef VEC(struct restore_source) source_list;
@@ -55,6 +57,14 @@ struct restore_history { /* Since the plan was made. */
     int64_t missed_ms;   /* For how long its source has gone on; 0: it has not. */
 };
 
+struct restore_time { /* --at. All zero: it is not given. */
+    bool is_set;
+    int64_t at_ms;
+    bool is_relative;     /* It was given as a duration... */
+    int64_t ago_ms;       /* ...of this length. */
+    bool restores_access; /* --restore-access */
+};
+
 struct restore_plan {
     uint64_t generation, source_generation;
     int64_t made_ms, cut_ms;
@@ -66,7 +76,9 @@ struct restore_plan {
     bool is_shut_down; /* These two as in struct cut, and only with backups. */
     producer_list committing;
     struct tier_checkpoint schemas; /* What goes into _schemas, if its kind is CHECKPOINT_SCHEMAS. */
-    struct buf bytes;               /* All of it, encoded. */
+    struct restore_time time;
+    VEC(struct tier_end) ends; /* With a time: one for each of locals.partitions. */
+    struct buf bytes;          /* All of it, encoded. */
 };
 
 struct topic_change { /* One --topic-config. */
@@ -76,6 +88,7 @@ struct topic_change { /* One --topic-config. */
 struct restore_options { /* Each is the flag of that name. */
     const char *from;    /* NULL: it is not given. */
     bool after_gaps, latest_cut, allow_weaker_security, drill;
+    struct restore_time time;
     struct map ignored_topics; /* By their names. */
     VEC(struct topic_change) topic_configs;
 };

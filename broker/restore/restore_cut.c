@@ -1,6 +1,6 @@
 /* restore_cut.c - the result of the cut (broker/restore/cut.h) goes into the plan; see plan.h. */
 #include "broker/metadata/remote_deletions.h"
-#include "broker/restore/plan.h"
+#include "broker/restore/past.h"
 #include "broker/restore/restore_shares.h"
 
 static void add_run(struct restore_plan *plan, const struct topic *topic, int32_t index,
@@ -65,6 +65,20 @@ static void add_partition(struct restore_draft *draft, const struct topic *topic
         add_run(plan, topic, index, known->runs.items[i]);
     if (known->is_backup && !known->runs.count && known->start > 0)
         add_run(plan, topic, index, (struct tier_state){.start = known->start});
+
+    while (plan->time.is_set && plan->ends.count < plan->locals.partitions.count)
+        vec_push(&plan->ends, ((struct tier_end){known->late, known->end}));
+}
+
+static bool plan_latest_cut(struct restore *restore, struct restore_draft *draft)
+{
+    struct buf why = {0};
+    restore_missing_checkpoints(&draft->findings, draft->source);
+
+    enum err err = cut_plan(&draft->cut, restore->store, &why);
+    bool good = !err || restore_store_failed(restore, err, &why);
+    buf_free(&why);
+    return good;
 }
 
 bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
@@ -72,7 +86,6 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
     const struct checkpoint_set *set = &draft->source->set;
     struct cut *cut = &draft->cut;
     const struct topic *topic;
-    struct buf why = {0};
     *cut = (struct cut){.set = set,
                         .settings = {restore->config, set->metadata->image, -1},
                         .stamp = set->metadata->stamp,
@@ -80,11 +93,9 @@ bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
                         .is_latest = restore->options.latest_cut,
                         .ignored = &restore->options.ignored_topics};
 
-    restore_missing_checkpoints(&draft->findings, draft->source);
     cut_choose_time(cut);
-    enum err err = cut_plan(cut, restore->store, &why);
-    bool good = !err || restore_store_failed(restore, err, &why);
-    buf_free(&why);
+    bool good =
+        draft->source->past ? past_plan_cut(draft->source->past, cut) : plan_latest_cut(restore, draft);
     if (!good)
         return false;
 

@@ -9,6 +9,7 @@
 enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, CRC_BYTES = 4 };
 /* Version 5 is an encrypted one: see broker/checkpoint/encryption.h. */
 enum { PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, PLAN_VERSION_SCHEMAS = 3, PLAN_VERSION_BACKUPS = 4 };
+enum { PLAN_VERSION_TIME = 6 };
 
 void restore_plan_free(struct restore_plan *plan)
 {
@@ -16,6 +17,7 @@ void restore_plan_free(struct restore_plan *plan)
     checkpoint_free(&plan->locals);
     checkpoint_free(&plan->schemas);
     vec_free(&plan->committing);
+    vec_free(&plan->ends);
     buf_free(&plan->bytes);
     *plan = (struct restore_plan){0};
 }
@@ -23,6 +25,8 @@ void restore_plan_free(struct restore_plan *plan)
 /* The lowest that can hold it, so that as many versions of Cairn as possible can read it. */
 static uint16_t version_of(const struct restore_plan *plan)
 {
+    if (plan->time.is_set)
+        return PLAN_VERSION_TIME;
     if (plan->has_backups)
         return PLAN_VERSION_BACKUPS;
     if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
@@ -65,6 +69,37 @@ static bool take_backup_part(struct cursor *in, struct restore_plan *plan)
     return cursor_u8(in) != 0;
 }
 
+static void put_time_part(struct buf *out, const struct restore_plan *plan)
+{
+    verify(plan->has_backups);
+    verify(plan->ends.count == plan->locals.partitions.count);
+
+    buf_put_u64(out, (uint64_t)plan->time.at_ms);
+    buf_put_u8(out, plan->time.is_relative);
+    buf_put_u64(out, (uint64_t)plan->time.ago_ms);
+    buf_put_u8(out, plan->time.restores_access);
+
+    for (size_t i = 0; i < plan->ends.count; i++) {
+        buf_put_u64(out, (uint64_t)plan->ends.items[i].late);
+        buf_put_u64(out, (uint64_t)plan->ends.items[i].end);
+    }
+}
+
+static void take_time_part(struct cursor *in, struct restore_plan *plan)
+{
+    plan->time.is_set = true;
+    plan->time.at_ms = (int64_t)(cursor_u64(in) & INT64_MAX);
+    plan->time.is_relative = cursor_u8(in) != 0;
+    plan->time.ago_ms = (int64_t)(cursor_u64(in) & INT64_MAX);
+    plan->time.restores_access = cursor_u8(in) != 0;
+
+    while (plan->ends.count < plan->locals.partitions.count) {
+        struct tier_end *end = vec_add(&plan->ends);
+        end->late = (int64_t)(cursor_u64(in) & INT64_MAX);
+        end->end = (int64_t)(cursor_u64(in) & INT64_MAX);
+    }
+}
+
 void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
 {
     buf_put_u32(out, PLAN_MAGIC);
@@ -77,6 +112,8 @@ void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
     put_checkpoint(out, &plan->locals);
     if (plan->has_backups)
         put_backup_part(out, plan);
+    if (plan->time.is_set)
+        put_time_part(out, plan);
     if (plan->schemas.kind == CHECKPOINT_SCHEMAS)
         put_checkpoint(out, &plan->schemas);
     import_plan_encode(&plan->metadata, out);
@@ -92,8 +129,8 @@ enum err restore_plan_decode(struct restore_plan *plan)
     struct cursor in = cursor_of(bytes->data, size);
     uint16_t version = cursor_u32(&in) == PLAN_MAGIC ? cursor_u16(&in) : 0;
     plan->has_gaps = version == PLAN_VERSION_GAPS;
-    plan->has_backups = version == PLAN_VERSION_BACKUPS;
-    if (version < PLAN_VERSION || version > PLAN_VERSION_BACKUPS)
+    plan->has_backups = version == PLAN_VERSION_BACKUPS || version == PLAN_VERSION_TIME;
+    if (version < PLAN_VERSION || (version > PLAN_VERSION_BACKUPS && version != PLAN_VERSION_TIME))
         return ERR_UNSUPPORTED;
     plan->generation = cursor_u64(&in);
     plan->source_generation = cursor_u64(&in);
@@ -102,6 +139,8 @@ enum err restore_plan_decode(struct restore_plan *plan)
     plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
     enum err err = take_checkpoint(&in, &plan->locals);
     bool has_schemas = plan->has_backups ? take_backup_part(&in, plan) : version == PLAN_VERSION_SCHEMAS;
+    if (!err && version == PLAN_VERSION_TIME)
+        take_time_part(&in, plan);
     if (!err && has_schemas)
         err = take_checkpoint(&in, &plan->schemas);
     struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};

@@ -28,7 +28,7 @@ static void choose_groups(const struct restore_draft *draft, const struct tier_c
 {
     for (size_t i = 0; i < checkpoint->groups.count; i++) {
         struct groups_version version = {&checkpoint->groups.items[i], checkpoint->stamp.written_ms};
-        if (version.groups->index >= count)
+        if (version.groups->index >= count || (draft->cut.is_past && version.written_ms >= draft->cut.cut_ms))
             continue;
 
         struct groups_choice *choice = &choices[version.groups->index];
@@ -98,7 +98,8 @@ static bool add_backed_up(struct restore *restore, struct restore_draft *draft, 
 {
     struct buf why = {0};
     enum err err = cut_group_offsets(&draft->cut, restore->store, out->index, out, &why);
-    bool good = !err || tier_is_loss(err) || restore_store_failed(restore, err, &why);
+    bool may_go_on = tier_is_loss(err) && !(draft->cut.is_past && why.size);
+    bool good = !err || may_go_on || restore_store_failed(restore, err, &why);
 
     if (err && good && why.size)
         findings_differ(&draft->findings,

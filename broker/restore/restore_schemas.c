@@ -10,7 +10,7 @@
 #include "broker/metadata/restored_brokers.h"
 #include "broker/registry/state_ids.h"
 #include "broker/registry/topic_configs.h"
-#include "broker/restore/plan.h"
+#include "broker/restore/past.h"
 
 enum { ID_GAP = 1000000, UNKNOWN_ID_GAP = 1000000000, COPIES_MAX = 1000 };
 
@@ -181,7 +181,9 @@ void restore_schemas_choose(struct restore_draft *draft)
     int32_t copies = draft->source->other_copies < COPIES_MAX ? draft->source->other_copies : COPIES_MAX;
     int32_t gap = (newest || draft->adds_registry ? ID_GAP : UNKNOWN_ID_GAP) + copies * ID_GAP;
 
-    if (newest) {
+    if (draft->source->past) {
+        past_schemas_load(draft->source->past, state, &draft->findings);
+    } else if (newest) {
         load(&draft->findings, newest, state);
         describe(draft, newest, state, gap);
     } else if (draft->adds_registry) {

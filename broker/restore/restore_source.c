@@ -1,6 +1,6 @@
 /* restore_source.c - the clusters in the store, and their checkpoints; see plan.h. */
 #include "broker/checkpoint/encryption.h"
-#include "broker/restore/plan.h"
+#include "broker/restore/past.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +11,8 @@ enum { GENERATION_DIGITS = 16, HEX = 16 };
 
 void restore_source_free(struct restore_source *source)
 {
+    past_free(source->past);
+    source->past = NULL;
     checkpoint_set_free(&source->set);
     buf_free(&source->key_problem);
     findings_free(&source->findings);
@@ -224,10 +226,20 @@ static bool has_taken_place(const struct restore *restore, const struct restore_
     return str_is_any_case(str_of(deletes), "true") || source->generation == restore->last_generation;
 }
 
+/* Only the original has a time before the restore, however often another time was tried since. */
+static bool is_copy_after_time(const struct restore *restore, const struct restore_source *source,
+                               const struct restore_source *original)
+{
+    return restore->options.time.is_set && restored_ms(source, original) > restore->options.time.at_ms;
+}
+
 /* A restored cluster replaces an original that had stopped. An original replaces a copy that it outlived. */
 static bool replaces(const struct restore *restore, const struct restore_source *source,
                      const struct restore_source *other)
 {
+    if (is_copy_after_time(restore, source, other) || is_copy_after_time(restore, other, source))
+        return is_copy_after_time(restore, other, source);
+
     return (restored_ms(source, other) >= other->set.newest_ms && has_whole_backup(restore, source, other) &&
             has_taken_place(restore, source, other)) ||
            (restored_ms(other, source) >= 0 && source->set.newest_ms > other->set.newest_ms &&

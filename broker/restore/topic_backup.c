@@ -35,18 +35,20 @@ static bool covers(const struct planning *self, int64_t covered_ms)
     return covered_ms - cut_margin(self->cut) >= self->backup->at_ms;
 }
 
-static int64_t window_end_ms(const struct planning *self)
+int64_t topic_backup_window_end_ms(const struct topic_backup *backup, int32_t index)
 {
-    if (self->cut->is_shut_down && self->known->tail)
-        return self->cut->cut_ms;
-    return self->known->covered_ms - cut_margin(self->cut);
+    const struct cut_partition *known = cut_partition_of(&backup->cut, backup->topic->id, index);
+    if (backup->cut.is_shut_down && known->tail)
+        return backup->cut.cut_ms;
+    return known->covered_ms - cut_margin(&backup->cut);
 }
 
 /* The window is named in whole seconds, so each of its ends can be given to --at. */
 static bool check_window(const struct planning *self)
 {
     const struct topic_backup *backup = self->backup;
-    int64_t start_ms = topic_backup_window_start_ms(backup), end_ms = window_end_ms(self);
+    int64_t start_ms = topic_backup_window_start_ms(backup),
+            end_ms = topic_backup_window_end_ms(backup, self->index);
     char at[TIME_TEXT], start[TIME_TEXT], end[TIME_TEXT];
     if (!has_time(self) || (backup->at_ms >= start_ms && backup->at_ms <= end_ms))
         return true;

@@ -36,5 +36,6 @@ bool topic_backup_plan(struct topic_backup *backup, int32_t index, struct tier_r
 void topic_backup_free(struct topic_backup *backup);
 
 int64_t topic_backup_window_start_ms(const struct topic_backup *backup); /* The same for all topics. */
+int64_t topic_backup_window_end_ms(const struct topic_backup *backup, int32_t index);
 
 #endif

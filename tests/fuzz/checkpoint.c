@@ -203,6 +203,32 @@ static void check_committed(struct one_segment *self, struct tier_state state)
     buf_free(&why);
 }
 
+/* `cairn restore --at`: the log is copied up to its end, and no transaction stays open. */
+static void check_end(struct one_segment *self, struct tier_state state, const struct plog_how *how)
+{
+    struct tier_range range = {.end = state.head.end, .at_ms = 0};
+    struct tier_reader reader = {.store = &self->store, .range = &range};
+    struct tier_end end;
+    struct tier_tail tail = {.cut_ms = 1, .leader_epoch = INT32_MAX, .is_backup = true, .end = &end};
+    struct tier_access access;
+    struct buf why = {0};
+    struct plog *log;
+
+    vec_push(&range.runs, state);
+    tier_access_init(&access, &self->store, &(struct tier_place){0}, &state);
+    if (tier_find_end(&reader, &end, &why) == OK) {
+        verify(end.late <= end.end);
+        verify(plog_open(how, &log) == OK);
+        verify(tier_copy_tail(&access, &tail, log) != OK ||
+               producers_first_unstable(&log->producers) == INT64_MAX);
+        plog_close(log);
+    }
+
+    tier_access_free(&access);
+    vec_free(&range.runs);
+    buf_free(&why);
+}
+
 /* The segment is taken for the backup of __consumer_offsets, in a cluster that also has the topic `t`. */
 static void check_group_offsets(struct one_segment *self, struct tier_state state)
 {
@@ -253,6 +279,9 @@ void fuzz_restore_tail(const uint8_t *data, size_t size)
     check_verification(&self, &state.head);
     check_group_offsets(&self, state);
     check_committed(&self, state);
+    check_end(&self, state,
+              &(struct plog_how){.disk = disk_begin(1), .logger = &silent, .dir = "/t-0", .config = &config});
+    disk_end();
     tier_access_init(&access, &self.store, &(struct tier_place){0}, &state);
     if (tier_plan_cut(&access, &cut) == OK && cut.tail.head.sequence) {
         struct tier_tail tail = {.kept = cut.kept, .cut_ms = cut.cut_ms, .leader_epoch = INT32_MAX};

@@ -10,7 +10,6 @@
 #include "broker/cli/restore/verify.h"
 #include "broker/cli/sink.h"
 #include "broker/client/terminal.h"
-#include "broker/client/when.h"
 #include "broker/restore/topic_backup.h"
 #include "broker/shell/store/store.h"
 #include "common/size_text.h"
@@ -43,17 +42,6 @@ struct backup_read {
 
 /* ---- the arguments ---- */
 
-static int64_t parse_time(const char *text)
-{
-    struct when when = when_parse("--at", text, restore_wall_ms());
-    if (when.kind != WHEN_TIME) {
-        fprintf(stderr, "cairn: --at needs a time, such as 2026-01-31T12:30 or -15m, not %s\n",
-                terminal_name(text));
-        exit(2);
-    }
-    return when.value;
-}
-
 static void read_arguments(struct backup_read *self, const struct args *args)
 {
     const char *time = arg_text(args, "--at", NULL), *id = arg_text(args, "--id", NULL);
@@ -66,7 +54,7 @@ static void read_arguments(struct backup_read *self, const struct args *args)
                               .source = &self->source,
                               .name = arg_operand(args, &at),
                               .id = id ? &self->id : NULL,
-                              .at_ms = time ? parse_time(time) : INT64_MAX,
+                              .at_ms = time ? restore_parse_time(time, restore_wall_ms()) : INT64_MAX,
                               .end_offset = arg_int(args, "--until-offset", INT64_MAX, 0, INT64_MAX - 1)};
 
     if (id && !uuid_parse(str_of(id), &self->id)) {

@@ -222,7 +222,7 @@ static bool read_flags(struct restore_command *restore)
     else if (arg_flag(args, "--new") && arg_flag(args, "--keep-plan"))
         fprintf(stderr, "cairn: use either --new or --keep-plan\n");
     else
-        return read_brokers(restore) && read_topic_configs(restore);
+        return read_brokers(restore) && read_topic_configs(restore) && restore_time_read(restore);
     return false;
 }
 
@@ -248,8 +248,10 @@ int cli_restore(const struct args *args)
             (node->dry_run || restore_target_write(&restore)))
             status = 0;
         verify((status == 0) == (node->findings.refusals.count == 0));
-        if (status == 0)
+        if (status == 0) {
+            restore_time_warn(&restore);
             restore_warn_of_expiry(&restore.core);
+        }
         restore_report(&restore);
     }
     restore_free(&restore.core);

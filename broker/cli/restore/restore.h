@@ -4,6 +4,7 @@
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
  *   restore_plan.c     how all nodes come to use the same plan
  *   restore_once.c     --once, for a run before every start
+ *   restore_time.c     --at, which has to mean the same on all nodes
  *   restore_target.c   the node's directories
  *   restore_start.c    the command that starts the node
  *   restore_report.c   text and JSON
@@ -49,6 +50,14 @@ bool restore_plan_mark_used(struct restore_command *restore); /* By this node. *
 bool restore_once_skips(struct restore_command *restore);
 /* Call it before a new plan replaces `core.plan`, whose history is given. */
 bool restore_once_allows_plan(struct restore_command *restore, const struct restore_history *history);
+
+/* ---- restore_time.c ---- */
+int64_t restore_parse_time(const char *text, int64_t now_ms); /* Of --at. A wrong one ends the process. */
+bool restore_time_read(struct restore_command *restore);      /* false: it has printed a usage error. */
+/* In which of its flags the plan differs from this command line; NULL: in none. */
+const char *restore_time_difference(const struct restore_command *restore, struct arena *arena);
+void restore_time_warn(
+    struct restore_command *restore); /* If the plan has counted a duration from earlier. */
 
 /* ---- restore_target.c ---- */
 bool restore_target_check(struct restore_command *restore);

@@ -245,7 +245,7 @@ static bool has_same_brokers(const struct restore_command *restore)
 }
 
 /* NULL: the plan is what this command line asks for. */
-static const char *other_option(const struct restore_command *restore)
+static const char *other_option(struct restore_command *restore)
 {
     const struct restore *core = &restore->core;
     const struct image *image = core->plan.metadata.image;
@@ -256,6 +256,8 @@ static const char *other_option(const struct restore_command *restore)
         return "--brokers";
     if (image_is_drill(image) != core->options.drill)
         return "choice of --drill";
+    if (restore_time_difference(restore, &restore->node.arena))
+        return restore_time_difference(restore, &restore->node.arena);
     return restore->joined && !restore_topics_fit_plan(core) ? "--topic-config or --ignore-topic" : NULL;
 }
 
@@ -317,8 +319,7 @@ static bool may_join_running(struct restore_command *restore, const struct resto
 
 enum plan_choice { KEEP_PLAN, NEW_PLAN, ASK_OPERATOR };
 
-static enum plan_choice choose_plan(const struct restore_command *restore,
-                                    const struct restore_history *history)
+static enum plan_choice choose_plan(struct restore_command *restore, const struct restore_history *history)
 {
     const struct import *node = &restore->node;
     bool is_own = history->took_part || restore->core.plan.metadata.node_id == node->node_id;
@@ -331,7 +332,8 @@ static enum plan_choice choose_plan(const struct restore_command *restore,
     if (arg_flag(node->args, "--new"))
         return is_own || history->stale || history->is_outlived ? NEW_PLAN : KEEP_PLAN;
     if (is_only_node(restore))
-        return history->stale || history->missed_ms > 0 || !restore_topics_fit_plan(&restore->core)
+        return history->stale || history->missed_ms > 0 || !restore_topics_fit_plan(&restore->core) ||
+                       restore_time_difference(restore, &restore->node.arena)
                    ? NEW_PLAN
                    : KEEP_PLAN;
 
@@ -383,6 +385,14 @@ static bool make_unshared_plan(struct restore_command *restore)
 {
     if (!make_plan(restore))
         return false;
+
+    if (!is_only_node(restore) && restore->core.options.time.is_relative && !restore->node.dry_run) {
+        findings_refuse(&restore->node.findings,
+                        "each node of this drill would count --at from another moment. Give them --at @%lld, "
+                        "or one directory with --plan",
+                        (long long)restore->core.options.time.at_ms);
+        return false;
+    }
 
     if (!is_only_node(restore))
         restore_warn(&restore->core,

@@ -80,7 +80,7 @@ static void print_json(const struct restore_command *restore, const struct resto
                  "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
                  "tiered_topics bytes configs acls users group_offsets local_partitions "
                  "local_bytes aborted_transactions empty_topics differences refusals missing not_examined "
-                 "backed_up_topics shut_down drill warnings");
+                 "backed_up_topics shut_down drill warnings at_ms");
     const int64_t numbers[] = {plan->cut_ms,
                                restore->core.now_ms > plan->cut_ms ? restore->core.now_ms - plan->cut_ms : 0,
                                plan->made_ms,
@@ -114,6 +114,10 @@ static void print_json(const struct restore_command *restore, const struct resto
     table_bool(&table, plan->is_shut_down);
     table_bool(&table, restore->core.options.drill);
     import_report_put_list(&table, &restore->core.warnings);
+    if (plan->time.is_set)
+        table_int(&table, plan->time.at_ms);
+    else
+        table_text(&table, STR_NULL);
     table_print(&table);
 }
 
@@ -128,7 +132,9 @@ static void print_cut(const struct restore_command *restore, const struct totals
         printf("%lld min ", seconds / 60 % 60);
     printf("%lld s ago\n                 ", seconds > 0 ? seconds % 60 : 0);
 
-    if (restore->core.plan.is_shut_down && !totals->missing.count)
+    if (restore->core.plan.time.is_set)
+        printf("This is the time of --at. Later records are not restored, and stay in the store.\n");
+    else if (restore->core.plan.is_shut_down && !totals->missing.count)
         printf("The cluster was shut down, and the store lists all its records, unless a note says "
                "otherwise.\n");
     else

@@ -1,0 +1,209 @@
+/*
+ * past_access.c - the users, ACLs and delegation tokens of a restore to a time; see past.h.
+ *
+ * THE RULE. The restored cluster admits no client that the newest metadata rejects. So what was removed since
+ * stays removed, a changed password stays changed, and a DENY ACL that was added since stays. What was added
+ * since to admit a client is left out, as it may be the mistake. Each difference gets a note.
+ *
+ * With --restore-access, what was removed or changed returns. The later DENY ACLs still stay.
+ */
+#include "broker/metadata/rules.h"
+#include "broker/restore/past.h"
+
+#define FLAG "--restore-access"
+
+struct comparing {
+    struct restore_past *past;
+    const struct image *then, *newest;
+    struct image *image; /* The result, which begins with the access of `then`. */
+    bool returns;        /* What was removed or changed since returns. */
+    bool is_open;        /* A resource without any ACL is open to all users. */
+};
+
+static const char *describe_removal(const struct comparing *self)
+{
+    return self->returns ? "was removed since, and RETURNS"
+                         : "was removed since, and returns only with " FLAG;
+}
+
+/* ---- users ---- */
+
+static bool has_same_values(const struct config_set *a, const struct config_set *b)
+{
+    const char *value;
+    struct str key;
+
+    for (size_t at = 0; map_next_key(&a->values, &at, &key, &value);)
+        if (!str_is(str_of(map_get_str(&b->values, key)), value))
+            return false;
+    return a->values.count == b->values.count;
+}
+
+/* `newest` is NULL if the user was removed. */
+static void replace_credentials(struct image *image, const struct config_set *then,
+                                const struct config_set *newest)
+{
+    struct meta_record record = {.type = META_CONFIG,
+                                 .config = {RESOURCE_SCRAM, str_of(then->name), STR_NULL, STR_NULL}};
+    const char *value;
+
+    for (size_t at = 0; map_next_key(&then->values, &at, &record.config.key, &value);)
+        image_apply(image, &record);
+
+    for (size_t at = 0; newest && map_next_key(&newest->values, &at, &record.config.key, &value);) {
+        record.config.value = str_of(value);
+        image_apply(image, &record);
+    }
+}
+
+static void compare_user(struct comparing *self, const struct config_set *then)
+{
+    const struct config_set *newest = image_config_set(self->newest, RESOURCE_SCRAM, str_of(then->name));
+    if (newest && has_same_values(then, newest))
+        return;
+
+    if (!newest)
+        findings_differ(self->past->notes, "user %s %s", then->name, describe_removal(self));
+    else
+        findings_differ(self->past->notes,
+                        "the credentials of user %s were changed since, and the earlier ones %s", then->name,
+                        self->returns ? "RETURN" : "return only with " FLAG);
+    if (!self->returns)
+        replace_credentials(self->image, then, newest);
+}
+
+static void compare_users(struct comparing *self)
+{
+    const struct config_set *set;
+
+    for (size_t at = 0; map_next(&self->then->configs, &at, &set);)
+        if (set->type == RESOURCE_SCRAM)
+            compare_user(self, set);
+
+    for (size_t at = 0; map_next(&self->newest->configs, &at, &set);)
+        if (set->type == RESOURCE_SCRAM && !image_config_set(self->then, RESOURCE_SCRAM, str_of(set->name)))
+            findings_differ(self->past->notes, "user %s was added since, and is left out", set->name);
+}
+
+/* ---- delegation tokens ---- */
+
+static void compare_token(struct comparing *self, const struct meta_token *then)
+{
+    const struct token *newest = image_token(self->newest, then->id);
+    bool was_shortened = newest && newest->info.expires_ms < then->expires_ms;
+
+    if (!newest || was_shortened)
+        findings_differ(self->past->notes, "the delegation token %.*s of %.*s %s", STR_ARG(then->id),
+                        STR_ARG(then->owner), describe_removal(self));
+    if (self->returns && (!newest || was_shortened))
+        return;
+
+    image_apply(self->image, &(struct meta_record){.type = newest ? META_TOKEN : META_TOKEN_GONE,
+                                                   .token = newest ? newest->info : *then});
+}
+
+static void compare_tokens(struct comparing *self)
+{
+    const struct token *token;
+
+    for (size_t at = 0; map_next(&self->then->tokens, &at, &token);)
+        compare_token(self, &token->info);
+
+    for (size_t at = 0; map_next(&self->newest->tokens, &at, &token);)
+        if (!image_token(self->then, token->info.id))
+            findings_differ(self->past->notes,
+                            "the delegation token %.*s of %.*s was added since, and is left out",
+                            STR_ARG(token->info.id), STR_ARG(token->info.owner));
+}
+
+/* ---- ACLs ---- */
+
+static const char *describe_resource(const struct comparing *self, const struct acl *acl)
+{
+    return arena_printf(&self->past->restore->arena, "%s %s %.*s", acl_pattern_name(acl->pattern),
+                        acl_resource_name(acl->resource), STR_ARG(acl->name))
+        .data;
+}
+
+static void note_acl(const struct comparing *self, const struct acl *acl, const char *fate)
+{
+    findings_differ(self->past->notes, "the ACL %s %s for %.*s from host %.*s on %s %s",
+                    acl_permission_name(acl->permission), acl_operation_name(acl->operation),
+                    STR_ARG(acl->principal), STR_ARG(acl->host), describe_resource(self, acl), fate);
+}
+
+static bool would_be_open(const struct comparing *self, const struct acl *acl)
+{
+    return self->is_open && !map_get_str(&self->image->acls.sets[acl->resource][acl->pattern], acl->name);
+}
+
+static void on_earlier_acl(void *context, const struct acl *acl)
+{
+    struct comparing *self = context;
+    if (acls_has(&self->newest->acls, acl))
+        return;
+
+    note_acl(self, acl, describe_removal(self));
+    if (!self->returns)
+        image_apply(self->image, &(struct meta_record){.type = META_ACL_GONE, .acl = *acl});
+}
+
+static void on_newest_acl(void *context, const struct acl *acl)
+{
+    struct comparing *self = context;
+    if (acls_has(&self->then->acls, acl))
+        return;
+
+    if (acl->permission == ACL_DENY) {
+        note_acl(self, acl, "was added since, and stays");
+    } else if (would_be_open(self, acl)) {
+        note_acl(self, acl, "was added since, and stays, as " ALLOW_EVERYONE_CONFIG " would admit all users");
+    } else {
+        note_acl(self, acl, "was added since, and is left out");
+        return;
+    }
+    image_apply(self->image, &(struct meta_record){.type = META_ACL, .acl = *acl});
+}
+
+/* A topic that was deleted along with its ACLs would return unprotected. */
+static void check_protection(void *context, const struct acl *acl)
+{
+    const struct comparing *self = context;
+    struct restore *restore = self->past->restore;
+    const struct acl_set *set = map_get_str(&self->then->acls.sets[acl->resource][acl->pattern], acl->name);
+    if (!would_be_open(self, acl) || !acl_fits(acl, &set->list.items[0]))
+        return;
+
+    struct str problem =
+        arena_printf(&restore->arena,
+                     "all ACLs on %s were removed since, so " ALLOW_EVERYONE_CONFIG " may admit all users",
+                     describe_resource(self, acl));
+    if (restore->options.allow_weaker_security)
+        findings_differ(self->past->notes, "%s", problem.data);
+    else
+        findings_refuse(restore->findings, "%s. Add " FLAG " or --allow-weaker-security", problem.data);
+}
+
+static bool admits_without_acls(const struct restore *restore, const struct image *newest)
+{
+    return config_bool(restore->config, ALLOW_EVERYONE_CONFIG) ||
+           str_is(str_of(rules_value(newest, RULES_ACCESS, ALLOW_EVERYONE_CONFIG)), "true");
+}
+
+bool past_access_choose(struct restore_past *past)
+{
+    const struct image *newest = past_image_of(&past->backups.items[0]);
+    struct comparing self = {.past = past,
+                             .then = past_image_of(&vec_last(&past->backups)),
+                             .newest = newest,
+                             .image = past->metadata.image,
+                             .returns = past->restore->options.time.restores_access,
+                             .is_open = admits_without_acls(past->restore, newest)};
+
+    compare_users(&self);
+    compare_tokens(&self);
+    acls_each(&self.then->acls, on_earlier_acl, &self);
+    acls_each(&self.newest->acls, on_newest_acl, &self);
+    acls_each(&self.then->acls, check_protection, &self);
+    return past->restore->findings->refusals.count == 0;
+}
