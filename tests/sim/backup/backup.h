@@ -1,5 +1,5 @@
 /*
- * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V15).
+ * backup.h - the continuous backup, and what a restore from it must bring back (V1 to V16).
  *
  *     backup_truth.c    when each batch was committed and each log start offset reached
  *     backup_objects.c  the objects that the committed states list
@@ -9,6 +9,7 @@
  *     backup_records.c  what it has restored of one partition
  *     backup_offsets.c  the group offsets that it has restored
  *     backup_checkpointed.c  the group offsets that it would restore without their backup
+ *     backup_time.c     restores to an earlier time
  *     backup_admin.c    switches the backup on and off
  *     backup_ending.c   what a healed cluster has to achieve
  *
@@ -154,6 +155,13 @@ struct restored_log {
 };
 
 void backup_restore(struct world *world, enum restore_demand demand);
+void backup_run_restore(struct world *world, enum restore_demand demand, const struct config *config,
+                        struct restore_options options);
+
+/* After a restore of the latest state, with that cut: restores to some time of its window, if it has one. */
+void backup_restore_earlier(struct world *world, const struct restore *latest, const struct cut *cut);
+void backup_check_earlier_topics(const struct restoring *self);
+void backup_check_nothing_later(const struct restored_log *log);
 
 struct restored_disk *backup_disk_write(const struct restoring *restoring);
 void backup_disk_free(struct restored_disk *disk);

@@ -47,6 +47,7 @@ static struct log_dir *write_offsets_backup(struct restored_disk *self, const st
     struct tier_checkpoint *locals = &second.plan.locals;
     second.arena = (struct arena){0};
     second.warnings = (finding_list){0};
+    second.plan.ends.count = 0;
     second.plan.schemas = *locals = (struct tier_checkpoint){.kind = CHECKPOINT_STATE};
     for (int32_t i = 0; (known = cut_partition_of(restoring->cut, topic->id, i)); i++)
         for (size_t run = 0; run < known->runs.count; run++)

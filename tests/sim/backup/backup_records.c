@@ -341,7 +341,9 @@ static void check_missing(const struct comparing *self)
     for (size_t i = history->batches.count; i-- > 0 && history->batches.items[i].next > start;) {
         const struct committed *known = &history->batches.items[i];
         const struct noted_batch *noted = &log->noted->batches.items[i];
-        bool is_beyond = known->next > log->end;
+        bool is_late =
+            log->restoring->cut->is_past && noted->producer_id < 0 && known->next > log->known->late;
+        bool is_beyond = known->next > log->end || is_late;
         bool has_gap =
             !is_beyond && !history->compacted && !noted->is_marker && !self->has_record[known->base];
         if (has_gap || (is_beyond && noted->at_ms < self->due_ms && !noted->is_marker))

@@ -20,6 +20,7 @@
 #include "tests/sim/tier/store.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static void expect(const struct restoring *self, enum err err, const char *what, const struct buf *why)
 {
@@ -63,7 +64,7 @@ static bool is_promised(const struct cut *cut, const struct topic *topic, const 
         if (excused(known->segments.losses.items[i].kind != LOSS_OLDEST,
                     "V2: the cut reports lost segments (also V3 to V6)"))
             return false;
-    return !excused(!is_covered(known) && !cut->is_shut_down,
+    return !excused(!is_covered(known) && !cut->is_shut_down && !cut->is_past,
                     "V2: a partition is not covered (also V3 to V6)") &&
            !excused(known->is_doubtful, "V2: a partition is doubtful (also V3 to V6)") &&
            !excused(cut_reason_to_pass_over(cut, topic),
@@ -93,6 +94,8 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
 
     read_kept(&log);
     backup_disk_read(&log);
+    if (self->cut->is_past)
+        backup_check_nothing_later(&log);
     backup_check_records(&log);
     if (log.history && log.is_promised && strcmp(topic->name, BACKUP_OFFSETS_TOPIC) == 0)
         backup_check_offsets(&log);
@@ -207,6 +210,26 @@ static void check_restore(struct restoring *self, struct restore_draft *draft)
     arena_free(&self->arena);
 }
 
+/* The time is by no broker's clock, and a marker of a clock that is ahead ends a partition early. */
+static void check_earlier_restore(struct restoring *self)
+{
+    const struct cut *cut = self->cut;
+    const struct topic *topic;
+    world_say(self->world, "a restore goes back to %lld", (long long)self->restore->plan.time.at_ms);
+
+    self->due_ms = self->restore->plan.time.at_ms - self->world->plan.skew_ms;
+    self->disk = backup_disk_write(self);
+    backup_check_earlier_topics(self);
+    for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
+        for (int32_t i = 0; cut_partition_of(cut, topic->id, i); i++)
+            restore_partition(self, topic, i);
+    backup_check_cluster(self);
+
+    backup_disk_free(self->disk);
+    map_free(&self->transactions);
+    arena_free(&self->arena);
+}
+
 static bool has_metadata(const struct world *world, uint64_t generation)
 {
     struct checkpoint_set set = {0};
@@ -233,6 +256,48 @@ static void check_refusal(const struct world *world, uint64_t generation, const 
 }
 
 /* The new cluster has one node, which therefore gets every partition. */
+void backup_run_restore(struct world *world, enum restore_demand demand, const struct config *config,
+                        struct restore_options options)
+{
+    struct findings findings = {0};
+    struct voters_record_voter voter = {.voter_id = 1};
+    struct voters_record voters = {.voters = {.items = &voter, .count = 1}};
+    struct restore restore = {.store = store_direct(world),
+                              .config = config,
+                              .file = "server.properties",
+                              .node_id = voter.voter_id,
+                              .roles = {.broker = true, .controller = true},
+                              .voters = &voters,
+                              .now_ms = world_wall_ms(world),
+                              .generation = world->plan.backup.seed,
+                              .options = options,
+                              .findings = &findings};
+    vec_push(&restore.brokers, restore.node_id);
+
+    struct restore_source source = {0};
+    struct restore_draft draft = {0};
+    struct restoring restoring = {.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut};
+    bool good = restore_draft_make(&restore, &source, &draft) && restore_plan_make(&restore, &draft);
+
+    if (good && options.time.is_set) {
+        check_earlier_restore(&restoring);
+    } else if (good) {
+        check_restore(&restoring, &draft);
+        backup_restore_earlier(world, &restore, &draft.cut);
+    } else if (options.time.is_set) {
+        world_say(world, "a restore to %lld refuses: %s", (long long)options.time.at_ms,
+                  findings.refusals.items[0]);
+        excuses_note("V16: a restore refuses a time for which the store is not complete");
+    } else {
+        check_refusal(world, strtoull(options.from, NULL, 16), &findings);
+    }
+
+    restore_draft_free(&draft);
+    restore_source_free(&source);
+    restore_free(&restore);
+    findings_free(&findings);
+}
+
 void backup_restore(struct world *world, enum restore_demand demand)
 {
     struct tier_generations generations = image_tier_generations(brokers_image(world));
@@ -242,33 +307,8 @@ void backup_restore(struct world *world, enum restore_demand demand)
     /* Until a new generation has a checkpoint, an operator finds only the one before it. */
     uint64_t generation = generations.ids[generations.count > 1 && !has_metadata(world, generations.ids[0])];
     char from[NUMBER_TEXT];
-    struct findings findings = {0};
-    struct voters_record_voter voter = {.voter_id = 1};
-    struct voters_record voters = {.voters = {.items = &voter, .count = 1}};
-    struct restore restore = {.store = store_direct(world),
-                              .config = &world->truth->backup->config,
-                              .file = "server.properties",
-                              .node_id = voter.voter_id,
-                              .roles = {.broker = true, .controller = true},
-                              .voters = &voters,
-                              .now_ms = world_wall_ms(world),
-                              .generation = world->plan.backup.seed,
-                              .options = {.from = from, .allow_weaker_security = true},
-                              .findings = &findings};
     snprintf(from, sizeof from, "%016llx", (unsigned long long)generation);
-    vec_push(&restore.brokers, restore.node_id);
 
-    struct restore_source source = {0};
-    struct restore_draft draft = {0};
-    if (restore_draft_make(&restore, &source, &draft) && restore_plan_make(&restore, &draft))
-        check_restore(
-            &(struct restoring){.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut},
-            &draft);
-    else
-        check_refusal(world, generation, &findings);
-
-    restore_draft_free(&draft);
-    restore_source_free(&source);
-    restore_free(&restore);
-    findings_free(&findings);
+    backup_run_restore(world, demand, &world->truth->backup->config,
+                       (struct restore_options){.from = from, .allow_weaker_security = true});
 }
