@@ -4,6 +4,7 @@
  * Topics, configs and quotas go back. What describes the nodes and their protection does not, since the
  * nodes are restored with their present files. Nor do the counters, whose later values clients remember.
  */
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/rules.h"
@@ -120,35 +121,66 @@ static void take_newest(struct restore_past *past)
     image_each_record(newest, on_newest_record, past);
 }
 
-/* ---- topics and partitions that were created just before the time ---- */
+/* ---- topics and partitions that were created or deleted just before the time ---- */
 
-static void copy_configs(struct image *image, const struct config_set *set)
+static void copy_configs(struct image *image, const struct config_set *set, struct str name)
 {
     const char *value;
     struct str key;
 
     for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
-        image_apply(image,
-                    &(struct meta_record){.type = META_CONFIG,
-                                          .config = {set->type, str_of(set->name), key, str_of(value)}});
+        image_apply(image, &(struct meta_record){.type = META_CONFIG,
+                                                 .config = {set->type, name, key, str_of(value)}});
+}
+
+static bool was_deleted_by_time(const struct restore_past *past, const struct image *later,
+                                const struct topic *topic)
+{
+    return topic->is_deleted && image_deleted_topic(later, topic).time_ms <= past->at_ms;
+}
+
+static struct str name_at_time(const struct restore_past *past, const struct image *later,
+                               const struct topic *topic)
+{
+    return was_deleted_by_time(past, later, topic) ? str_of(topic->name) : topic_public_name(later, topic);
+}
+
+/* A topic that can be undeleted has the time of its deletion, so it does not return under its name. */
+static void take_deletions(struct restore_past *past, const struct image *later)
+{
+    struct image *image = past->metadata.image;
+    const struct topic *topic;
+
+    for (size_t at = 0; map_next(&later->deleted, &at, &topic);) {
+        struct str name = str_of(topic->name);
+        if (!image_visible_topic(image, topic->id) || !was_deleted_by_time(past, later, topic))
+            continue;
+
+        image_apply(image, &(struct meta_record){.type = META_TOPIC_RENAMED, .topic = {topic->id, name}});
+        copy_configs(image, image_config_set(later, RESOURCE_DELETED_TOPIC, name), name);
+    }
 }
 
 static void add_topic(struct restore_past *past, const struct topic_backup *later, const struct topic *topic)
 {
+    const struct image *source = past_image_of(later);
     struct image *image = past->metadata.image;
-    struct str name = str_of(topic->name);
+    struct str name = name_at_time(past, source, topic);
     const struct topic *former = image_topic(image, name);
     char time[TIME_TEXT];
 
     if (former)
         image_apply(image, &(struct meta_record){.type = META_TOPIC_GONE, .topic.id = former->id});
     image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {topic->id, name}});
-    copy_configs(image, image_config_set(past_image_of(later), RESOURCE_TOPIC, name));
-    copy_configs(image, image_config_set(past_image_of(later), RESOURCE_MIRROR_TOPIC, name));
 
-    if (!topic_is_internal(name) && !topic_is_registry_managed(image, name))
-        findings_differ(past->notes, "topic %s was created after that checkpoint, and has its configs of %s",
-                        topic->name, restore_time_print(later->cut.stamp.written_ms, time));
+    copy_configs(image, image_config_set(source, RESOURCE_TOPIC, str_of(topic->name)), name);
+    copy_configs(image, image_config_set(source, RESOURCE_MIRROR_TOPIC, str_of(topic->name)), name);
+    if (topic_name_is_reserved(name))
+        copy_configs(image, image_config_set(source, RESOURCE_DELETED_TOPIC, name), name);
+    else if (!topic_is_internal(name) && !topic_is_registry_managed(image, name))
+        findings_differ(past->notes,
+                        "topic %.*s was created after that checkpoint, and has its configs of %s",
+                        STR_ARG(name), restore_time_print(later->cut.stamp.written_ms, time));
 }
 
 /* Timestamps are the producers' own, so they do not outweigh uploads that show the former topic at the time.
@@ -172,7 +204,7 @@ static bool is_wanted(struct restore_past *past, const struct topic_backup *late
                       int32_t first)
 {
     const struct image *image = past_image_of(later);
-    struct str name = str_of(topic->name);
+    struct str name = name_at_time(past, image, topic);
     const struct topic *former = first ? NULL : image_topic(past->metadata.image, name);
     if (!image_is_uploaded(image, topic))
         return !former && (topic_is_internal(name) || topic_is_registry_managed(image, name));
@@ -181,11 +213,12 @@ static bool is_wanted(struct restore_past *past, const struct topic_backup *late
     return former ? replaces_former(past, former, records) : records != PAST_NO_RECORDS;
 }
 
-static void add_new_partitions(struct restore_past *past, const struct topic_backup *later)
+static void take_earlier_changes(struct restore_past *past, const struct topic_backup *later)
 {
     struct image *image = past->metadata.image;
     const struct topic *topic;
 
+    take_deletions(past, past_image_of(later));
     for (size_t at = 0; map_next(&past_image_of(later)->topics, &at, &topic);) {
         const struct topic *known = image_topic_by_id(image, topic->id);
         int32_t first = known ? known->partition_count : 0;
@@ -205,7 +238,7 @@ static void note_later_topics(struct restore_past *past)
     const struct image *newest = past_image_of(&past->backups.items[0]);
     const struct topic *topic;
 
-    for (size_t at = 0; map_next(&newest->topics, &at, &topic);)
+    for (size_t at = 0; image_next_visible(newest, &at, &topic);)
         if (!image_topic_by_id(past->metadata.image, topic->id) && !topic_is_internal(str_of(topic->name)))
             findings_differ(past->notes, "%s %s was created since, and is left out",
                             image_topic(past->metadata.image, str_of(topic->name)) ? "another topic"
@@ -227,6 +260,6 @@ void past_image_make(struct restore_past *past)
 
     take_newest(past);
     for (size_t i = past->backups.count - 1; i-- > 1;)
-        add_new_partitions(past, &past->backups.items[i]);
+        take_earlier_changes(past, &past->backups.items[i]);
     note_later_topics(past);
 }

@@ -26,7 +26,7 @@ def start(clusters, store, nodes=1, interval_ms=200, **more):
 
 @pytest.fixture
 def cluster(clusters, tmp_path):
-    return start(clusters, tmp_path)
+    return start(clusters, tmp_path, deleted_topic_retention_ms=0)
 
 
 def settled_moment(cluster):
@@ -84,13 +84,13 @@ def own_configs(cluster, topic):
 
 # ---- records ----
 
-@pytest.mark.parametrize("nodes", [1, 3])
-def test_four_mistakes_are_undone(clusters, tmp_path, nodes):
+@pytest.mark.parametrize("nodes, undelete_ms", [(1, 0), (3, HOUR_MS)], ids=["1", "3"])
+def test_four_mistakes_are_undone(clusters, tmp_path, nodes, undelete_ms):
     def is_compacted():
         produce(cluster, "table", [("filler", "x")])
         return set(values_of(cluster, "table")) == {"x"}
 
-    cluster = start(clusters, tmp_path, nodes)
+    cluster = start(clusters, tmp_path, nodes, deleted_topic_retention_ms=undelete_ms)
     fill(cluster, "expired", "purged", "deleted", max_message_bytes=5000)
     fill(cluster, "table", **COMPACTED)
     commit(cluster, "g", "deleted", 7)
@@ -195,6 +195,27 @@ def test_a_later_timestamp_ends_a_batch_and_no_transaction(clusters, tmp_path, c
     assert records_of(cluster, "t")[-1] == "0 7 k next"
 
 
+def test_topics_that_come_and_go_between_two_checkpoints_have_their_names_of_the_time(clusters, tmp_path):
+    cluster = start(clusters, tmp_path, interval_ms=1000, deleted_topic_retention_ms=HOUR_MS)
+    fill(cluster, "replaced", "gone")
+    first = settled_moment(cluster)
+    for topic in "replaced", "gone":
+        cluster.cairn("topic", "delete", topic)
+    fill(cluster, "brief")
+    cluster.create("replaced")
+    produce(cluster, "replaced", [("k", "second")])
+    before = moment()
+    cluster.cairn("topic", "delete", "brief")
+    last = moment()
+    wait_for_cut(cluster.nodes[1])
+    cluster.nodes[1].kill()
+
+    remove_metadata(tmp_path, first, last)
+    lose_and_restore(cluster, "--at", before)
+    assert (values_of(cluster, "brief"), values_of(cluster, "replaced")) == (EARLY_VALUES, ["second"])
+    assert "gone" not in cluster.cairn("topic", "list")
+
+
 def test_a_tiered_topic_keeps_its_earlier_segments_in_the_store(cluster):
     fill(cluster, "plain")
     fill(cluster, "t", "emptied", **TIERED)
@@ -290,7 +311,7 @@ def test_a_share_group_gets_later_records_again_also_of_a_deleted_topic(clusters
         consumer.close()
         return offsets
 
-    cluster = start(clusters, tmp_path, share_coordinator_state_topic_num_partitions=3)
+    cluster = start(clusters, tmp_path, share_coordinator_state_topic_num_partitions=3, deleted_topic_retention_ms=0)
     fill(cluster, "jobs")
     set_group(cluster, share_auto_offset_reset="earliest")
     accept(4)
@@ -449,8 +470,7 @@ def test_older_metadata_does_not_stand_in_for_lost_checkpoints(clusters, tmp_pat
     assert "the metadata checkpoints between" in refusal(cluster.nodes[1], "--at", before)
 
 
-def test_a_topic_that_was_deleted_before_its_upload_has_to_be_named(clusters, tmp_path):
-    cluster = start(clusters, tmp_path)
+def test_a_topic_that_was_deleted_before_its_upload_has_to_be_named(cluster):
     fill(cluster, "t", "other")
     settled_moment(cluster)
     producer = begin(cluster, "holds the uploads back", ("t", 0))
