@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 2, DECIMAL = 10 };
+enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 3, DECIMAL = 10 };
 
 struct alteration {
     struct topic_configs configs; /* Of `topic`, with those of the request. */
@@ -138,6 +138,7 @@ static int16_t find_topic(struct alteration *self)
         self->topic = found.items[0];
 
     vec_free(&found);
+    verify(error || self->topic);
     return error;
 }
 
@@ -152,7 +153,7 @@ static int16_t check_replacement(struct alteration *self)
         return refuse(self, KE_TOPIC_ALREADY_EXISTS,
                       arena_printf(self->arena,
                                    "Topic '%s' exists; a client may have created it again. Undelete under "
-                                   "another name, or replace that topic.",
+                                   "another name, or stop its producers and consumers and replace it.",
                                    replaced->name));
 
     int16_t error = require(self, ACL_DELETE, self->new_name);
@@ -264,6 +265,25 @@ static int16_t check_retention(const struct alteration *self)
     return KE_NONE;
 }
 
+/*
+ * No client expects a topic id to change its name, or a name to go back to an older log. A request by id
+ * does not say which name its sender means, so brokers cannot reject it. See tests/interop/test_undelete.py.
+ */
+static void warn_of_clients(const struct alteration *self)
+{
+    if (!str_eq(self->new_name, self->request->name))
+        warn(self, arena_printf(self->arena,
+                                "Restart the producers and consumers of '%.*s' that have run since before "
+                                "it was deleted. They may still use its id, and so write to or read from "
+                                "'%.*s' without an error.",
+                                STR_ARG(self->request->name), STR_ARG(self->new_name)));
+
+    if (self->replaced)
+        warn(self, STR("Restart the producers and consumers of the replaced topic, if any are running. "
+                       "Producers may fail. Consumers keep their position in the replaced topic, so they "
+                       "skip or repeat records and commit that position; reset their groups' offsets."));
+}
+
 /* ---- deciding ---- */
 
 static void set_configs(const struct alteration *self, struct str name)
@@ -309,6 +329,7 @@ static void undelete(struct alteration *self)
     char text[UUID_TEXT];
     verify(self->topic->is_deleted);
 
+    warn_of_clients(self);
     mark_if(self->replaced, "undelete", "an undeleted topic replaces a newer one");
     if (self->replaced) {
         self->response->replaced_id = self->replaced->id;

@@ -167,7 +167,7 @@ static const struct help_details details[] = {
     {"topic undelete", NULL,
      "--as NEW\tGive it another name\n"
      "--id ID\tThe topic's id, if several had its name\n"
-     "--replace\tDelete the topic that has the name; that can be undeleted too\n"
+     "--replace\tDelete the topic that has the name; stop its clients first\n"
      "--config KEY=VALUE\tSet retention.ms or retention.bytes first\n",
      "cairn topic undelete orders --as orders-old\n"},
     {"schema list", NULL, "", "cairn schema list orders-value\n"},
