@@ -10,6 +10,9 @@ const struct rest_route *const rest_route_tables[] = {
     rest_user_routes,
     rest_quota_routes,
 
+    /* Deleted topics. */
+    rest_deleted_topic_routes,
+
     /* Brokers, the quorum, the balancer, groups and diagnosis. */
     rest_cluster_routes,
     rest_balancer_routes,

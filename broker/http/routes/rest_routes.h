@@ -8,6 +8,9 @@
 extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_reassignment_routes[],
     rest_acl_routes[], rest_user_routes[], rest_quota_routes[];
 
+/* Deleted topics. */
+extern const struct rest_route rest_deleted_topic_routes[];
+
 /* Brokers, the quorum, the balancer, groups and diagnosis. */
 extern const struct rest_route rest_cluster_routes[], rest_balancer_routes[], rest_group_routes[];
 

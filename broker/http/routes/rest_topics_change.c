@@ -1,5 +1,6 @@
 /* rest_topics_change.c - the routes that create, delete and change a topic; see openapi/topics.json. */
 #include "broker/http/admin.h"
+#include "broker/http/routes/rest_deleted_topics.h"
 #include "broker/http/routes/rest_topics.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/operations/topics.h"
@@ -88,9 +89,18 @@ static bool refuses_internal(struct rest_call *call, const char *what)
 void rest_delete_topic(struct rest_call *call)
 {
     struct delete_topics_request request = {.topic_names = {call->params, 1}, .timeout_ms = REST_CHANGE_MS};
-    rest_allow_parameters(call, "");
+    rest_allow_parameters(call, "permanent,id");
+    bool is_permanent = rest_query_bool(call, "permanent", false);
+    if (!is_permanent && rest_query(call, "id").size >= 0)
+        rest_fail(call, 400, "INVALID_REQUEST", "id chooses a deleted topic, and needs permanent=true");
     if (refuses_internal(call, "topic"))
         return;
+
+    if (is_permanent) {
+        rest_delete_permanently(call);
+        return;
+    }
+
     call->state = rest_ask(call, REST_ANY_BROKER, API_DELETE_TOPICS, 5, &request);
     rest_then(call, reply_deleted);
 }
