@@ -161,6 +161,7 @@ export const VIEWS = {
     "topic-consumers": ["topics/orders/consumers"],
     "topic-producers": ["topics/orders/producers"],
     "topic-configs": ["topics/clickstream/configs"],
+    "deleted-topics": ["topics?deleted=1"],
     "groups": ["groups"],
     "group": ["groups/analytics"],
     "reset-offsets": ["groups/analytics", previewReset],

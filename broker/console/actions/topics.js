@@ -5,6 +5,7 @@ import { plural } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
 import { openDialog } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, parseIds, parsePairs, select, textArea } from "../ui/form.js";
+import { undeleteNote } from "./deleted_topics.js";
 
 /**
  * Fails if any partition did, and says how many did not.
@@ -53,14 +54,15 @@ export function createTopic() {
     });
 }
 
-/** @param {string} topic */
-export function deleteTopic(topic) {
+/** @param {Api.Topic} described */
+export function deleteTopic(described) {
+    const topic = described.name;
     openDialog({
         title: `Delete topic ${topic}?`,
         action: "Delete topic",
         danger: true,
         confirmName: topic,
-        body: () => h("p", null, "The topic and all of its records are deleted. This cannot be undone."),
+        body: () => [h("p", null, "The topic and all of its records are deleted."), undeleteNote(described)],
         submit: async () => {
             await call("DELETE /v1/topics/{topic}", { params: { topic } });
             navigate(["topics"]);

@@ -124,7 +124,7 @@ export function topicPage(name, tab = "messages") {
             badges: data && [topicHealth(data), data.internal && badge("Internal")],
             note: data ? [summary(data), subjects] : !error && "\u00a0",
             actions: !refused && [
-                data && !data.internal && button("Delete topic", () => deleteTopic(name), "danger"),
+                data && !data.internal && button("Delete topic", () => deleteTopic(data), "danger"),
                 addButton("Produce", () => produce(name, onProduced)),
             ],
         }),

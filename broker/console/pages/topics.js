@@ -2,15 +2,20 @@
 import { createTopic } from "../actions/topics.js";
 import { h } from "../lib/dom.js";
 import { bytes, plural, whole } from "../lib/format.js";
-import { param } from "../lib/router.js";
+import { href, param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { cairnCommand, topicHealth, topicLink } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, filterSwitch, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
 import { addButton, badge, empty, loaded, muted, pageHead } from "../ui/widgets.js";
+import { deletedTopicsPage } from "./deleted_topics.js";
 
 const ORDERS = /** @type {const} */ (["name", "-name", "partitions", "-partitions", "bytes", "-bytes", "health"]);
 
 export function topicsPage() {
+    if (param("deleted")) {
+        return deletedTopicsPage();
+    }
+
     const list = watch("GET /v1/topics", {
         contains: param("q"),
         internal: Boolean(param("internal")),
@@ -22,7 +27,8 @@ export function topicsPage() {
         pageHead({ title: "Topics", actions: addButton("Create topic", createTopic) }),
         h("section.card", null,
             toolbar(filterBox("Filter topics"), filterSwitch("Show internal topics", "internal"),
-                h("div.actions", null, list.data && muted(plural(list.data.total, "topic")))),
+                h("div.actions", null, list.data && muted(plural(list.data.total, "topic")),
+                    h("a", { href: href(["topics"], { deleted: 1 }) }, "Deleted topics"))),
             loaded(list, ({ topics, total }) => [
                 table({
                     label: "Topics",
