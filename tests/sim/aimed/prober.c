@@ -8,6 +8,7 @@
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/group/mixed_commits.h"
 #include "tests/sim/registry/schemas.h"
+#include "tests/sim/storage/undelete.h"
 
 enum { CALL_MS = 3000, FOLLOW_US = 8000000, PAUSE_MS_MAX = 200, FETCH_BYTES = 4096 };
 
@@ -92,6 +93,10 @@ static void on_latest(void *context, enum err err, void *body, struct arena *are
     const struct list_offsets_response *response = body;
     (void)arena;
     if (err || response->topics.items[0].partitions.items[0].error_code)
+        return;
+
+    /* ListOffsets goes by the name, which another topic may have by now. */
+    if (undelete_is_kept(probe.world, probe.history->place.topic_id))
         return;
 
     int64_t latest = response->topics.items[0].partitions.items[0].offset;

@@ -78,7 +78,8 @@ struct noted_commit { /* A record of __consumer_offsets. */
 };
 
 struct noted_commits { /* Of one group in one partition, oldest first. */
-    char topic[64];
+    char topic[64];    /* The name under which it was written last. */
+    struct uuid topic_id;
     int32_t index;
     VEC(struct noted_commit) all;
 };
@@ -87,7 +88,8 @@ struct noted_log {
     VEC(struct noted_batch) batches; /* One for each of its history's. */
     VEC(size_t) open;                /* Those without a marker. */
     VEC(struct noted_start) starts;  /* The highest log start offset of any replica, whenever it rose. */
-    struct map commits;              /* "GROUP TOPIC PARTITION" -> struct noted_commits */
+    struct map commits;              /* "GROUP TOPIC-ID PARTITION" -> struct noted_commits */
+    struct map named_commits;        /* "GROUP TOPIC PARTITION" -> the last of those with this name. */
     int64_t first_record_ms; /* Without a history: when a replica first had a committed record, or 0. */
 };
 
@@ -178,7 +180,7 @@ bool backup_batch_counts(const struct restored_log *log, size_t index);
 void backup_note_commits(struct noted_log *noted, const struct record_batch *batch);
 void backup_check_offsets(const struct restored_log *log);
 /* The key of a `commits` entry. */
-struct str backup_commits_name(struct arena *arena, struct str group, struct str topic, int32_t index);
+struct str backup_commits_name(struct arena *arena, struct str group, struct uuid topic_id, int32_t index);
 /* It changes the draft, so it comes last. */
 void backup_check_checkpointed(struct restoring *self, struct restore_draft *draft);
 

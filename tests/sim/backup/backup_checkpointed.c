@@ -82,8 +82,7 @@ static void check_claim(struct restoring *self, const struct claim *claim,
         if (!topic)
             continue;
 
-        struct str name =
-            backup_commits_name(&self->arena, offset->group, str_of(topic->name), offset->index);
+        struct str name = backup_commits_name(&self->arena, offset->group, topic->id, offset->index);
         if (!map_get_str(&noted->commits, name))
             world_fail(world, "V15", "%s has \"%.*s\", which was never committed", claim->source,
                        STR_ARG(name));
@@ -93,7 +92,7 @@ static void check_claim(struct restoring *self, const struct claim *claim,
     const struct noted_commits *commits;
     struct str name;
     for (size_t at = 0; map_next_key(&noted->commits, &at, &name, &commits);) {
-        const struct topic *topic = image_topic(image, str_of(commits->topic));
+        const struct topic *topic = image_topic_by_id(image, commits->topic_id);
         const struct checkpoint_offset *offset = map_get_str(&found, name);
         if (!topic ||
             (claim->cut &&

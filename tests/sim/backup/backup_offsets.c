@@ -13,11 +13,13 @@
 
 #include <stdio.h>
 
-struct str backup_commits_name(struct arena *arena, struct str group, struct str topic, int32_t index)
+struct str backup_commits_name(struct arena *arena, struct str group, struct uuid topic_id, int32_t index)
 {
-    return arena_printf(arena, "%.*s %.*s %d", STR_ARG(group), STR_ARG(topic), index);
+    char id[UUID_TEXT];
+    return arena_printf(arena, "%.*s %s %d", STR_ARG(group), uuid_print(topic_id, id), index);
 }
 
+/* A record replaces the one under the same name, unless that offset has moved to its topic's new name. */
 static void note_commit(struct noted_log *noted, const struct record *record, struct arena *arena)
 {
     if (get_be16(record->key.data) > offset_commit_key_message.max_version)
@@ -27,17 +29,28 @@ static void note_commit(struct noted_log *noted, const struct record *record, st
     const struct offset_commit_value *value =
         record->value.size > 0 ? coordinator_decode(&offset_commit_value_message, record->value, arena)
                                : NULL;
-    struct str name = backup_commits_name(arena, key->group, key->topic, key->partition);
-    struct noted_commits *commits = map_get_str(&noted->commits, name);
+    struct str name =
+        arena_printf(arena, "%.*s %.*s %d", STR_ARG(key->group), STR_ARG(key->topic), key->partition);
+    struct noted_commits *former = map_remove_str(&noted->named_commits, name);
+    if (former && str_is(key->topic, former->topic) && !(value && uuid_eq(value->topic_id, former->topic_id)))
+        vec_push(&former->all,
+                 ((struct noted_commit){noted->batches.count, -1, UUID_ZERO, record->timestamp}));
+    if (!value)
+        return;
+
+    struct str id = backup_commits_name(arena, key->group, value->topic_id, key->partition);
+    struct noted_commits *commits = map_get_str(&noted->commits, id);
     if (!commits) {
         commits = mem_zalloc(sizeof *commits);
-        snprintf(commits->topic, sizeof commits->topic, "%.*s", STR_ARG(key->topic));
+        commits->topic_id = value->topic_id;
         commits->index = key->partition;
-        map_put_str(&noted->commits, name, commits);
+        map_put_str(&noted->commits, id, commits);
     }
 
-    vec_push(&commits->all, ((struct noted_commit){noted->batches.count, value ? value->offset : -1,
-                                                   value ? value->topic_id : UUID_ZERO, record->timestamp}));
+    snprintf(commits->topic, sizeof commits->topic, "%.*s", STR_ARG(key->topic));
+    map_put_str(&noted->named_commits, name, commits);
+    vec_push(&commits->all, ((struct noted_commit){noted->batches.count, value->offset, value->topic_id,
+                                                   record->timestamp}));
 }
 
 void backup_note_commits(struct noted_log *noted, const struct record_batch *batch)
@@ -58,10 +71,8 @@ static int64_t offset_in_restore(const struct restored_log *log, const struct no
                                  size_t i)
 {
     const struct noted_commit *commit = &commits->all.items[i];
-    const struct topic *topic = image_topic(log->restoring->cut->settings.image, str_of(commits->topic));
-    bool is_of_topic = topic_partition(topic, commits->index) &&
-                       (uuid_is_zero(commit->topic_id) || uuid_eq(commit->topic_id, topic->id));
-    return is_of_topic ? commit->offset : -1;
+    const struct topic *topic = image_topic_by_id(log->restoring->cut->settings.image, commits->topic_id);
+    return topic_partition(topic, commits->index) ? commit->offset : -1;
 }
 
 /* A commit outside transactions that was under way at the cut may be restored or not. */
@@ -111,7 +122,7 @@ static void check_written(void *context, const struct record *record)
     const struct offset_commit_key *key = coordinator_decode(&offset_commit_key_message, record->key, arena);
     const struct offset_commit_value *value =
         coordinator_decode(&offset_commit_value_message, record->value, arena);
-    struct str name = backup_commits_name(arena, key->group, key->topic, key->partition);
+    struct str name = backup_commits_name(arena, key->group, value->topic_id, key->partition);
     const struct checkpoint_offset *at_cut = map_get_str(self->at_cut, name);
     const struct cut_partition *known =
         cut_partition_of(self->restoring->cut, value->topic_id, key->partition);
@@ -136,9 +147,7 @@ void backup_check_offsets(const struct restored_log *log)
         world_fail(self->world, "V5", "%s cannot be replayed: %.*s", log->history->name, WHY_ARG(why));
     for (size_t i = 0; i < groups.offsets.count; i++) {
         struct checkpoint_offset *offset = &groups.offsets.items[i];
-        const struct topic *topic = image_topic_by_id(self->cut->settings.image, offset->topic_id);
-        struct str name =
-            backup_commits_name(&self->arena, offset->group, str_of(topic->name), offset->index);
+        struct str name = backup_commits_name(&self->arena, offset->group, offset->topic_id, offset->index);
         if (!map_get_str(&log->noted->commits, name))
             world_fail(self->world, "V5", "\"%.*s\" gets an offset, and never committed one", STR_ARG(name));
         map_put_str(&restored, name, offset);

@@ -5,6 +5,7 @@
  */
 #include "broker/backup/backup_work.h"
 #include "broker/metadata/cut_topics.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/ownership.h"
 #include "tests/sim/backup/backup.h"
@@ -54,6 +55,7 @@ static void noted_log_free(struct noted_log *noted)
     }
 
     map_free(&noted->commits);
+    map_free(&noted->named_commits);
     vec_free(&noted->batches);
     vec_free(&noted->open);
     vec_free(&noted->starts);
@@ -241,7 +243,7 @@ static void check_base(const struct world *world, const struct topic *topic, int
 static void note_state(const struct world *world, const struct meta_record *record)
 {
     const struct image *image = brokers_image(world);
-    const struct topic *topic = image_topic(image, record->config.name);
+    const struct topic *topic = image_any_topic(image, record->config.name);
     struct backup_state next;
     char key[TIER_INDEX_KEY];
     text_join(key, sizeof key, record->config.key, "");

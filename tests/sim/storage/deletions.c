@@ -9,6 +9,7 @@
  */
 #include "tests/sim/storage/deletions.h"
 
+#include "broker/replica/strays.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
@@ -253,7 +254,7 @@ static bool is_left_out(const struct world *world, const char *topic, int32_t in
     return false;
 }
 
-/* Returns NULL unless the directory has the name and the topic id of a known partition. */
+/* Returns NULL unless the directory has the index and the topic id of a known partition. */
 static const struct history *find_owner(const struct world *world, const struct inode *dir, struct str name)
 {
     static const char prefix[] = "version: 0\ntopic_id: ";
@@ -265,15 +266,14 @@ static const struct history *find_owner(const struct world *world, const struct 
         return NULL;
 
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
-        if (uuid_eq(history->place.topic_id, id) && str_is(name, history->name))
+        if (uuid_eq(history->place.topic_id, id) && strays_index_of(name) == history->place.index)
             return history;
     return NULL;
 }
 
-static int count_copies(const struct machine *machine, const struct history *history)
+static int count_copies(const struct machine *machine, const struct history *history, struct str name)
 {
     const struct inode *log_dir;
-    struct str name = str_of(history->name);
     int count = 0;
     for (size_t at = 0; map_next(&machine->disk.root->names, &at, &log_dir);)
         count += find_owner(machine->world, map_get_str(&log_dir->names, name), name) == history;
@@ -286,7 +286,10 @@ static bool is_copied_again(const struct machine *machine, const struct history 
     const struct image *image = brokers_image(machine->world);
     const struct meta_partition *state =
         topic_partition(image_topic_by_id(image, history->place.topic_id), history->place.index);
-    const char *policy = image_config(image, RESOURCE_TOPIC, str_of(history->topic), "cleanup.policy");
+    const char *policy =
+        state ? image_config(image, RESOURCE_TOPIC, str_of(image_topic_by_id(image, state->topic_id)->name),
+                             "cleanup.policy")
+              : NULL;
     return state && ids_has(&state->adding, machine->number) && policy && strstr(policy, "compact");
 }
 
@@ -310,9 +313,9 @@ static bool is_moved_away(const struct machine *machine, struct place place)
 static void check_removal(const struct machine *machine, const char *path)
 {
     const struct world *world = machine->world;
-    const struct history *history =
-        find_owner(world, sim_disk_find(&machine->disk, path), str_of(strrchr(path, '/') + 1));
-    if (!history || truth_is_gone(world, history->place) || count_copies(machine, history) > 1)
+    struct str name = str_of(strrchr(path, '/') + 1);
+    const struct history *history = find_owner(world, sim_disk_find(&machine->disk, path), name);
+    if (!history || truth_is_gone(world, history->place) || count_copies(machine, history, name) > 1)
         return;
     if (!is_left_out(world, history->topic, history->place.index, machine->number) &&
         !excused(is_copied_again(machine, history),
@@ -363,7 +366,7 @@ static void note_assignment(struct world *world, const struct meta_partition *ne
         int32_t id = old->replicas.ids[i];
         if (ids_has(&next->replicas, id) || balancer_truth_is_dropping(world, id))
             continue;
-        if (!is_left_out(world, topic->name, next->index, id))
+        if (!is_left_out(world, brokers_first_name(world, topic->id), next->index, id))
             world_fail(world, "D2", "%s-%d loses its replica on n%d, and no client has asked for that",
                        topic->name, next->index, id);
         world_exercise(world, WITH_REASSIGNMENT);

@@ -69,7 +69,7 @@ void *undelete_request(struct world *world, struct arena *arena)
 
     /* With so few names one topic often replaces another. */
     request->action = DELETED_TOPIC_UNDELETE;
-    request->new_name = arena_printf(arena, "u%d", (int)world_draw(world, NAMES));
+    request->new_name = arena_printf(arena, "back%d", (int)world_draw(world, NAMES));
     request->replace = true;
     return request;
 }

@@ -10,6 +10,7 @@
  *   O3  consumers get the uploaded batches, their aborted transactions and the right offset for a time; from
  *       the start on they get no error but a retriable one
  */
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/tiers.h"
 #include "broker/replica/tiered.h"
 #include "storage/tier.h"
@@ -279,7 +280,7 @@ static void give_up(const struct world *world, struct remote_log *remote)
 
 static void note_topic_config(const struct world *world, struct str name)
 {
-    const struct topic *topic = image_topic(brokers_image(world), name);
+    const struct topic *topic = image_any_topic(brokers_image(world), name);
     for (int32_t i = 0; topic && i < topic->partition_count; i++)
         tier_expiry_on_config(remote_of(world, (struct place){topic->id, i})->expiry);
 }
@@ -299,7 +300,7 @@ void tier_note(struct world *world, const struct meta_record *record)
         note_topic_config(world, record->config.name);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
-    const struct topic *topic = image_topic(image, record->config.name);
+    const struct topic *topic = image_any_topic(image, record->config.name);
     text_join(key, sizeof key, record->config.key, "");
     struct remote_log *remote = remote_of(world, (struct place){topic->id, (int32_t)strtol(key, NULL, 10)});
     if (record->config.value.size >= 0)
@@ -390,7 +391,7 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
 {
     if (world->plan.tier.is_tiered && history->mirrored)
         watch_mirrored(machine, remote_of(world, history->place), partition);
-    if (!world->plan.tier.is_tiered || !plan_has_topic(partition->topic))
+    if (!world->plan.tier.is_tiered || !plan_has_topic(history->topic))
         return true;
     struct remote_log *remote = remote_of(world, history->place);
     bool serves = !partition->tier || !partition->tier->behind;
