@@ -1,6 +1,7 @@
 /* dlq.c - see dlq.h. */
 #include "broker/share/dlq.h"
 
+#include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "broker/share/dlq_batch.h"
@@ -64,6 +65,12 @@ static void add_counts(const struct share_leader *leader, struct dlq_counts adde
     dlq_count(coordinators_of(leader), leader->id.group, added);
 }
 
+/* Its records wait until it is undeleted, which begins a leader epoch. */
+static bool is_source_deleted(const struct share_leader *leader)
+{
+    return image_is_deleted(coordinators_of(leader)->settings->image, leader->id.topic_id);
+}
+
 static void warn(const struct share_leader *leader, const char *message, const char *reason)
 {
     const struct coordinators *coordinators = coordinators_of(leader);
@@ -92,7 +99,7 @@ void dlq_resume(struct share_leader *leader)
 {
     struct dlq *dlq = &leader->dlq;
     struct share_run run;
-    if (dlq->write || dlq->queued.next || timer_is_set(&dlq->backoff) ||
+    if (is_source_deleted(leader) || dlq->write || dlq->queued.next || timer_is_set(&dlq->backoff) ||
         !share_archiving(&leader->share, &run, 1))
         return;
     list_push(&leader->leaders->dlq.queue, &dlq->queued);
@@ -360,6 +367,9 @@ static void describe_batch(struct dlq_write *write, const struct partition *sour
 
 static void start_write(struct share_leader *leader, struct str name)
 {
+    if (is_source_deleted(leader))
+        return;
+
     struct coordinators *coordinators = coordinators_of(leader);
     struct partition *source = share_leader_partition(leader);
     const char *copy =
