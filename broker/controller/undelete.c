@@ -279,9 +279,9 @@ static void warn_of_clients(const struct alteration *self)
                                 STR_ARG(self->request->name), STR_ARG(self->new_name)));
 
     if (self->replaced)
-        warn(self, STR("Restart the producers and consumers of the replaced topic, if any are running. "
-                       "Producers may fail. Consumers keep their position in the replaced topic, so they "
-                       "skip or repeat records and commit that position; reset their groups' offsets."));
+        warn(self, STR("Restart the producers and consumers of the replaced topic, if any are running: some "
+                       "fail or wait. Members of groups begin again at their old offsets. A consumer that "
+                       "assigns its own partitions keeps its position, and so may skip or repeat records."));
 }
 
 /* ---- deciding ---- */

@@ -7,6 +7,7 @@
 #include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
 #include "broker/group/renamed_offsets.h"
+#include "broker/group/replaced_topics.h"
 #include "broker/http/admin.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/freeing.h"
@@ -75,9 +76,14 @@ static void forget_topic(struct node *node, const struct topic *topic)
 
 static void rename_topic(struct node *node, const struct topic *before)
 {
-    replicas_topic_renamed(&node->replicas, image_topic_by_id(node->view.image, before->id));
-    for (int number = 0; number <= node->loops.started; number++)
+    const struct topic *topic = image_topic_by_id(node->view.image, before->id);
+    replicas_topic_renamed(&node->replicas, topic);
+
+    for (int number = 0; number <= node->loops.started; number++) {
         groups_topic_renamed(node->loops.at[number]->coordinators, before);
+        if (!topic->is_deleted)
+            groups_topic_undeleted(node->loops.at[number]->coordinators, topic);
+    }
 }
 
 /* The directories of a running broker get their numbers when the level is raised. */
@@ -107,6 +113,44 @@ static bool is_next_stamp(const struct image *image, const struct meta_record *r
         return false;
     return record->config.value.size >= 0 &&
            image_config_set(image, RESOURCE_DIRECTORIES, record->config.name);
+}
+
+/* `gone`: the topic as it was, if the record takes its name away. */
+static void tell_components(struct node *node, const struct meta_record *record, const struct topic *gone)
+{
+    switch (record->type) {
+    case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
+    case META_TOPIC_GONE:
+        replicas_topic_gone(&node->replicas, gone);
+        forget_topic(node, gone);
+        break;
+    case META_TOPIC_RENAMED:
+        rename_topic(node, gone);
+        replicas_configure(&node->replicas, record->topic.name);
+        break;
+    case META_BROKER:
+        fetchers_readdress(&node->replication);
+        note_numbers(node, &record->broker);
+        if (!record->broker.fenced)
+            replicas_broker_back(&node->replicas, record->broker.id);
+        break;
+    case META_FEATURE:
+        if (str_is(record->feature.name, CAIRN_FEATURE))
+            assignments_on_level(&node->replicas);
+        break;
+    case META_CONFIG:
+        if (record->config.type == RESOURCE_TOPIC)
+            replicas_configure(&node->replicas, record->config.name);
+        else if (record->config.type == RESOURCE_BROKER)
+            node->settings_due = true;
+        else if (record->config.type == RESOURCE_CLIENT_METRICS)
+            node->telemetry.subscriptions.stale = true;
+        break;
+    default: break;
+    }
+    api_on_metadata(node->apis, record);
+    mirrors_on_record(&node->mirrors, record);
+    node_remote_on_record(node->remote, record);
 }
 
 static void apply_paused(struct node *node, const struct meta_record *record)
@@ -149,41 +193,8 @@ static void apply_paused(struct node *node, const struct meta_record *record)
         stored_configs_on_record(&node->view, record);
     if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
         limits_apply(&node->view, &node->server);
-    if (node->runtime.published) {
-        switch (record->type) {
-        case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
-        case META_TOPIC_GONE:
-            replicas_topic_gone(&node->replicas, gone);
-            forget_topic(node, gone);
-            break;
-        case META_TOPIC_RENAMED:
-            rename_topic(node, gone);
-            replicas_configure(&node->replicas, record->topic.name);
-            break;
-        case META_BROKER:
-            fetchers_readdress(&node->replication);
-            note_numbers(node, &record->broker);
-            if (!record->broker.fenced)
-                replicas_broker_back(&node->replicas, record->broker.id);
-            break;
-        case META_FEATURE:
-            if (str_is(record->feature.name, CAIRN_FEATURE))
-                assignments_on_level(&node->replicas);
-            break;
-        case META_CONFIG:
-            if (record->config.type == RESOURCE_TOPIC)
-                replicas_configure(&node->replicas, record->config.name);
-            else if (record->config.type == RESOURCE_BROKER)
-                node->settings_due = true;
-            else if (record->config.type == RESOURCE_CLIENT_METRICS)
-                node->telemetry.subscriptions.stale = true;
-            break;
-        default: break;
-        }
-        api_on_metadata(node->apis, record);
-        mirrors_on_record(&node->mirrors, record);
-        node_remote_on_record(node->remote, record);
-    }
+    if (node->runtime.published)
+        tell_components(node, record, gone);
     topic_unref(gone);
 }
 

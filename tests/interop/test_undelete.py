@@ -108,17 +108,18 @@ def test_clients_that_are_stopped_for_a_replacement_go_on_at_their_old_offsets(b
     newer = clients.write("newer")
     clients.check_read(newer)
     clients.stop()
-    running = begin(MEMBERS["java eager"], cluster.bootstrap, "running", "t")
-    wait_for(lambda: offsets_of(cluster, "running", ("t", 0)) == [len(newer)], "the consumer that is not stopped")
+    running = {name: begin(MEMBERS[name], cluster.bootstrap, "running " + name, "t") for name in CONSUMERS[:-1]}
+    for name in running:
+        wait_for(lambda name=name: offsets_of(cluster, "running " + name, ("t", 0)) == [len(newer)], name + ", which is not stopped")
 
     assert "skip or repeat records" in undelete(cluster, "--replace")
     clients = Clients(begin, cluster)
     clients.check_read(old + clients.write("after"), skipped=len(old))
 
-    # The consumer that was not stopped has kept its position, and never sees the first records.
+    # Those that were not stopped have no offset in the undeleted topic, and must not keep their position in the other.
     stored = lines_of(cluster, "t", "%s")
-    wait_for(lambda: stored[-1] in read_by(running), "the consumer that was not stopped")
-    assert read_by(running)[len(newer):] == stored[len(newer):]
+    for name, member in running.items():
+        wait_for(lambda member=member: read_by(member)[-len(stored):] == stored, name + " to read from the start")
 
 
 def test_clients_need_a_restart_when_the_id_returns_under_another_name(begin, cluster):
