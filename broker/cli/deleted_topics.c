@@ -2,15 +2,37 @@
 #include "broker/cli/deleted_topics.h"
 
 #include "broker/cli/connect.h"
+#include "broker/cli/mirror_view.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/terminal.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/levels.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 enum { USAGE = 2, RETRY_MS = 200, MS_PER_SECOND = 1000, TIME_SIZE = 64 };
+
+/* Kafka and older releases would close the connection. */
+bool cli_cluster_keeps_topics(const struct args *args)
+{
+    struct client *client = client_open(args);
+    bool keeps = mirror_level(client).supported >= CAIRN_NODE_CHECKS;
+
+    client_close(client);
+    return keeps;
+}
+
+static struct client *open_cluster(const struct args *args)
+{
+    if (cli_cluster_keeps_topics(args))
+        return client_open(args);
+
+    (void)fputs("cairn: this cluster keeps no deleted topics: it is Kafka, or an older Cairn\n", stderr);
+    exit(1);
+}
 
 /* ---- listing ---- */
 
@@ -61,7 +83,7 @@ int cli_topic_list_deleted(const struct args *args)
 {
     struct arena arena = {0};
     struct table table = table_of(args, "topic id partitions offline deleted expires user");
-    struct client *client = client_open(args);
+    struct client *client = open_cluster(args);
     const struct describe_deleted_topics_response *response = describe(client, &arena);
     int status =
         client_complain("cannot list", STR("deleted topics"), response->error_code, response->error_message);
@@ -178,7 +200,7 @@ int cli_topic_undelete(const struct args *args)
         return USAGE;
     }
 
-    struct client *client = client_open(args);
+    struct client *client = open_cluster(args);
     const struct alter_deleted_topic_response *response = alter(client, request, &arena);
     if (response)
         print_undeleted(args, response);
@@ -197,7 +219,7 @@ int cli_topic_delete_permanently(const struct args *args)
         return USAGE;
 
     struct arena arena = {0};
-    struct client *client = client_open(args);
+    struct client *client = open_cluster(args);
     const char *name;
     char id[UUID_TEXT];
     int status = 0;

@@ -5,6 +5,8 @@
 
 #include "broker/cli/args.h"
 
+bool cli_cluster_keeps_topics(const struct args *args); /* It supports that, whatever its configs. */
+
 int cli_topic_undelete(const struct args *args);
 int cli_topic_list_deleted(const struct args *args);
 int cli_topic_delete_permanently(const struct args *args);

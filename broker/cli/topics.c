@@ -250,12 +250,13 @@ static void warn_of_internal(const struct args *args)
 int cli_topic_delete(const struct args *args)
 {
     warn_of_internal(args);
-    if (arg_flag(args, "--permanent"))
-        return cli_topic_delete_permanently(args);
-    if (arg_text(args, "--id", NULL)) {
+    bool has_id = arg_text(args, "--id", NULL) != NULL;
+    if (has_id && !arg_flag(args, "--permanent")) {
         fputs("cairn: --id names a deleted topic, so it needs --permanent\n", stderr);
         return 2;
     }
+    if (arg_flag(args, "--permanent") && (has_id || cli_cluster_keeps_topics(args)))
+        return cli_topic_delete_permanently(args);
 
     struct arena arena = {0};
     struct delete_topics_request *request = wire_new(&arena, delete_topics_request);

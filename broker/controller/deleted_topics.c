@@ -2,7 +2,9 @@
 #include "broker/controller/deleted_topics.h"
 
 #include "broker/controller/backups.h"
+#include "broker/controller/delete_protection.h"
 #include "broker/controller/registry_ids.h"
+#include "broker/controller/registry_topic.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "common/bugs.h"
@@ -24,6 +26,23 @@ void controller_keep_deleted_by_default(struct controller *controller)
 }
 
 /* ---- deleting ---- */
+
+int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
+                                   struct str *message)
+{
+    if (!config_bool(controller->settings.config, "delete.topic.enable")) {
+        *message = STR("Topic deletion is disabled (delete.topic.enable).");
+        return KE_TOPIC_DELETION_DISABLED;
+    }
+
+    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
+        *message = STR(REGISTRY_MANAGED_REFUSAL);
+    else if (topic_is_delete_protected(controller->image, str_of(topic->name)))
+        *message = STR(DELETE_PROTECTION_REFUSAL);
+    else
+        return KE_NONE;
+    return KE_POLICY_VIOLATION;
+}
 
 const char *controller_why_not_kept(const struct controller *controller, const struct topic *topic)
 {

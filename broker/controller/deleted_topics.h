@@ -17,6 +17,9 @@
 
 void controller_keep_deleted_by_default(struct controller *controller); /* For a new cluster. */
 
+/* The rules of DeleteTopics other than rights. */
+int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
+                                   struct str *message);
 /* Why this topic could not be undeleted after its deletion; NULL: it could. */
 const char *controller_why_not_kept(const struct controller *controller, const struct topic *topic);
 /* Of a visible topic, after all checks. The pointer is no longer valid afterwards. */
@@ -43,8 +46,5 @@ void controller_alter_deleted(struct controller *controller,
 /* The rules of CreateTopics for a name, rights included. The topic `replaced`, which may be NULL, goes. */
 int16_t controller_check_topic_name(const struct controller *controller, struct str name,
                                     const struct topic *replaced, struct arena *arena, struct str *message);
-/* The rules of DeleteTopics other than rights. */
-int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
-                                   struct str *message);
 
 #endif

@@ -418,19 +418,6 @@ static int16_t check_deletion(const struct controller *controller, const struct 
     return KE_TOPIC_AUTHORIZATION_FAILED;
 }
 
-int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
-                                   struct str *message)
-{
-    if (!config_bool(controller->settings.config, "delete.topic.enable"))
-        return refuse(message, KE_TOPIC_DELETION_DISABLED,
-                      STR("Topic deletion is disabled (delete.topic.enable)."));
-    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
-        return refuse(message, KE_POLICY_VIOLATION, STR(REGISTRY_MANAGED_REFUSAL));
-    if (topic_is_delete_protected(controller->image, str_of(topic->name)))
-        return refuse(message, KE_POLICY_VIOLATION, STR(DELETE_PROTECTION_REFUSAL));
-    return KE_NONE;
-}
-
 /* How often a request names each topic, by what it names it by. */
 struct deletions {
     struct map names, ids;
