@@ -57,8 +57,7 @@ static bool update(struct feed_session *session, const struct fetch_request_topi
     if (!partition) {
         verify(session->count < FEED_PARTITIONS_MAX);
         partition = &session->partitions[session->count++];
-        *partition =
-            (struct session_partition){.place = place, .offset = -1, .served_us = session->world->now_us};
+        *partition = (struct session_partition){.place = place, .offset = -1};
     }
 
     bool changed = partition->offset != wanted->fetch_offset ||
@@ -87,6 +86,7 @@ void feed_session_prepare(struct feed_session *session, struct fetch_request *re
     } else {
         request->max_bytes = session->max_bytes;
     }
+    session->asked_us = world->now_us;
     session->committed_only = request->isolation_level == 1;
     request->session_id = session->id;
     request->session_epoch = session->epoch;
@@ -133,12 +133,12 @@ static void check_served(const struct feed_session *session, struct session_part
     const struct world *world = session->world;
     if (!partition->is_owed) {
         partition->skipped = 0;
-        partition->served_us = world->now_us;
+        partition->waited_us = 0;
         return;
     }
 
     bool may_be_slow = world->plan.cold_percent || world->plan.tier.is_tiered || world->plan.blocks;
-    int64_t waited_us = world->now_us - partition->served_us;
+    int64_t waited_us = partition->waited_us += world->now_us - session->asked_us;
     if (++partition->skipped > FEED_PARTITIONS_MAX &&
         !excused(may_be_slow && waited_us <= SLOW_READ_US, "K2: the plan has slow reads"))
         world_fail(world, "K2",

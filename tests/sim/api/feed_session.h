@@ -22,7 +22,7 @@ struct session_partition {
     int64_t readable_end; /* The same, or the last stable offset with read_committed. */
     bool is_owed;         /* The broker had something for it when the current request was sent. */
     int skipped;          /* The number of responses in a row that did not bring what was owed. */
-    int64_t served_us;    /* When it was last served, or nothing was owed. */
+    int64_t waited_us;    /* In those requests. The consumer may ask other brokers between them. */
 };
 
 struct feed_session {
@@ -31,6 +31,7 @@ struct feed_session {
     int32_t id, epoch; /* Of the next request. Epoch 0 opens a session, and closes the one with this id. */
     int32_t max_bytes; /* Of incremental responses. */
     bool committed_only;
+    int64_t asked_us; /* When the last request was made. */
     struct session_partition partitions[FEED_PARTITIONS_MAX];
     int32_t count;
 };
