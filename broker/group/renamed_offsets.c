@@ -175,7 +175,6 @@ static void review(struct groups *groups, const struct topic *before)
 {
     struct coordinators *coordinators = coordinators_of(groups);
     struct group *group;
-    verify(!groups->shard->loading);
 
     for (size_t at = 0; map_next(&groups->by_id, &at, (void *)&group);)
         note_group(group, before);

@@ -1,6 +1,7 @@
 /* cluster_rules_test.c - what the controller derives from the nodes' configs and address checks. */
 #include "broker/controller/cluster_rules.h"
 #include "broker/controller/reachability.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
@@ -58,6 +59,11 @@ Test(cluster_rules, the_table_has_the_defaults_of_the_options)
         const char *value = option ? config_topic_default(&cluster.config, option, number)
                                    : config_text(&cluster.config, rule->name);
 
+        /* Its default is in the metadata. Files are compared with that of a new cluster. */
+        if (strcmp(rule->name, DELETED_RETENTION) == 0) {
+            cr_assert_null(value);
+            value = DELETED_RETENTION_DEFAULT;
+        }
         cr_assert_str_eq(rule->fallback, value ? value : "", "%s", rule->name);
         cr_assert_str_eq(rule_normalize(rule, str_of(rule->fallback), &cluster.arena), rule->fallback);
         cr_assert(!option || strcmp(option->broker_name, rule->name) == 0);

@@ -5,6 +5,7 @@
 #include "broker/api/api.h"
 #include "broker/api/common/access.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/metadata/deleted_topics.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>
@@ -176,7 +177,7 @@ static const struct demand {
     {API_ALTER_MIRROR, ANY_VERSION, CLUSTER(ACL_ALTER), {0}},
     {API_ALTER_BALANCER, ANY_VERSION, CLUSTER(ACL_ALTER), {0}},
     {API_DESCRIBE_BALANCER, ANY_VERSION, CLUSTER(ACL_DESCRIBE), {0}},
-    {API_ALTER_DELETED_TOPIC, ANY_VERSION, TOPIC(ACL_DELETE), {ACL_TOPIC, ACL_READ}},
+    {API_ALTER_DELETED_TOPIC, ANY_VERSION, TOPIC(ACL_DELETE), {0}},
     {API_DESCRIBE_DELETED_TOPICS, ANY_VERSION, FREE, {0}},
     {API_DESCRIBE_MIRRORS, ANY_VERSION, CLUSTER(ACL_DESCRIBE), {0}},
     {API_DESCRIBE_NODE, ANY_VERSION, CLUSTER(ACL_DESCRIBE), {0}},
@@ -237,6 +238,8 @@ static int16_t ask(const struct demand *demand)
     fill(message->fields, version, body);
     if (demand->key == API_PRODUCE)
         ((struct produce_request *)body)->acks = 1;
+    if (demand->key == API_ALTER_DELETED_TOPIC) /* test_undelete_rights.py has the rights for undeleting. */
+        ((struct alter_deleted_topic_request *)body)->action = DELETED_TOPIC_DELETE_PERMANENTLY;
     if (demand->key == API_SCHEMA_REGISTRY)
         ((struct schema_registry_request *)body)->forwarded = true;
     if (demand->key == API_DESCRIBE_CONFIGS)
