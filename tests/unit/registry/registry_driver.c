@@ -1,6 +1,7 @@
 /* registry_driver.c - see registry_driver.h. */
 #include "tests/unit/registry/registry_driver.h"
 
+#include "broker/registry/state_parts.h"
 #include "broker/registry/text.h"
 
 #include <stdarg.h>
@@ -207,11 +208,21 @@ static void put_record(void *out, const struct registry_record *record)
     text_put(out, "\n");
 }
 
-static void put_guid(void *out, const struct registry_version *version)
+struct guid_listing {
+    const struct registry_state *state;
+    struct buf *out;
+};
+
+/* A contested version is not exported, since the leader is about to delete it. */
+static void put_guid(void *context, const struct registry_version *version)
 {
+    const struct guid_listing *listing = context;
     char guid[SCHEMA_GUID_TEXT_SIZE];
+    if (state_is_contested(listing->state, version))
+        return;
+
     schema_guid_print(version->schema->guid, guid);
-    buf_printf(out, "%s\n", guid);
+    buf_printf(listing->out, "%s\n", guid);
 }
 
 struct buf driver_export(const struct registry_state *state)
@@ -219,7 +230,7 @@ struct buf driver_export(const struct registry_state *state)
     struct buf out = {0};
     registry_state_check(state);
     registry_state_export(state, put_record, &out);
-    registry_state_each(state, put_guid, &out);
+    registry_state_each(state, put_guid, &(struct guid_listing){state, &out});
     return out;
 }
 
@@ -233,7 +244,11 @@ static void check_equal(const struct registry_state *state, struct registry_stat
                 STR_ARG(text_of_buf(&actual)));
 
     verify(str_eq(text_of_buf(&expected), text_of_buf(&actual)));
-    verify(a.subjects == b.subjects && !memcmp(a.schemas, b.schemas, sizeof a.schemas));
+    if (state->contested.count == copy->contested.count)
+        verify(a.subjects == b.subjects && !memcmp(a.schemas, b.schemas, sizeof a.schemas));
+    else
+        verify(a.versions + a.deleted_versions - (int64_t)state->contested.count ==
+               b.versions + b.deleted_versions - (int64_t)copy->contested.count);
     buf_free(&expected);
     buf_free(&actual);
     registry_state_free(copy);
