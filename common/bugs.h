@@ -270,6 +270,12 @@ enum bug {
     BUG_RENAME_UNNOTED, /* Z3 with only,scripted-faults: a renamed directory has no checkpoints at first. */
     BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
     BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
+
+    BUG_BACKOFF_FORGOTTEN, /* Q7 with only,share-waits,aimed-faults: a new leader delivers retries at once. */
+    BUG_DELAY_BY_FIRST,    /* Q7 with only,share-waits: a batch is due with its first record. */
+    BUG_WAITING_PASSED,    /* Q2 with only,share-waits: the start offset passes waiting records. */
+    BUG_DELETED_UNCOUNTED, /* Q8 with only,share-waits,delete-records: deleted waiting records are not
+                              counted. */
 };
 
 #ifndef BUG

@@ -200,6 +200,8 @@ static bool check_whole(const struct option *option, const char *text, struct bu
     int64_t number, least = INT64_MIN, most = INT64_MAX;
     if (!parse_whole(text, &number)) {
         buf_printf(why, "%s: '%s' is not an integer", option->name, text);
+        if (option->max > 0 && option->max != INT32_MAX && option->max != INT64_MAX)
+            buf_printf(why, " in the range %lld to %lld", (long long)option->min, (long long)option->max);
         return false;
     }
     if (option->type != OPTION_LONG) {

@@ -149,6 +149,19 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run cairn group describe."
 
+      - alert: CairnShareGroupAtWaitingLimit
+        expr: cairn_share_partitions_at_waiting_limit{job="kafka"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leads share-partitions that take in no new records: {{ $value }}. Run cairn doctor."
+
+      - alert: CairnWaitingRecordsDeleted
+        expr: increase(cairn_share_waiting_records_deleted_total{job="kafka"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has deleted records that waited in a share group. Run cairn doctor."
+
       - alert: CairnRemoteUploadFailing
         expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", topic=""}[5m]) > 0
         for: 10m

@@ -11,9 +11,8 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
-enum { USAGE = 2, RETRY_MS = 200, MS_PER_SECOND = 1000, TIME_SIZE = 64 };
+enum { USAGE = 2, RETRY_MS = 200 };
 
 /* Kafka and older releases would close the connection. */
 bool cli_cluster_keeps_topics(const struct args *args)
@@ -36,20 +35,6 @@ static struct client *open_cluster(const struct args *args)
 
 /* ---- listing ---- */
 
-/* Local time for people, and milliseconds since 1970 in JSON. */
-static void put_time(struct table *table, int64_t ms)
-{
-    char text[TIME_SIZE];
-    struct tm local;
-    time_t seconds = (time_t)(ms / MS_PER_SECOND);
-
-    if (table->json || !localtime_r(&seconds, &local) ||
-        !strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &local))
-        table_int(table, ms);
-    else
-        table_text(table, str_of(text));
-}
-
 static void put_deleted(struct table *table, const struct describe_deleted_topics_response_topic *topic)
 {
     char id[UUID_TEXT];
@@ -58,8 +43,8 @@ static void put_deleted(struct table *table, const struct describe_deleted_topic
     table_text(table, str_of(uuid_print(topic->topic_id, id)));
     table_int(table, topic->partition_count);
     table_int(table, topic->offline_count);
-    put_time(table, topic->deleted_ms);
-    put_time(table, topic->expires_ms);
+    table_time(table, topic->deleted_ms);
+    table_time(table, topic->expires_ms);
     table_text(table, str_empty(topic->principal) ? STR_NULL : topic->principal);
 }
 

@@ -167,8 +167,10 @@ static bool put_lines(struct load *load)
         } else if (!feed->make(feed->context, line, &record)) {
             load->ended = true;
             break;
-        } else if (!put_record(load, &record)) {
-            return false;
+        } else {
+            record.timestamp = feed->timestamp ? moment_at(*feed->timestamp, now) : record.timestamp;
+            if (!put_record(load, &record))
+                return false;
         }
 
         lines_drop(&feed->lines);

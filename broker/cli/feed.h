@@ -11,6 +11,7 @@
 #define BROKER_CLI_FEED_H
 
 #include "broker/cli/lines.h"
+#include "broker/client/when.h"
 #include "broker/client/writer.h"
 
 struct feed {
@@ -22,9 +23,10 @@ struct feed {
      */
     bool (*make)(void *context, struct str line, struct record_data *record);
     void *context;
-    const char *prompt;         /* Before each line that somebody types; NULL: none. */
-    const char *failure_prefix; /* Begins the message about a failure of the writer. */
-    bool one_by_one;            /* Each record waits until the one before is acknowledged. */
+    const struct moment *timestamp; /* It replaces that of each record; NULL: none does. */
+    const char *prompt;             /* Before each line that somebody types; NULL: none. */
+    const char *failure_prefix;     /* Begins the message about a failure of the writer. */
+    bool one_by_one;                /* Each record waits until the one before is acknowledged. */
     bool skips_blank_lines;
     bool shows_progress; /* The standard error is a terminal, and shows how many records are written. */
     struct buf error;    /* Why the next line cannot be read. make() may set it, and return false. */

@@ -16,6 +16,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define OFFSET_COLUMNS "group topic partition committed end lag lag_s member client host"
+
 static void put_known(struct table *table, bool known, int64_t number)
 {
     if (known)
@@ -58,7 +60,9 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
             continue;
 
         group_set_end(&view->described, partition, ends[p]);
-        int64_t since = partition->lag > 0 ? lag_time_at(routes, topic, p, partition->committed) : -1;
+        int64_t since =
+            partition->lag > 0 ? lag_time_at(routes, topic, p, first_lagging_offset(partition)) : -1;
+        struct waiting_sum waiting = group_waiting(&view->described, partition, 1);
 
         table_text(table, str_of(view->name));
         table_text(table, name);
@@ -71,6 +75,8 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
         table_text(table, owners.id);
         table_text(table, owners.client_id);
         table_text(table, owners.host);
+        put_known(table, waiting.records >= 0, waiting.records);
+        table_time(table, waiting.next_due_ms);
     }
 }
 
@@ -88,10 +94,9 @@ int cli_group_describe(const struct args *args)
 {
     struct client *client = client_open(args);
     struct routes routes;
-    struct table table =
-        table_of(args, arg_flag(args, "--rebalances")
-                           ? "group time reason"
-                           : "group topic partition committed end lag lag_s member client host");
+    struct table table = table_of(args, arg_flag(args, "--rebalances") ? "group time reason"
+                                                                       : OFFSET_COLUMNS " waiting next_due");
+    bool has_share_group = false;
     const char *name;
     int status = 0;
     routes_init(&routes, client);
@@ -116,8 +121,11 @@ int cli_group_describe(const struct args *args)
             fprintf(stderr, "%s: %.*s, %zu member%s\n", terminal_name(name), STR_ARG(view.described.state),
                     view.described.members.count, view.described.members.count == 1 ? "" : "s");
         status |= failed;
+        has_share_group |= !failed && view.described.type == GROUP_TYPE_SHARE;
         group_view_free(&view);
     }
+    if (!has_share_group && !arg_flag(args, "--rebalances"))
+        table_narrow(&table, OFFSET_COLUMNS);
     table_print(&table);
     routes_free(&routes);
     client_close(client);

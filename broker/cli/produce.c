@@ -7,6 +7,7 @@
 #include "broker/cli/feed.h"
 #include "broker/cli/produce_json.h"
 #include "broker/cli/table.h"
+#include "broker/cli/topic_times.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +18,8 @@ struct shape {            /* What a line is made into. */
     bool has_split;       /* Some line had the separator. */
     VEC(struct record_header) headers;
     int32_t partition;
+    bool has_timestamp;
+    struct moment timestamp;
     struct feed *feed;
     struct encoder *encoder;           /* NULL without a subject. */
     int64_t seen_count, keyless_count; /* Lines, and those of them that lacked the separator. */
@@ -27,6 +30,9 @@ static bool read_shape(const struct args *args, struct shape *shape)
     const char *text;
     *shape = (struct shape){.option = arg_text(args, "--key-separator", NULL)};
     shape->partition = (int32_t)arg_int(args, "--partition", ANY_PARTITION, 0, INT32_MAX);
+    shape->has_timestamp = (text = arg_text(args, "--timestamp", NULL)) != NULL;
+    if (shape->has_timestamp)
+        shape->timestamp = moment_parse("--timestamp", text);
     if (shape->option && !*shape->option) {
         fprintf(stderr,
                 "cairn: --key-separator is empty; give one such as : or '\\t', or leave the option out\n");
@@ -183,6 +189,17 @@ static bool read_how(const struct args *args, struct writer_how *how)
     return true;
 }
 
+static bool suits_topic(const struct shape *shape, struct client *client, const struct routed_topic *topic)
+{
+    if (shape->partition >= topic->count) {
+        fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", topic->name,
+                topic->count - 1);
+        return false;
+    }
+    return !shape->has_timestamp ||
+           topic_times_accept(client, topic->name, moment_at(shape->timestamp, env_wall(&client->shell.env)));
+}
+
 int cli_produce(const struct args *args)
 {
     struct shape shape;
@@ -214,17 +231,15 @@ int cli_produce(const struct args *args)
     routes.writing = true;
     routes.find_ms = how.give_up_ms < CALL_MS ? how.give_up_ms : CALL_MS;
     struct routed_topic *topic = routes_find(&routes, name, true);
-    if (shape.partition >= topic->count) {
-        fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", topic->name,
-                topic->count - 1);
+    if (!suits_topic(&shape, client, topic))
         return 1;
-    }
 
     struct writer *writer = writer_new(&routes, topic, &how);
     struct feed feed = {.writer = writer,
                         .partition = shape.partition,
                         .make = make_record,
                         .context = &shape,
+                        .timestamp = shape.has_timestamp ? &shape.timestamp : NULL,
                         .failure_prefix = "cairn: failed to produce some records",
                         .skips_blank_lines = shape.encoder != NULL,
                         .lines = {.raw = arg_flag(args, "--raw")}};

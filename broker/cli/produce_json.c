@@ -2,6 +2,7 @@
 #include "broker/cli/produce_json.h"
 
 #include "broker/cli/encoder.h"
+#include "broker/cli/topic_times.h"
 
 #include <jansson.h>
 #include <poll.h>
@@ -82,37 +83,11 @@ bool produce_json_pipe_is_empty(void)
     return poll(&input, 1, -1) == 1 && input.revents == POLLHUP;
 }
 
-/* Without the permission to describe configs, there are only no warnings. */
 static void read_configs(struct json_load *load)
 {
-    struct arena arena = {0};
-    struct describe_configs_request *request = wire_new(&arena, describe_configs_request);
-    wire_array(&arena, &request->resources, describe_configs_request_resource, 1);
-    request->resources.items[0].resource_type = TOPIC_RESOURCE;
-    request->resources.items[0].resource_name = str_of(load->topic->name);
-    request->resources.items[0].configuration_keys.count = -1;
-
-    void *body = NULL;
-    enum err err =
-        client_ask(load->routes->client, ANY_BROKER, API_DESCRIBE_CONFIGS, 4, request, &arena, &body);
-    const struct describe_configs_response *response = body;
-    int32_t count = !err && response->results.count == 1 ? response->results.items[0].configs.count : 0;
-
-    bool deletes = false;
-    for (int32_t i = 0; i < count; i++) {
-        struct str name = response->results.items[0].configs.items[i].name;
-        struct str value = arena_str(&arena, response->results.items[0].configs.items[i].value);
-        if (value.size <= 0)
-            continue;
-        if (str_is(name, "retention.ms"))
-            load->retention_ms = strtoll(value.data, NULL, 10);
-        deletes |= str_is(name, "cleanup.policy") && strstr(value.data, "delete");
-        load->uses_append_time |= str_is(name, "message.timestamp.type") && str_is(value, "LogAppendTime");
-    }
-
-    if (!deletes || load->uses_append_time)
-        load->retention_ms = -1;
-    arena_free(&arena);
+    struct topic_times times = topic_times_read(load->routes->client, load->topic->name);
+    load->uses_append_time = times.uses_append_time;
+    load->retention_ms = load->feed->timestamp ? -1 : times.retention_ms;
 }
 
 /* ---- partitions ---- */

@@ -7,14 +7,33 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
+#include <time.h>
+
+static int count_columns(const char *columns)
+{
+    int count = 1;
+    for (const char *at = columns; *at; at++)
+        count += *at == ' ';
+    return count;
+}
 
 struct table table_of(const struct args *args, const char *columns)
 {
-    struct table table = {.columns = columns, .column_count = 1};
-    table.json = arg_json(args);
-    for (const char *at = columns; *at; at++)
-        table.column_count += *at == ' ';
-    return table;
+    return (struct table){.columns = columns, .column_count = count_columns(columns), .json = arg_json(args)};
+}
+
+void table_narrow(struct table *table, const char *columns)
+{
+    size_t width = (size_t)table->column_count, kept = 0;
+    table->columns = columns;
+    table->column_count = count_columns(columns);
+
+    for (size_t i = 0; i < table->cells.count; i++)
+        if (i % width < (size_t)table->column_count)
+            table->cells.items[kept++] = table->cells.items[i];
+        else
+            mem_free(table->cells.items[i].text);
+    table->cells.count = kept;
 }
 
 static void put(struct table *table, const char *text, size_t size, bool quoted)
@@ -70,6 +89,21 @@ void table_size(struct table *table, int64_t bytes)
         table_int(table, bytes);
     else
         table_text(table, str_of(size_print(bytes, text)));
+}
+
+void table_time(struct table *table, int64_t ms)
+{
+    char text[64];
+    struct tm local;
+    time_t seconds = (time_t)(ms / 1000);
+
+    if (ms < 0)
+        table_text(table, STR_NULL);
+    else if (table->json || !localtime_r(&seconds, &local) ||
+             !strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &local))
+        table_int(table, ms);
+    else
+        table_text(table, str_of(text));
 }
 
 void table_ids(struct table *table, const int32_t *ids, int32_t count)

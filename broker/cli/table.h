@@ -33,10 +33,13 @@ void table_text(struct table *table, struct str text); /* Null becomes "-" or nu
 void table_int(struct table *table, int64_t value);
 void table_bool(struct table *table, bool value);
 void table_real(struct table *table, double value); /* Rounded, but not in JSON; what is no number is null. */
-void table_json(struct table *table, struct str json);                  /* It is JSON already. */
-void table_size(struct table *table, int64_t bytes);                    /* "1.5 GiB"; in JSON the number. */
+void table_json(struct table *table, struct str json); /* It is JSON already. */
+void table_size(struct table *table, int64_t bytes);   /* "1.5 GiB"; in JSON the number. */
+void table_time(struct table *table, int64_t ms); /* Local time; in JSON since 1970. Below 0 it is null. */
 void table_ids(struct table *table, const int32_t *ids, int32_t count); /* "1,2,3" or [1,2,3] */
-void table_print(struct table *table);                                  /* And frees it. */
+/* Removes the last columns from all rows. `columns` names those that stay. */
+void table_narrow(struct table *table, const char *columns);
+void table_print(struct table *table); /* And frees it. */
 /* The same for what a command has done, of which people need no more than the exit status. */
 void table_print_if_json(struct table *table);
 

@@ -119,3 +119,19 @@ struct when when_parse(const char *option, const char *text, int64_t now_ms)
         option, text);
     exit(2);
 }
+
+struct moment moment_parse(const char *option, const char *text)
+{
+    static const int64_t span_max_ms = 50LL * 365 * 86400000;
+    int64_t ms;
+
+    bool has_sign = *text == '+' || *text == '-';
+    if (has_sign && text[1] >= '0' && text[1] <= '9' && parse_span(text + 1, &ms) && ms <= span_max_ms)
+        return (struct moment){true, *text == '+' ? ms : -ms};
+    if (*text == '@' ? parse_number(text + 1, &ms) : !has_sign && parse_date(option, text, &ms) && ms >= 0)
+        return (struct moment){false, ms};
+
+    refuse(option, text,
+           "expected +10m (in 10 minutes; s, m, h, d; at most 50 years), -10m, @MILLISECONDS or a time such "
+           "as 2026-01-31T12:30 or 2026-01-31T12:30:05+01:00");
+}

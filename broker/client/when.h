@@ -24,6 +24,19 @@ struct when {
 /* Ends the process when `text`, the value of `option`, is none of these. */
 struct when when_parse(const char *option, const char *text, int64_t now_ms);
 
+struct moment {
+    bool is_relative; /* `ms` counts from the present, and may be negative. */
+    int64_t ms;
+};
+
+/* The same for a time, which may also be in the future: "+10m". */
+struct moment moment_parse(const char *option, const char *text);
+
+static inline int64_t moment_at(struct moment moment, int64_t now_ms)
+{
+    return moment.is_relative ? now_ms + moment.ms : moment.ms;
+}
+
 /* The same for "15m" (s, m, h, d), in milliseconds. */
 int64_t span_parse(const char *option, const char *text);
 

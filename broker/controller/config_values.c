@@ -3,6 +3,8 @@
 
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/levels.h"
+#include "broker/metadata/share_waits.h"
 #include "broker/sasl/oauth.h"
 #include "broker/telemetry/subscriptions.h"
 #include "common/providers.h"
@@ -285,6 +287,11 @@ int16_t config_value_check(const struct controller *controller, int32_t type, st
     }
     if (str_has_nul(value)) {
         buf_printf(why, "%.*s: the value must not contain a NUL character", STR_ARG(key));
+        return KE_INVALID_CONFIG;
+    }
+    if (type == RESOURCE_GROUP && is_share_wait_config(key) && !image_checks_nodes(controller->image)) {
+        buf_printf(why, "%.*s needs " CAIRN_FEATURE " %d. Upgrade all nodes first.", STR_ARG(key),
+                   CAIRN_NODE_CHECKS);
         return KE_INVALID_CONFIG;
     }
     switch (type) {

@@ -5,6 +5,7 @@
 #include "broker/http/aside_health.h"
 #include "broker/http/node_backup.h"
 #include "broker/http/owner_health.h"
+#include "broker/http/queue_health.h"
 #include "broker/http/registry_health.h"
 #include "broker/http/rule_findings.h"
 #include "broker/metadata/deleted_topics.h"
@@ -146,6 +147,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     aside_health_describe(admin, arena, response);
     node_backup_add_findings(admin, arena, response);
     registry_health_describe(admin, arena, response);
+    queue_health_describe(admin, arena, response);
     rule_findings_describe(admin->view, arena, response);
 }
 
@@ -171,6 +173,7 @@ static void put_broker_metrics(const struct admin *admin, struct buf *out)
                  "partition that this broker leads",
                  longest_ms / 1000);
     aside_health_put_metrics(admin, out);
+    queue_health_put_metrics(admin, out);
 }
 
 static void put_controller_metrics(const struct admin *admin, struct buf *out)

@@ -105,6 +105,8 @@ static const struct help_details details[] = {
      "--key-separator TEXT\tWhat precedes TEXT in a line is the key. It may have the escapes \\t, \\r, \\0, "
      "\\e, \\\\ and \\xNN\n"
      "--header NAME=VALUE\tAdd a header to each record; can be repeated\n"
+     "--timestamp TIME\tEach record's timestamp: +10m, -1h, @MILLISECONDS or 2026-01-31T12:30. A share group "
+     "with share.delivery.delay.ms waits for it\n"
      "--acks WHICH\tall (the default) or 1\n"
      "--compression CODEC\tnone (the default), gzip, snappy, lz4 or zstd\n"
      "--timeout SECONDS\tGive up on a record after so long (default 120)\n"

@@ -45,10 +45,12 @@ const struct command commands[] = {
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
-     "[--timeout SECONDS] [--raw] [--input FORMAT] [--repartition] [--value-subject SUBJECT] "
+     "[--timestamp TIME] [--timeout SECONDS] [--raw] [--input FORMAT] [--repartition] [--value-subject "
+     "SUBJECT] "
      "[--value-version N] "
      "[--value-message NAME] [--key-subject SUBJECT] [--key-version N] [--key-message NAME]",
      "Produce each line of standard input as a record; TEXT may have escapes, as in `consume --format`;\n"
+     "      TIME (+10m, 2026-01-31T12:30) schedules the records for share groups with a delay;\n"
      "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are;\n"
      "      --input json reads the lines of `consume -o json`, and keeps keys, headers, timestamps and\n"
      "      partitions; with --repartition, the keys choose the partitions;\n"
@@ -115,7 +117,8 @@ const struct command commands[] = {
      "Expire delegation tokens immediately, or after TIME"},
     {"group list", cli_group_list, "", "List consumer groups"},
     {"group describe", cli_group_describe, "GROUP... [--rebalances]",
-     "Show a group's assignments, committed offsets and lag, in records and in seconds"},
+     "Show a group's assignments, committed offsets and lag, in records and in seconds;\n"
+     "      for a share group also the records that wait, and when the next is due"},
     {"group reset-offsets", cli_group_reset, "GROUP [--topic TOPIC]... [--to WHERE] [--execute]",
      "Reset the offsets of an inactive group to WHERE (earliest, latest, OFFSET, -100, -15m, 2026-01-31);\n"
      "      without --execute, only show the new offsets"},

@@ -77,7 +77,7 @@ void group_sort_partitions(struct described_group *group)
     for (size_t i = 0; i < group->assignments.count; i++) {
         struct topic_partition_id id = group->assignments.items[i].id;
         if (!sort_find(&id, group->partitions.items, listed, size, compare_partition_ids))
-            vec_push(&group->partitions, ((struct described_partition){id, -1, -1, -1, -1, -1}));
+            vec_push(&group->partitions, ((struct described_partition){id, -1, -1, -1, -1, .age_ms = -1}));
     }
     if (group->partitions.count > listed)
         sort_unique(group->partitions.items, &group->partitions.count, size, compare_partition_ids);
@@ -167,6 +167,27 @@ int64_t group_lag(const struct described_group *group, struct str topic)
             return -1;
         sum = sum_capped(sum < 0 ? 0 : sum, partition->lag);
     }
+    return sum;
+}
+
+struct waiting_sum group_waiting(const struct described_group *group,
+                                 const struct described_partition *partitions, size_t count)
+{
+    struct waiting_sum sum = {0, -1};
+    bool is_known = group->type == GROUP_TYPE_SHARE;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct described_partition *partition = &partitions[i];
+        is_known &= partition->committed < 0 || partition->lag >= 0;
+        if (partition->waiting <= 0)
+            continue;
+
+        sum.records = sum_capped(sum.records, partition->waiting);
+        if (sum.next_due_ms < 0 || partition->next_due_ms < sum.next_due_ms)
+            sum.next_due_ms = partition->next_due_ms;
+    }
+
+    sum.records = is_known ? sum.records : -1;
     return sum;
 }
 

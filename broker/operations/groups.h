@@ -34,7 +34,17 @@ struct described_partition {
     int32_t leader_epoch;
     int64_t end, lag;
     int64_t age_ms; /* The caller may put the age of the first unconsumed record here. */
+
+    /* In a share group with a back-off or a delay; otherwise all are 0. */
+    int64_t waiting, next_due_ms;
+    int64_t lag_offset; /* The first record that is neither finished nor waiting. */
 };
+
+/* The offset of the record whose age is the time lag. */
+static inline int64_t first_lagging_offset(const struct described_partition *partition)
+{
+    return partition->lag_offset > partition->committed ? partition->lag_offset : partition->committed;
+}
 
 struct member_partitions { /* It is a VEC, in the order of the response. */
     struct topic_partition_id *items;
@@ -147,6 +157,15 @@ void group_set_end(const struct described_group *group, struct described_partiti
 /* Sums the lag in one topic, or in all (null). Returns -1 without offsets, or if the lag of one is unknown.
  */
 int64_t group_lag(const struct described_group *group, struct str topic);
+
+struct waiting_sum {
+    int64_t records;     /* -1: it is no share group, or a leader has not responded. */
+    int64_t next_due_ms; /* -1: no record is known to wait. */
+};
+
+/* What waits for a back-off or a delay in these partitions of the group. */
+struct waiting_sum group_waiting(const struct described_group *group,
+                                 const struct described_partition *partitions, size_t count);
 
 /* Whether `doctor` examines the lag of this group. */
 bool group_is_diagnosed(const struct described_group *group);

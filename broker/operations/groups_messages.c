@@ -260,9 +260,11 @@ static void take_start_offsets(const struct groups_reader *reader, struct descri
             const struct describe_share_group_offsets_response_partition *one =
                 &from->topics.items[t].partitions.items[p];
             struct topic_partition_id id = {topic, one->partition_index};
-            add_partition(
-                reader, group, one->error_code,
-                (struct described_partition){id, one->start_offset, one->leader_epoch, .lag = one->lag});
+            add_partition(reader, group, one->error_code,
+                          (struct described_partition){id, one->start_offset, one->leader_epoch,
+                                                       .lag = one->lag, .waiting = one->waiting,
+                                                       .next_due_ms = one->next_due_ms,
+                                                       .lag_offset = one->lag_offset});
         }
     }
 }

@@ -61,6 +61,7 @@ static void let_go(struct share_leader *leader)
     leader->letter = NULL;
     start_offset_cancel(leader);
     dlq_stop(leader);
+    leader_waits_stop(leader);
 }
 
 static void free_leader(struct share_leader *leader)
@@ -88,6 +89,12 @@ static void fail(struct share_leader *leader, int16_t error)
     timer_set(timers_of(leader), &leader->timer, now_ms(leader) + FAILED_MS);
     answer_waits(&leader->waits, error);
     wake(leader);
+}
+
+void share_leader_drop(struct share_leader *leader)
+{
+    fail(leader, KE_NOT_LEADER_OR_FOLLOWER);
+    free_leader(leader);
 }
 
 /* ---- telling the coordinator ---- */
@@ -154,7 +161,7 @@ static void tell(struct share_leader *leader)
     struct letter *letter = letter_new(leader->leaders->coordinators, leader->id);
     struct write_share_group_state_request_partition *partition =
         wire_new(&letter->arena, write_share_group_state_request_partition);
-    struct share_news news = share_tell(&leader->share, &batches);
+    struct share_news news = leader->waits_state.told = share_tell(&leader->share, &batches);
     size_t size = batches.count * sizeof *batches.items;
     void *copy = arena_alloc(&letter->arena, size + 1);
     if (size)
@@ -180,7 +187,8 @@ void share_leader_changed(struct share_leader *leader)
     if (next >= 0 && next != leader->seen_next)
         wake(leader);
     leader->seen_next = next;
-    int64_t expiry = share_next_expiry(&leader->share);
+    int64_t expiry = share_next_expiry(&leader->share), due = leader_waits_changed(leader);
+    expiry = due < expiry ? due : expiry;
     bool idle = !leader->post && list_empty(&leader->watches) && expiry == INT64_MAX &&
                 !share_is_archiving(&leader->share);
     if (idle)
@@ -189,6 +197,17 @@ void share_leader_changed(struct share_leader *leader)
         timer_cancel(timers_of(leader), &leader->timer);
     else
         timer_set(timers_of(leader), &leader->timer, expiry);
+}
+
+void share_leader_wake(struct share_leader *leader)
+{
+    leader->seen_next = -1;
+    share_leader_changed(leader);
+}
+
+static void on_times_read(struct times_reader *reader)
+{
+    share_leader_wake(container_of(reader, struct share_leader, times));
 }
 
 bool share_leader_wait(struct share_leader *leader, struct share_wait *wait)
@@ -211,11 +230,18 @@ static void on_timer(struct timer *timer)
         resolve(leader);
         return;
     }
+    /* Finding it fails it if this broker no longer leads the partition, which no member may be there to do.
+     */
+    if (leader->phase == LEADER_ACTIVE && share_has_waits(&leader->share) &&
+        share_leader_find(leader->leaders, leader->id)->phase == LEADER_FAILED)
+        return;
     if (leader->phase == LEADER_ACTIVE) {
         set_limits(leader);
+        leader_waits_on_timer(leader);
         share_expire(&leader->share, now_ms(leader));
         if (leader->share.untold || leader->post || !list_empty(&leader->watches) ||
-            share_next_expiry(&leader->share) != INT64_MAX || share_is_archiving(&leader->share)) {
+            share_next_expiry(&leader->share) != INT64_MAX || share_is_archiving(&leader->share) ||
+            share_has_waits(&leader->share)) {
             share_leader_changed(leader);
             return;
         }
@@ -273,6 +299,7 @@ static void begin_anew(struct share_leader *leader, int64_t start)
     partition->state_epoch = ++leader->state_epoch; /* Or it would go on where it was. */
     partition->start_offset = start;
     verify(share_load(&leader->share, start, NULL, 0));
+    leader->waits_state.told = (struct share_news){start, 0};
     log_event(leader->leaders->coordinators->logger, LOG_WARN, "share",
               "a share group's state is beyond the log end offset, so records that it consumed were lost; "
               "resetting its start offset",
@@ -310,6 +337,8 @@ static void on_loaded(void *context, int16_t error, const void *result)
         begin_anew(leader, state->start_offset < end ? state->start_offset : end);
         return;
     }
+    set_limits(leader);
+    leader_waits_advance(leader);
     if (!share_load(&leader->share, state->start_offset, (const void *)state->state_batches.items,
                     (size_t)state->state_batches.count)) {
         log_event(leader->leaders->coordinators->logger, LOG_ERROR, "share",
@@ -320,6 +349,9 @@ static void on_loaded(void *context, int16_t error, const void *result)
     }
     mark_if(state->state_batches.count > 0, "share-groups",
             "a share partition recovers its in-flight records");
+    mark_if(leader->share.waiting.early.count > 0, "share-waits", "a new leader begins a back-off anew");
+    /* The number of finished records is not loaded, and leader_waits.c compares the one that was written. */
+    leader->share.untold |= wait_rules_are_on(&leader->share.limits.waits);
     leader->phase = LEADER_ACTIVE;
     wake(leader);
     share_leader_changed(leader);
@@ -341,11 +373,15 @@ static void set_limits(struct share_leader *leader)
 {
     const struct settings *settings = leader->leaders->coordinators->settings;
     struct str group = leader->id.group;
+    if (leader->limits_offset == settings->image->next_offset)
+        return;
+    leader->limits_offset = settings->image->next_offset;
     leader->share.limits = (struct share_limits){
         .in_flight = (int32_t)group_setting_int(settings, group, "share.partition.max.record.locks"),
         .deliveries = (int32_t)group_setting_int(settings, group, "share.delivery.count.limit"),
         .lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms"),
-        .dlq = dlq_is_enabled(settings, group)};
+        .dlq = dlq_is_enabled(settings, group),
+        .waits = leader_waits_rules(settings, group)};
 }
 
 struct share_leader *share_leader_find(struct share_leaders *leaders, struct share_id id)
@@ -372,7 +408,7 @@ struct share_leader *share_leader_find(struct share_leaders *leaders, struct sha
 static bool may_be_stale(const struct share_leader *leader)
 {
     return leader->dlq.failures > 0 && !leader->post && list_empty(&leader->watches) &&
-           share_next_expiry(&leader->share) == INT64_MAX;
+           share_next_expiry(&leader->share) == INT64_MAX && !leader->waits_state.is_unconfirmed;
 }
 
 int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct share_leader **found)
@@ -384,8 +420,10 @@ int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct sha
         return error;
     if (leader && leader->phase == LEADER_FAILED && leader->leader_epoch == partition->state.leader_epoch)
         return leader->error;
-    if (leader && leader->phase != LEADER_FAILED && !may_be_stale(leader))
+    if (leader && leader->phase != LEADER_FAILED && !may_be_stale(leader)) {
+        leader_waits_on_member(leader);
         return KE_NONE;
+    }
     if (leader)
         free_leader(leader);
     uint8_t key[SHARE_KEY_MAX];
@@ -396,6 +434,8 @@ int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct sha
     leader->id.group = str_of(mem_copy_str(id.group));
     leader->leader_epoch = partition->state.leader_epoch;
     leader->timer.fire = on_timer;
+    leader->times.done = on_times_read;
+    leader->limits_offset = -1;
     list_init(&leader->waits);
     list_init(&leader->watches);
     map_put(&leaders->by_key, key, share_map_key(id, key), leader);
@@ -426,6 +466,7 @@ void share_leaders_free(struct share_leaders *leaders)
     }
     map_free(&leaders->by_key);
     dlq_writer_free(leaders);
+    wait_reports_free(leaders->coordinators);
     while (!list_empty(&leaders->posts)) {
         struct share_post *post = (struct share_post *)(void *)leaders->posts.next;
         list_unlink(&post->link);

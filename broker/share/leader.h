@@ -12,14 +12,17 @@
  * Another leader, another state, a coordinator that does not want to hear of it any more: then all of this is
  * thrown away, whoever waits is told so, and the next one who asks begins anew from the ledger.
  *
- * It goes by itself when nobody reads, holds or waits for anything, and no record is ARCHIVING.
+ * It goes by itself when nobody reads, holds or waits for anything, and no record is ARCHIVING or waits for
+ * a back-off or a delay (leader_waits.h).
  * OWNER: the partition's event loop. The partition stays there until it has gone and its last letter is
  * answered.
  */
 #ifndef BROKER_SHARE_LEADER_H
 #define BROKER_SHARE_LEADER_H
 
+#include "broker/share/batch_times.h"
 #include "broker/share/dlq.h"
+#include "broker/share/leader_waits.h"
 #include "broker/share/letter.h"
 #include "broker/share/share.h"
 
@@ -69,6 +72,9 @@ struct share_leader {
     struct dlq dlq;
     uint64_t pin;                /* See partition_pin(). */
     struct start_search *search; /* See start_offset.h; NULL: none is under way. */
+    int64_t limits_offset;       /* Of the metadata by which share.limits were set. */
+    struct leader_waits waits_state;
+    struct times_reader times;
 };
 
 /*
@@ -83,6 +89,8 @@ struct partition *share_leader_partition(const struct share_leader *leader); /* 
 void share_leader_watch(struct share_leader *leader, struct share_watch *watch);
 /* To be called after each change: writes it, wakes whoever can go on, sets the clock. */
 void share_leader_changed(struct share_leader *leader);
+void share_leader_wake(struct share_leader *leader); /* Records that were withheld can be handed out. */
+void share_leader_drop(struct share_leader *leader); /* It is freed, and its watches load the state anew. */
 /* false: there is nothing to wait for. */
 bool share_leader_wait(struct share_leader *leader, struct share_wait *wait);
 void share_leaders_init(struct share_leaders *leaders, struct coordinators *coordinators);

@@ -1,17 +1,17 @@
 /* read.c - from the log to a member of a share group; see leader.h. */
-#include "broker/share/leader.h"
+#include "broker/share/sight.h"
 
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 
-enum { LOOK_BYTES = 2048 };   /* To read so many through counts as one look. */
 enum { OLD_BYTES = 1 << 20 }; /* At a time, of what may have to come from the disk first. */
 
-struct sight { /* What was read, batch by batch. */
-    VEC(struct share_found) found;
-    VEC(int32_t) ends;      /* In bytes, of each of them. */
-    VEC(int64_t) producers; /* Whose transactions they belong to; -1: to none. */
+/* A response is one range of the log. It has at most so much between records that have waited. */
+enum { UNWANTED_BYTES = 64 * 1024, UNWANTED_BATCHES = 32 };
+
+struct unwanted {
+    int64_t bytes, batches;
 };
 
 static void free_sight(struct sight *sight)
@@ -19,12 +19,27 @@ static void free_sight(struct sight *sight)
     vec_free(&sight->found);
     vec_free(&sight->ends);
     vec_free(&sight->producers);
+    vec_free(&sight->early);
+    vec_free(&sight->delayed);
+}
+
+static bool is_too_far(const struct share *share, const struct record_batch *batch, struct unwanted *unwanted)
+{
+    if (!wait_rules_are_on(&share->limits.waits) && share->waiting.due.count == 0)
+        return false;
+    if (share_next_from(share, batch->base_offset) <= batch_last_offset(batch))
+        return false;
+
+    unwanted->bytes += batch->size;
+    return unwanted->bytes > UNWANTED_BYTES || ++unwanted->batches > UNWANTED_BATCHES;
 }
 
 /* Looks at the headers alone, up to the batch with the offset `reach`, and at no more than `looks` of them.
  */
-static enum err look(const struct read_result *read, int64_t reach, int32_t *looks, struct sight *sight)
+static enum err look(const struct share *share, const struct read_result *read, int64_t reach, int32_t *looks,
+                     struct sight *sight)
 {
+    struct unwanted unwanted = {0};
     uint8_t header[BATCH_HEADER];
     struct record_batch batch;
     struct file *file = read->slice.file;
@@ -40,7 +55,12 @@ static enum err look(const struct read_result *read, int64_t reach, int32_t *loo
             break; /* The last one may be cut short. */
         if (any_shown && batch_is_empty_marker(&batch))
             break; /* No consumer gets one, so the next look begins with it. */
+        if (at > 0 && is_too_far(share, &batch, &unwanted))
+            break;
         --*looks;
+        if (share->limits.waits.has_delay && !batch_is_due(&batch, delays_timestamp_max(share)))
+            vec_push(&sight->early,
+                     ((struct early_batch){sight->found.count, {file, read->slice.pos + at, batch}}));
         bool hidden = batch.count == 0 || (batch.attributes & BATCH_CONTROL);
         if (has_bug(BUG_SHARE_GAP_WIDENED) && sight->found.count > 0)
             hidden |= vec_last(&sight->found).hidden;
@@ -126,12 +146,28 @@ static int16_t prove(struct partition *partition, int64_t from, struct plog_slic
     return sight->found.count && partition->log ? KE_NONE : error;
 }
 
+/* A batch whose timestamps cannot be read is not delivered. The proof begins its repair. */
+static int16_t find_delayed(struct share_leader *leader, int64_t from, const struct read_result *read,
+                            int32_t *looks, struct sight *sight)
+{
+    int32_t first_looks = sight->ends.items[0] / LOOK_BYTES + 1;
+    if (!delays_find(leader, from, looks, sight))
+        return KE_NONE;
+
+    sight->ends.count = 1;
+    int16_t error = KE_NONE;
+    if (!read->remote)
+        error = prove(share_leader_partition(leader), from, read->slice, &first_looks, sight);
+    return error ? error : KE_CORRUPT_MESSAGE;
+}
+
 static int16_t survey(struct share_leader *leader, const struct share_want *want,
                       const struct read_result *read, int32_t *looks, struct sight *sight)
 {
     struct partition *partition = share_leader_partition(leader);
     int32_t before = *looks;
-    enum err err = look(read, share_reach(&leader->share, want->from, want->max_records), looks, sight);
+    enum err err =
+        look(&leader->share, read, share_reach(&leader->share, want->from, want->max_records), looks, sight);
     int16_t error = err ? KE_CORRUPT_MESSAGE : KE_NONE;
     if (read->unproved) { /* The larger of the two costs counts, or headers could leave nothing for this. */
         error = prove(partition, want->from, read->slice, &before, sight);
@@ -139,6 +175,8 @@ static int16_t survey(struct share_leader *leader, const struct share_want *want
     }
     if (!error && reads_committed(leader) && hide_aborted(partition, want->from, sight))
         return KE_KAFKA_STORAGE_ERROR;
+    if (!error && sight->early.count > 0)
+        return find_delayed(leader, want->from, read, looks, sight);
     return error;
 }
 
@@ -170,6 +208,8 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
                               .inspects = true};
     bool any = read_at(leader, range, &read);
     taken->error = any ? survey(leader, want, &read, take->looks, &sight) : read.error;
+    want->delayed = sight.delayed.items;
+    want->delayed_count = sight.delayed.count;
     if (any && !taken->error)
         taken->count =
             share_acquire(&leader->share, want, sight.found.items, sight.found.count, &taken->records);
@@ -180,6 +220,8 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
                             vec_last(&taken->records).last < vec_last(&sight.found).last))
             leader->leaders->coordinators->replicas->tier_hooks->keep(read.slice.file);
     } else {
+        if (read.remote && any && sight.early.count > 0)
+            leader->leaders->coordinators->replicas->tier_hooks->keep(read.slice.file);
         file_unref(read.slice.file);
     }
     free_sight(&sight);
@@ -190,6 +232,9 @@ void share_leader_take(struct share_leader *leader, const struct share_take *tak
 {
     const struct partition *partition = share_leader_partition(leader);
     *taken = (struct share_taken){0};
+    if (leader->waits_state.is_unconfirmed)
+        return;
+    leader_waits_advance(leader);
     if (partition && partition->log)
         share_trim(&leader->share, partition_start_offset(partition));
     struct share_want want = {.member = take->member,

@@ -1,6 +1,7 @@
 /* share.c - see share.h. */
-#include "broker/share/share.h"
+#include "broker/share/share_parts.h"
 
+#include "common/bugs.h"
 #include "common/check.h"
 #include "protocol/kafka_error.h"
 
@@ -8,18 +9,12 @@
 
 static bool is_done(const struct share_run *run)
 {
-    return run->batch.state == SHARE_ACKNOWLEDGED || run->batch.state == SHARE_ARCHIVED;
-}
-
-static int64_t length(const struct share_batch *batch)
-{
-    return batch->last - batch->first + 1;
+    return share_is_finished(&run->batch);
 }
 
 /* ---- runs ---- */
 
-/* The run that `offset` stands in, or the number of runs. */
-static size_t run_at(const struct share *share, int64_t offset)
+size_t share_run_at(const struct share *share, int64_t offset)
 {
     size_t low = 0, high = share->runs.count;
     while (low < high) {
@@ -35,7 +30,7 @@ static size_t run_at(const struct share *share, int64_t offset)
 /* Makes a border before `offset`. Yields the run that begins there, or the number of runs. */
 static size_t cut(struct share *share, int64_t offset)
 {
-    size_t at = run_at(share, offset);
+    size_t at = share_run_at(share, offset);
     if (at == share->runs.count || share->runs.items[at].batch.first >= offset)
         return at;
     vec_add(&share->runs);
@@ -46,8 +41,7 @@ static size_t cut(struct share *share, int64_t offset)
     return at + 1;
 }
 
-/* The runs that cover just [first, last]: from the one that is yielded to `end`. */
-static size_t cut_out(struct share *share, int64_t first, int64_t last, size_t *end)
+size_t share_cut_out(struct share *share, int64_t first, int64_t last, size_t *end)
 {
     size_t begin = cut(share, first);
     *end = cut(share, last + 1);
@@ -56,46 +50,71 @@ static size_t cut_out(struct share *share, int64_t first, int64_t last, size_t *
 
 static bool same_fate(const struct share_run *a, const struct share_run *b)
 {
-    return a->batch.state == b->batch.state && a->batch.deliveries == b->batch.deliveries &&
+    return a->batch.last + 1 == b->batch.first && a->batch.state == b->batch.state &&
+           a->batch.deliveries == b->batch.deliveries && a->has_waited == b->has_waited &&
            a->untold == b->untold && a->stored == b->stored && a->rejected == b->rejected &&
            (a->batch.state != SHARE_ACQUIRED ||
             (a->until_ms == b->until_ms && !strcmp(a->member, b->member)));
 }
 
+static bool has_left(const struct share_run *run)
+{
+    return run->batch.state == SHARE_MOVED || (is_done(run) && !run->untold);
+}
+
 /* After each change: the start moves over what is done with, and neighbours become one again. */
-static void settle(struct share *share)
+void share_settle(struct share *share)
 {
     struct share_run *runs = share->runs.items;
     size_t from = 0, kept = 0;
-    while (from < share->runs.count && is_done(&runs[from]))
+    int64_t start = waiting_first_offset(&share->waiting);
+    if (has_bug(BUG_WAITING_PASSED) && share->waiting.due.count == 0)
+        start = INT64_MAX;
+    while (from < share->runs.count && is_done(&runs[from]) && runs[from].batch.first < start)
         from++;
-    if (from > 0) {
-        share->start = runs[from - 1].batch.last + 1;
+    int64_t next = from < share->runs.count ? runs[from].batch.first : share->end;
+    start = next < start ? next : start;
+    if (start > share->start) {
+        share->start = start;
         share->untold = true;
     }
     for (; from < share->runs.count; from++)
-        if (kept > 0 && same_fate(&runs[kept - 1], &runs[from]))
+        if (has_left(&runs[from]))
+            continue;
+        else if (kept > 0 && same_fate(&runs[kept - 1], &runs[from]))
             runs[kept - 1].batch.last = runs[from].batch.last;
         else
             runs[kept++] = runs[from];
     share->runs.count = kept;
+    if (share->waiting.due.count > 0)
+        share_offer_due(share);
     share_check(share);
 }
 
 void share_check(const struct share *share)
 {
-    int64_t next = share->start;
+    int64_t next = has_bug(BUG_WAITING_PASSED) ? 0 : share->start;
     verify(share->start >= 0 && share->start <= share->end);
     for (size_t i = 0; i < share->runs.count; i++) {
         const struct share_run *run = &share->runs.items[i];
-        verify(run->batch.first == next && run->batch.last >= next);
+        verify(run->batch.first >= next && run->batch.last >= run->batch.first);
         verify((run->batch.state == SHARE_ACQUIRED) == (run->member[0] != '\0'));
         verify(implies(run->untold, share->untold));
         verify(implies(run->stored || run->rejected, run->batch.state == SHARE_ARCHIVING));
         verify(implies(run->stored, !run->untold));
+        verify(implies(run->has_waited, run->batch.state == SHARE_AVAILABLE));
         next = run->batch.last + 1;
     }
-    verify(next == share->end);
+    verify(next <= share->end);
+}
+
+int64_t share_in_flight(const struct share *share)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < share->runs.count; i++)
+        if (!is_done(&share->runs.items[i]))
+            count += share_length(&share->runs.items[i].batch);
+    return count;
 }
 
 static void add(struct share *share, int64_t last, struct share_batch batch)
@@ -113,7 +132,7 @@ static void set(struct share *share, struct share_run *run, enum share_state sta
     run->batch.state = (int8_t)state;
     run->untold = share->untold = true;
     run->member[0] = '\0';
-    run->stored = run->rejected = false;
+    run->stored = run->rejected = run->has_waited = false;
 }
 
 static void stop_delivering(struct share *share, struct share_run *run, bool rejected)
@@ -129,6 +148,14 @@ static void put_back(struct share *share, struct share_run *run)
         set(share, run, SHARE_AVAILABLE);
     else
         stop_delivering(share, run, false);
+}
+
+/* The same after a failed delivery, where the group may want a back-off. */
+static void retry(struct share *share, struct share_run *run, int64_t now_ms)
+{
+    put_back(share, run);
+    if (run->batch.state == SHARE_AVAILABLE && share->limits.waits.backoff_ms > 0)
+        share_back_off(share, run, now_ms);
 }
 
 /* ---- life ---- */
@@ -153,6 +180,9 @@ bool share_load(struct share *share, int64_t start, const struct share_batch *ba
         vec_last(&share->runs).rejected =
             batch.state == SHARE_ARCHIVING && batch.deliveries < share->limits.deliveries;
     }
+    for (size_t i = 0; wait_rules_are_on(&share->limits.waits) && i < share->runs.count; i++)
+        if (share->runs.items[i].batch.state == SHARE_AVAILABLE && !has_bug(BUG_BACKOFF_FORGOTTEN))
+            share_back_off(share, &share->runs.items[i], share->clock.now_ms);
     share_stored(share);
     return true;
 }
@@ -160,6 +190,8 @@ bool share_load(struct share *share, int64_t start, const struct share_batch *ba
 void share_free(struct share *share)
 {
     vec_free(&share->runs);
+    vec_free(&share->untold_waits);
+    waiting_free(&share->waiting);
 }
 
 void share_trim(struct share *share, int64_t log_start)
@@ -170,6 +202,10 @@ void share_trim(struct share *share, int64_t log_start)
     if (log_start <= share->start)
         return;
     size_t gone = cut(share, log_start);
+    share->deleted_waits += waiting_trim(&share->waiting, log_start);
+    for (size_t i = 0; i < gone; i++)
+        if (share->runs.items[i].has_waited)
+            share->deleted_waits += share_length(&share->runs.items[i].batch);
     if (gone)
         memmove(share->runs.items, share->runs.items + gone,
                 (share->runs.count - gone) * sizeof share->runs.items[0]);
@@ -177,7 +213,7 @@ void share_trim(struct share *share, int64_t log_start)
     share->start = log_start;
     share->end = share->end > log_start ? share->end : log_start;
     share->untold = true;
-    settle(share);
+    share_settle(share);
 }
 
 /* ---- handing out ---- */
@@ -187,13 +223,24 @@ int64_t share_next(const struct share *share)
     for (size_t i = 0; i < share->runs.count; i++)
         if (share->runs.items[i].batch.state == SHARE_AVAILABLE)
             return share->runs.items[i].batch.first;
+    if (wait_rules_are_on(&share->limits.waits))
+        return share_takes_in(share) ? share->end : -1;
     return share->end - share->start < share->limits.in_flight ? share->end : -1;
+}
+
+int64_t share_next_from(const struct share *share, int64_t from)
+{
+    int64_t next = share->end;
+    for (size_t i = share_run_at(share, from); i < share->runs.count && next == share->end; i++)
+        if (share->runs.items[i].batch.state == SHARE_AVAILABLE)
+            next = share->runs.items[i].batch.first;
+    return next > from ? next : from;
 }
 
 int64_t share_reach(const struct share *share, int64_t from, int32_t max_records)
 {
     int64_t left = max_records;
-    for (size_t i = run_at(share, from); i < share->runs.count; i++) {
+    for (size_t i = share_run_at(share, from); i < share->runs.count; i++) {
         const struct share_batch *batch = &share->runs.items[i].batch;
         int64_t first = batch->first > from ? batch->first : from;
         if (batch->state != SHARE_AVAILABLE)
@@ -211,7 +258,7 @@ static void archive(struct share *share, int64_t first, int64_t last)
     if (first > last)
         return;
     size_t end;
-    for (size_t i = cut_out(share, first, last, &end); i < end; i++)
+    for (size_t i = share_cut_out(share, first, last, &end); i < end; i++)
         if (share->runs.items[i].batch.state == SHARE_AVAILABLE)
             set(share, &share->runs.items[i], SHARE_ARCHIVED);
 }
@@ -228,21 +275,24 @@ static int64_t look(struct share *share, const struct share_want *want, const st
         from = found[0].first;
     }
     int64_t reach = share_reach(share, from, want->max_records);
+    bool waits = wait_rules_are_on(&share->limits.waits);
+    int64_t stop = waits ? share_intake_end(share, want, found, count) : INT64_MAX;
     bool all_hidden = true; /* Such batches at the front are archived however far they reach. */
     for (size_t i = 0; i < count; i++) {
         all_hidden &= found[i].hidden;
         if (found[i].first > reach && !all_hidden)
             break;
-        bool full = share->end - share->start >= share->limits.in_flight;
-        if (found[i].last < from)
+        bool full = waits ? found[i].first >= stop : share->end - share->start >= share->limits.in_flight;
+        int64_t last = found[i].last < stop ? found[i].last : stop - 1;
+        if (last < from)
             continue;
         if (full && found[i].first >= share->end)
             break;
-        add(share, found[i].last, (struct share_batch){.state = SHARE_AVAILABLE});
+        add(share, last, (struct share_batch){.state = SHARE_AVAILABLE});
         archive(share, from, found[i].first - 1);
         if (found[i].hidden)
-            archive(share, found[i].first > from ? found[i].first : from, found[i].last);
-        from = found[i].last + 1;
+            archive(share, found[i].first > from ? found[i].first : from, last);
+        from = last + 1;
     }
     return from;
 }
@@ -278,11 +328,11 @@ static void tell_member(const struct share_want *want, struct share_batch batch,
 {
     struct share_batch *before = got->count ? &vec_last(got) : NULL;
     if (before && before->last + 1 == batch.first && before->deliveries == batch.deliveries &&
-        length(before) + length(&batch) <= want->batch_size) {
+        share_length(before) + share_length(&batch) <= want->batch_size) {
         before->last = batch.last;
         return;
     }
-    for (size_t i = 0; i < count && length(&batch) > want->batch_size; i++)
+    for (size_t i = 0; i < count && share_length(&batch) > want->batch_size; i++)
         if (found[i].first <= batch.last && found[i].first - batch.first >= want->batch_size) {
             struct share_batch piece = batch;
             piece.last = found[i].first - 1;
@@ -296,6 +346,8 @@ int32_t share_acquire(struct share *share, const struct share_want *want, const 
                       size_t count, share_batches *got)
 {
     int64_t end = look(share, want, found, count), taken = 0;
+    if (want->delayed_count > 0)
+        share_delay(share, want);
     for (size_t i = cut(share, want->from); i < share->runs.count && taken < want->max_records; i++) {
         struct share_run *run = &share->runs.items[i];
         if (run->batch.first >= end)
@@ -310,6 +362,7 @@ int32_t share_acquire(struct share *share, const struct share_want *want, const 
         run = &share->runs.items[i];
         run->batch.state = SHARE_ACQUIRED;
         run->batch.deliveries++;
+        run->has_waited = false;
         run->until_ms = want->now_ms + share->limits.lock_ms;
         memcpy(run->member, want->member, strlen(want->member) + 1);
         tell_member(want, run->batch, found, count, got);
@@ -317,7 +370,7 @@ int32_t share_acquire(struct share *share, const struct share_want *want, const 
         if (suspect)
             break;
     }
-    settle(share);
+    share_settle(share);
     return (int32_t)taken;
 }
 
@@ -331,12 +384,13 @@ static int16_t check_ack(const struct share *share, const char *member, const st
         return KE_NONE;
     if (ack->last >= share->end)
         return KE_INVALID_REQUEST;
-    for (size_t i = run_at(share, ack->first); i < share->runs.count; i++) {
-        const struct share_run *run = &share->runs.items[i];
-        if (run->batch.first > ack->last)
-            break;
-        if (run->batch.state != SHARE_ACQUIRED || strcmp(run->member, member) != 0)
+    int64_t next = ack->first > share->start ? ack->first : share->start;
+    for (size_t i = share_run_at(share, next); next <= ack->last; i++) {
+        const struct share_run *run = i < share->runs.count ? &share->runs.items[i] : NULL;
+        if (!run || run->batch.first > next || run->batch.state != SHARE_ACQUIRED ||
+            strcmp(run->member, member) != 0)
             return KE_INVALID_RECORD_STATE;
+        next = run->batch.last + 1;
     }
     return KE_NONE;
 }
@@ -345,11 +399,11 @@ static void end_delivery(struct share *share, int64_t first, int64_t last, enum 
                          int64_t now_ms)
 {
     size_t end;
-    for (size_t i = cut_out(share, first, last, &end); i < end; i++) {
+    for (size_t i = share_cut_out(share, first, last, &end); i < end; i++) {
         struct share_run *run = &share->runs.items[i];
         switch (type) {
         case ACK_ACCEPT: set(share, run, SHARE_ACKNOWLEDGED); break;
-        case ACK_RELEASE: put_back(share, run); break;
+        case ACK_RELEASE: retry(share, run, now_ms); break;
         case ACK_RENEW: run->until_ms = now_ms + share->limits.lock_ms; break;
         case ACK_GAP: set(share, run, SHARE_ARCHIVED); break;
         case ACK_REJECT: stop_delivering(share, run, true); break;
@@ -375,7 +429,7 @@ int16_t share_acknowledge(struct share *share, const char *member, const struct 
             end_delivery(share, at, next - 1, (enum share_ack_type)type, now_ms);
         }
     }
-    settle(share);
+    share_settle(share);
     return error;
 }
 
@@ -384,7 +438,7 @@ void share_release(struct share *share, const char *member)
     for (size_t i = 0; i < share->runs.count; i++)
         if (!strcmp(share->runs.items[i].member, member))
             put_back(share, &share->runs.items[i]);
-    settle(share);
+    share_settle(share);
 }
 
 void share_expire(struct share *share, int64_t now_ms)
@@ -392,9 +446,9 @@ void share_expire(struct share *share, int64_t now_ms)
     for (size_t i = 0; i < share->runs.count; i++) {
         struct share_run *run = &share->runs.items[i];
         if (run->batch.state == SHARE_ACQUIRED && run->until_ms <= now_ms)
-            put_back(share, run);
+            retry(share, run, now_ms);
     }
-    settle(share);
+    share_settle(share);
 }
 
 int64_t share_next_expiry(const struct share *share)
@@ -424,7 +478,7 @@ void share_stored(struct share *share)
         struct share_run *run = &share->runs.items[i];
         run->stored = run->batch.state == SHARE_ARCHIVING && !run->untold;
     }
-    settle(share);
+    share_settle(share);
 }
 
 size_t share_archiving(const struct share *share, struct share_run *runs, size_t max)
@@ -442,112 +496,36 @@ void share_archive(struct share *share, const struct share_run *runs, size_t cou
         const struct share_batch *batch = &runs[r].batch;
         size_t end;
         verify(batch->first >= share->start);
-        for (size_t i = cut_out(share, batch->first, batch->last < last ? batch->last : last, &end); i < end;
-             i++) {
+        for (size_t i = share_cut_out(share, batch->first, batch->last < last ? batch->last : last, &end);
+             i < end; i++) {
             verify(share->runs.items[i].stored);
             set(share, &share->runs.items[i], SHARE_ARCHIVED);
         }
     }
-    settle(share);
+    share_settle(share);
 }
 
 /* ---- for the coordinator ---- */
 
-static void push(share_batches *batches, struct share_batch batch, int64_t first, int64_t last)
-{
-    struct share_batch *before = batches->count ? &vec_last(batches) : NULL;
-    if (first > last)
-        return;
-    batch.first = first;
-    batch.last = last;
-    if (before && before->last + 1 == first && before->state == batch.state &&
-        before->deliveries == batch.deliveries)
-        before->last = last;
-    else
-        vec_push(batches, batch);
-}
-
 struct share_news share_tell(struct share *share, share_batches *batches)
 {
-    struct share_news news = {share->start, 0};
+    int64_t done = share->end - share->start - share_in_flight(share) - waiting_records(&share->waiting);
+    struct share_news news = {share->start, done < INT32_MAX ? (int32_t)done : INT32_MAX};
     for (size_t i = 0; i < share->runs.count; i++) {
         struct share_run *run = &share->runs.items[i];
         struct share_batch batch = run->batch;
-        if (is_done(run))
-            news.done += (int32_t)length(&batch);
         if (!run->untold)
             continue;
         if (batch.state == SHARE_ACQUIRED) /* So it would be, were this leader to die. */
             batch.state = SHARE_AVAILABLE;
-        push(batches, batch, batch.first, batch.last);
+        share_push(batches, batch, batch.first, batch.last);
         run->untold = false;
     }
-    share->untold = false;
-    settle(share);
-    return news;
-}
-
-static bool is_later(const struct share_batch *a, const struct share_batch *b)
-{
-    return a->deliveries != b->deliveries ? a->deliveries > b->deliveries : a->state > b->state;
-}
-
-/* Where what is left of `batches` from `at` and `from` on begins; INT64_MAX: nothing is. */
-static int64_t first_left(const share_batches *batches, size_t at, int64_t from)
-{
-    return at == batches->count              ? INT64_MAX
-           : batches->items[at].first > from ? batches->items[at].first
-                                             : from;
-}
-
-/* Both are sorted and disjoint. From border to border. */
-static void lay_over(share_batches *batches, const share_batches *news)
-{
-    share_batches merged = {0};
-    int64_t from = INT64_MIN;
-    for (size_t o = 0, n = 0; o < batches->count || n < news->count;) {
-        int64_t old_first = first_left(batches, o, from), new_first = first_left(news, n, from);
-        int64_t first = old_first < new_first ? old_first : new_first;
-        const struct share_batch *old = old_first == first ? &batches->items[o] : NULL;
-        const struct share_batch *new = new_first == first ? &news->items[n] : NULL;
-        int64_t old_last = old ? old->last : old_first - 1, new_last = new ? new->last : new_first - 1;
-        int64_t last = old_last < new_last ? old_last : new_last;
-        push(&merged, !old || (new &&is_later(new, old)) ? *new : *old, first, last);
-        o += old && old_last == last;
-        n += new &&new_last == last;
-        from = last + 1;
+    if (share->untold_waits.count > 0) {
+        share_merge(batches, share->start, share->untold_waits.items, share->untold_waits.count);
+        vec_free(&share->untold_waits);
     }
-    vec_free(batches);
-    *batches = merged;
-}
-
-/* By halves, so that neither their number nor their order costs much. */
-static void sort_out(const struct share_batch *news, size_t count, share_batches *sorted)
-{
-    if (count == 1 && news->last < INT64_MAX)
-        push(sorted, *news, news->first, news->last);
-    if (count < 2)
-        return;
-    share_batches rest = {0};
-    sort_out(news, count / 2, sorted);
-    sort_out(news + count / 2, count - count / 2, &rest);
-    lay_over(sorted, &rest);
-    vec_free(&rest);
-}
-
-void share_merge(share_batches *batches, int64_t start, const struct share_batch *news, size_t count)
-{
-    share_batches sorted = {0};
-    size_t kept = 0;
-    sort_out(news, count, &sorted);
-    lay_over(batches, &sorted);
-    vec_free(&sorted);
-    for (size_t i = 0; i < batches->count; i++)
-        if (batches->items[i].last >= start) {
-            batches->items[kept] = batches->items[i];
-            if (batches->items[kept].first < start)
-                batches->items[kept].first = start;
-            kept++;
-        }
-    batches->count = kept;
+    share->untold = false;
+    share_settle(share);
+    return news;
 }

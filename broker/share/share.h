@@ -9,9 +9,11 @@
  *
  * In a group with a dead-letter topic, the way from ACQUIRED to ARCHIVED leads through ARCHIVING: see dlq.h.
  *
- * RUNS. Records side by side with the same fate are one run. The runs cover [start, end) without a hole:
- * below `start` everything is done with, from `end` on nobody has looked yet. Each change cuts the runs at
- * its borders and then changes whole ones.
+ * RUNS. Records side by side with the same fate are one run. The runs lie in [start, end): below `start`
+ * everything is done with, from `end` on nobody has looked yet. Each change cuts the runs at its borders and
+ * then changes whole ones. A record between two runs is done with and told, or it is in `waiting`: it is
+ * AVAILABLE, but waits for a back-off or a delay (share_waits.h). So the work of a change grows only with the
+ * records in flight.
  *
  * WHAT IS TOLD. A change holds at once. Whoever asked for it is answered when the share coordinator has it
  * (share_tell), and when that can never be, the whole of this is thrown away and read anew. Nothing is
@@ -22,7 +24,7 @@
 #ifndef BROKER_SHARE_SHARE_H
 #define BROKER_SHARE_SHARE_H
 
-#include "common/vec.h"
+#include "broker/share/waiting.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -52,6 +54,7 @@ struct share_run {
     bool untold;                       /* The coordinator knows something older. */
     bool stored;                       /* Of an ARCHIVING one: the coordinator has committed that state. */
     bool rejected;                     /* Of an ARCHIVING one; false: it reached the delivery count limit. */
+    bool has_waited;                   /* Of an AVAILABLE one: it has been due since `until_ms`. */
     int64_t until_ms;                  /* Of an acquired one: when it is taken back... */
     char member[SHARE_MEMBER_MAX + 1]; /* ...from this member. */
 };
@@ -60,7 +63,8 @@ struct share_limits {
     int32_t in_flight;  /* Records between start and end; the last batch may go beyond it. */
     int32_t deliveries; /* Of one record. */
     int64_t lock_ms;
-    bool dlq; /* The group has a dead-letter topic. */
+    bool dlq;                /* The group has a dead-letter topic. */
+    struct wait_rules waits; /* With either kind of wait, `in_flight` counts only unfinished runs. */
 };
 
 struct share {
@@ -68,6 +72,11 @@ struct share {
     VEC(struct share_run) runs;
     struct share_limits limits; /* The owner's to change at any time. */
     bool untold;                /* There is something to tell. */
+
+    struct waiting waiting;
+    struct wait_clock clock;    /* Of the last share_advance(). */
+    share_batches untold_waits; /* What has begun to wait since the last share_tell(), in any order. */
+    int64_t deleted_waits;      /* Records that share_trim() has dropped after a wait. The owner resets it. */
 };
 
 /* Goes on where the coordinator's `batches` say that the last leader was. false: they make no sense. */
@@ -76,6 +85,8 @@ void share_free(struct share *share);
 
 /* From where to read for the next member; -1: there is nothing to hand out until others are done. */
 int64_t share_next(const struct share *share);
+/* The first offset from `from` on that a member could get, as far as the runs say. */
+int64_t share_next_from(const struct share *share, int64_t from);
 /* Whoever reads at `from` has no use for more than this offset and the rest of its batch. */
 int64_t share_reach(const struct share *share, int64_t from, int32_t max_records);
 
@@ -84,6 +95,10 @@ struct share_found {
     int64_t first, last;
     bool hidden; /* Never shown to anybody: control records, aborted transactions. */
 };
+struct share_delayed { /* Records of one batch that are not due by their timestamp. */
+    int64_t first, last;
+    int64_t timestamp;
+};
 struct share_want {
     const char *member;
     int64_t from; /* The offset that was read at. */
@@ -91,6 +106,8 @@ struct share_want {
     bool strict;        /* Not one more than that; otherwise the last batch is completed. */
     int32_t batch_size; /* Longer ranges are told in pieces of whole batches. */
     int64_t now_ms;
+    const struct share_delayed *delayed; /* All that there are in what was found, in order. */
+    size_t delayed_count;
 };
 /* Appends what the member gets to `got`. Yields the number of records. */
 int32_t share_acquire(struct share *share, const struct share_want *want, const struct share_found *found,
@@ -131,7 +148,10 @@ void share_check(const struct share *share);
 /*
  * Lays `news` over the sorted, disjoint `batches`, and drops all below `start`. Of two words on a record the
  * later delivery counts, and of one delivery its end: so it does not matter in which order they arrive.
+ * Beyond SHARE_EXACT_BATCHES, finished neighbours become one batch with their highest state and count: any
+ * number of them may follow a record that waits.
  */
+enum { SHARE_EXACT_BATCHES = 1000 };
 void share_merge(share_batches *batches, int64_t start, const struct share_batch *news, size_t count);
 
 #endif

@@ -17,6 +17,7 @@ and the report says where the time went.
     W=large     the metadata of 100 brokers with 100,000 and 1,000,000 partitions, without a network (large.py)
     W=backup    the CPU time, memory and room in the store that the backup takes, and the time of a restore (backup.py)
     W=undelete  the time of an undelete of 100 partitions, with some data and with ten times as much (undelete.py)
+    W=queues    back-off and delayed delivery with three clients: an outage, rates, lateness and failovers (queues.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
     W=apps      transactions, share groups, commits, logins and a Java application, at 1, 4 and 16 loops (apps.py)
@@ -46,6 +47,7 @@ import latency  # noqa: E402
 import limits  # noqa: E402
 import machine  # noqa: E402
 import mirror  # noqa: E402
+import queues  # noqa: E402
 import registry  # noqa: E402
 import scaling  # noqa: E402
 import search  # noqa: E402
@@ -159,7 +161,7 @@ def main():
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
-    tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main)
+    tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main, queues=queues.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return

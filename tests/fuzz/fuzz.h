@@ -103,6 +103,8 @@ void fuzz_group_record(const uint8_t *data, size_t size);
 
 /* dlq.c */
 void fuzz_dlq(const uint8_t *data, size_t size);
+/* batch_times.c */
+void fuzz_batch_times(const uint8_t *data, size_t size);
 /* keystore.c */
 void fuzz_keystore(const uint8_t *data, size_t size);
 /* checkpoint.c */

@@ -67,6 +67,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"group_record", fuzz_group_record},     /* Records of __consumer_offsets, decoded and exported. */
     {"registry_log", fuzz_registry_log},     /* Batches of _schemas. */
     {"restore_tail", fuzz_restore_tail},
+    {"batch_times", fuzz_batch_times},
     {"dlq", fuzz_dlq},     /* Batches that are copied to a dead-letter topic. */
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, connection strings, and XML responses. */

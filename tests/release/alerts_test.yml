@@ -356,6 +356,38 @@ tests:
             exp_annotations:
               summary: "Mirror bad is 302 seconds behind its source. Run cairn mirror describe."
 
+  - name: CairnShareGroupAtWaitingLimit
+    interval: 1m
+    input_series:
+      - series: cairn_share_partitions_at_waiting_limit{job="kafka", instance="bad"}
+        values: 2+0x20
+      - series: cairn_share_partitions_at_waiting_limit{job="kafka", instance="good"}
+        values: 1 1 0+0x18
+    alert_rule_test:
+      - {alertname: CairnShareGroupAtWaitingLimit, eval_time: 9m, exp_alerts: []}
+      - alertname: CairnShareGroupAtWaitingLimit
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: bad}
+            exp_annotations:
+              summary: "bad leads share-partitions that take in no new records: 2. Run cairn doctor."
+
+  - name: CairnWaitingRecordsDeleted
+    interval: 1m
+    input_series:
+      - series: cairn_share_waiting_records_deleted_total{job="kafka", instance="bad"}
+        values: 0 0 0 5+0x30
+      - series: cairn_share_waiting_records_deleted_total{job="kafka", instance="good"}
+        values: 7+0x33
+    alert_rule_test:
+      - {alertname: CairnWaitingRecordsDeleted, eval_time: 25m, exp_alerts: []}
+      - alertname: CairnWaitingRecordsDeleted
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: bad}
+            exp_annotations:
+              summary: "bad has deleted records that waited in a share group. Run cairn doctor."
+
   - name: CairnMirrorProblems
     interval: 1m
     input_series:

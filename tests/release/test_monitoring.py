@@ -53,9 +53,20 @@ def reject_a_record(cluster):
     consumer.close()
 
 
+def schedule_a_record(cluster):
+    cluster.create("reminders")
+    cluster.cairn("produce", "reminders", "--timestamp", "+50m", text="later\n")
+    cluster.cairn("produce", "reminders", text="now\n")
+    set_group(cluster, "reminders", share_auto_offset_reset="earliest", share_delivery_delay_ms=0)
+
+    consumer = ShareConsumer(cluster, "reminders", group="reminders")
+    consumer.reject(1)
+    consumer.close()
+
+
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a dead letter, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
+    """Has a topic, a consumer group, a dead letter, a waiting record, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
     cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", audit_log_enable="true", **PATIENT,
@@ -69,6 +80,7 @@ def busy_cluster(tmp_path_factory):
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)
         reject_a_record(cluster)
+        schedule_a_record(cluster)
         source.start().create("mirrored")
         cluster.cairn("mirror", "create", "m", "--source", source.bootstrap, "--wait", GUARD_S)
         yield cluster

@@ -53,6 +53,7 @@ static const struct {
     [WITH_CLEAN_SHUTDOWNS] = {"clean-shutdowns", 70, 0},
     [WITH_LARGE_IMAGES] = {"large-images", 25, 0},
     [WITH_UNDELETE] = {"undelete", 60, BIT(TOPIC_DELETION)},
+    [WITH_SHARE_WAITS] = {"share-waits", 60, BIT(SHARE_GROUPS)},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

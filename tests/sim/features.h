@@ -51,6 +51,7 @@ enum sim_feature {
     WITH_CLEAN_SHUTDOWNS,
     WITH_LARGE_IMAGES,
     WITH_UNDELETE,
+    WITH_SHARE_WAITS,
     SIM_FEATURES,
 };
 

@@ -423,6 +423,9 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->takers)
         buf_printf(out, "; %d takers, lock=%d deliveries=%d%s%s", plan->takers, plan->lock_ms,
                    plan->deliveries, plan->dlq ? " dlq" : "", plan->takes_committed ? " read_committed" : "");
+    if (plan_has(plan, WITH_SHARE_WAITS))
+        buf_printf(out, " backoff=%d delay=%d waiting=%d", plan->waits.backoff_ms,
+                   plan->waits.has_delay ? plan->waits.delay_ms : -1, plan->waits.records_max);
     if (plan->groups)
         buf_printf(out, "; %d groups of %d members, protocols=%d session=%d rebalance=%d", plan->groups,
                    plan->members - plan->copiers, (int)plan->protocols, plan->group_session_ms,

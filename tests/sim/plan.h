@@ -80,6 +80,11 @@ struct plan {
     bool dlq;       /* The group has a dead-letter topic, and its members reject records. */
 
     bool takes_committed; /* The share group has share.isolation.level=read_committed. */
+    struct {
+        int backoff_ms, backoff_ms_max; /* 0: the share group has no back-off. */
+        int delay_ms, records_max;
+        bool has_delay;
+    } waits;
 
     int codec;          /* Of what producers write. */
     int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */

@@ -51,6 +51,14 @@ static void add_share_groups(struct plan *plan, struct prng *prng)
     plan->lock_ms = PICK(1000, 5000);
     plan->dlq = plan_has(plan, WITH_DEAD_LETTERS);
     plan->takes_committed = PICK(0, 1, 1);
+    if (!plan_has(plan, WITH_SHARE_WAITS))
+        return;
+
+    plan->waits.backoff_ms = PICK(0, 150, 1000, 3000);
+    plan->waits.backoff_ms_max = plan->waits.backoff_ms * PICK(1, 3);
+    plan->waits.has_delay = plan->waits.backoff_ms == 0 || PICK(0, 1);
+    plan->waits.delay_ms = PICK(0, 700, 3000);
+    plan->waits.records_max = PICK(30, 200, 10000);
 }
 
 static void add_cleanup(struct plan *plan, struct prng *prng)

@@ -327,6 +327,7 @@ void process_start(struct process *process, struct machine *machine, const struc
 {
     struct world *world = machine->world;
     verify(machine->powered && !machine->process);
+    process->started_us = world->now_us;
     machine->disk.disk.may_wait = machine->flaw.disk.may_wait = machine->world->plan.cold_percent > 0;
     disk_calls_attach(machine);
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;

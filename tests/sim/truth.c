@@ -24,6 +24,7 @@
 #include "tests/sim/replica/replication.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/share/takings.h"
+#include "tests/sim/share/waits.h"
 #include "tests/sim/slowness.h"
 #include "tests/sim/storage/cleaned.h"
 #include "tests/sim/storage/deletions.h"
@@ -119,6 +120,7 @@ void truth_free(struct world *world)
     balancer_truth_end(world);
     shares_free(world);
     takings_free(world);
+    waits_free(world);
     void *next;
     for (size_t at = 0; map_next(&world->truth->progress, &at, &next);)
         mem_free(next);
@@ -394,6 +396,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     if (leads && watermark > seen && !excused(history->mirrored, "P2: the partition is mirrored"))
         commits_check(machine, partition);
     takings_watch(world, partition, history);
+    if (leads)
+        waits_watch(machine, partition, history);
     if (partition->tier &&
         !excused(leads ? tiered_lacks_producers(partition) : partition->log->producers.unknown_before != 0,
                  "I2: a tiered log waits for its producer snapshot"))

@@ -118,6 +118,7 @@ struct truth {
     int64_t asked_us[MACHINES_MAX + 1];      /* A static one: when he asked for that. Others: INT64_MAX. */
     uint64_t commits;
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
+    struct waits_truth *waits;             /* See waits.h. */
     struct map takings;                    /* See takings.h. */
 
     struct map progress;                 /* How far each partition was copied; see ledger.h. */

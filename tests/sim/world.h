@@ -72,7 +72,7 @@ struct process {
     const struct process_ops *ops;
     struct prng prng;
     struct timer turn; /* In the world's events. */
-    int64_t busy_until_us;
+    int64_t started_us, busy_until_us;
     struct list sockets;  /* All of its sockets. */
     struct list ready;    /* Sockets that may have something to report. */
     struct list tasks;    /* Jobs under way. */

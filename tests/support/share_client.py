@@ -23,6 +23,13 @@ class ShareConsumer:
             self.connection.close()
         self.connection, self.epoch = None, 0
 
+    def leave(self):
+        """Closes it, and leaves the group."""
+        self.close()
+        found = call(self.cluster.nodes[1], "find_coordinator", 4, coordinator_keys=[self.group])["coordinators"][0]
+        with socket.create_connection((found["host"], found["port"]), GUARD_S) as coordinator:
+            self._send(coordinator, "share_group_heartbeat", 1, {"group_id": self.group, "member_id": "A" * 22, "member_epoch": -1})
+
     def _send(self, connection, api, version, request):
         frame = struct.pack(">hhih", api_keys()[api], version, 7, -1) + Codec(api, "request", version).encode(request)
         connection.sendall(struct.pack(">i", len(frame)) + frame)

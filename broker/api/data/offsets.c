@@ -3,6 +3,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/seekers.h"
 #include "broker/api/data/fetch_api.h"
+#include "broker/api/share/waiting_records.h"
 #include "broker/replica/offset_lookup.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -387,6 +388,8 @@ void handle_list_offsets(struct fetch_api *api, struct request *request)
     }
     map_free(&places.topics);
     map_free(&places.partitions);
+    if (!str_empty(asked->share_group))
+        waiting_records_describe(request, finding->response);
     go_on(api, finding);
 }
 

@@ -94,6 +94,7 @@ static int16_t acknowledge(const struct acknowledging *self, struct share_leader
         group_setting(&api->view->settings, self->id.group, "share.renew.acknowledge.enable");
     if (has_any(self->acks, true) && strcmp(renewal, "true") != 0)
         return KE_INVALID_RECORD_STATE;
+    leader_waits_advance(leader);
     return share_acknowledge(&leader->share, self->member, self->list, self->acks->count,
                              env_now(api->runtime->env));
 }

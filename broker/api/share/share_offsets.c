@@ -12,6 +12,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/group/group.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/share_waits.h"
 
 enum { ENDS_MS = 5000 };
 enum { LETTERS_MOST = 10000 }; /* Under way for all who ask, unless it is for a single group. */
@@ -65,14 +66,19 @@ static void on_end(void *context, enum err err, void *body, struct arena *arena)
     (void)arena;
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1 &&
         !response->topics.items[0].partitions.items[0].error_code) {
-        int64_t end = response->topics.items[0].partitions.items[0].offset, start = asked->out->start_offset;
-        asked->out->lag = end > start && end - start > asked->done ? end - start - asked->done : 0;
+        const struct list_offsets_response_partition *found = &response->topics.items[0].partitions.items[0];
+        int64_t end = found->offset, start = asked->out->start_offset;
+        int64_t unfinished = end > start && end - start > asked->done ? end - start - asked->done : 0;
+        asked->out->lag = unfinished > found->waiting ? unfinished - found->waiting : 0;
+        asked->out->waiting = found->waiting;
+        asked->out->next_due_ms = found->next_due_ms;
+        asked->out->lag_offset = found->lag_offset;
     }
     end_one(asked->describing);
 }
 
-static void ask_for_end(struct describing *describing, const struct topic *topic, partition_out *out,
-                        int32_t done)
+static void ask_for_end(struct describing *describing, struct str group_id, const struct topic *topic,
+                        partition_out *out, int32_t done)
 {
     struct share_api *api = share_api_of(describing->request);
     const struct meta_partition *partition = topic_partition(topic, out->partition_index);
@@ -84,6 +90,8 @@ static void ask_for_end(struct describing *describing, const struct topic *topic
         .partition_index = partition->index, .current_leader_epoch = -1, .timestamp = OFFSET_LATEST};
     struct list_offsets_request_topic place_topic = {.name = str_of(topic->name), .partitions = {&place, 1}};
     struct list_offsets_request request = {.replica_id = -1, .topics = {&place_topic, 1}};
+    if (group_has_waits(api->view->image, group_id))
+        request.share_group = group_id;
     describing->waiting++;
     ask_broker(api->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
                &request);
@@ -114,8 +122,8 @@ static void on_ledgers(struct share_round *round)
             out->start_offset = found->start;
             out->leader_epoch = found->leader_epoch;
             if (!found->error && found->start >= 0)
-                ask_for_end(asked->describing, image_visible_topic(api->view->image, found->topic_id), out,
-                            found->done);
+                ask_for_end(asked->describing, asked->out->group_id,
+                            image_visible_topic(api->view->image, found->topic_id), out, found->done);
         }
     end_one(asked->describing);
 }

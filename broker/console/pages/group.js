@@ -2,7 +2,7 @@
 import { deleteGroup, resetOffsets } from "../actions/groups.js";
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { UNKNOWN, seconds, sentence, whole } from "../lib/format.js";
+import { UNKNOWN, recentTime, seconds, sentence, whole } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
@@ -20,8 +20,25 @@ function committedOffset({ topic, partition, committedOffset: offset }) {
     }, whole(offset));
 }
 
+/** @param {number | null} ms */
+function nextDue(ms) {
+    return ms === null ? UNKNOWN : recentTime(ms);
+}
+
+/** @type {import("../ui/table.js").Column<Api.Group["partitions"][number]>[]} */
+const WAITING_COLUMNS = [
+    { title: "Waiting", kind: "number", cell: row => whole(row.waiting) },
+    { title: "Next due", kind: "number wide", cell: row => nextDue(row.nextDueMs) },
+];
+
 /** @param {Api.Group} group */
-function offsetTable({ partitions, members }) {
+function waitingStats({ type, waiting, nextDueMs }) {
+    const note = nextDueMs === null ? "for a back-off or a delay" : `next due ${nextDue(nextDueMs)}`;
+    return type === "share" ? [{ label: "Waiting", value: whole(waiting), note }] : [];
+}
+
+/** @param {Api.Group} group */
+function offsetTable({ type, partitions, members }) {
     const clients = new Map(members.map(member => [member.id, member.clientId || member.id]));
     const most = partitions.reduce((lag, row) => Math.max(lag, row.lag ?? 0), 0);
     return pagedTable({
@@ -36,6 +53,7 @@ function offsetTable({ partitions, members }) {
             { title: "End offset", kind: "number wide", cell: row => whole(row.endOffset) },
             { title: "Lag", kind: "number", cell: row => [whole(row.lag), meter((row.lag ?? 0) / most)] },
             { title: "Time lag", kind: "number", cell: row => seconds(row.lagSeconds) },
+            ...type === "share" ? WAITING_COLUMNS : [],
         ],
     });
 }
@@ -91,6 +109,7 @@ export function groupPage(id, tab = "offsets") {
             stats(
                 { label: "Lag", value: whole(group.lag), note: "records" },
                 { label: "Time lag", value: seconds(group.lagSeconds) },
+                ...waitingStats(group),
                 { label: "Members", value: whole(group.members.length) },
                 { label: "Protocol", value: sentence(group.type), note: group.assignor },
                 { label: "Coordinator", value: `Broker ${group.coordinator}` }),

@@ -42,6 +42,12 @@ static void put_lag(struct rest_call *call, int64_t lag, int64_t age_ms)
     rest_put_thousands(call, "lagSeconds", lag == 0 ? 0 : age_ms);
 }
 
+static void put_waiting(struct json_out *out, struct waiting_sum waiting)
+{
+    json_out_count(out, "waiting", waiting.records);
+    json_out_count(out, "nextDueMs", waiting.next_due_ms);
+}
+
 /* Puts "assignment", "lag" and "lagSeconds". */
 static void put_assignment(struct rest_call *call, const struct described_group *group,
                            const struct group_assignment *own, size_t count)
@@ -110,6 +116,7 @@ static int64_t put_partitions(struct rest_call *call, const struct described_gro
         json_out_count(out, "endOffset", partition->end);
         json_out_count(out, "lag", partition->lag);
         rest_put_thousands(call, "lagSeconds", partition->age_ms);
+        put_waiting(out, group_waiting(group, partition, 1));
         json_out_array(out, "members");
         for (; a < group->assignments.count &&
                compare_partition_ids(&group->assignments.items[a], partition) == 0;
@@ -144,6 +151,7 @@ static void reply_group(struct rest_call *call)
     json_out_count(out, "epoch", group->epoch);
     int64_t age_ms = put_partitions(call, group);
     put_lag(call, group_lag(group, STR_NULL), age_ms);
+    put_waiting(out, group_waiting(group, group->partitions.items, group->partitions.count));
     put_members(call, group);
     put_rebalances(out, group->rebalances);
     json_out_end(out);

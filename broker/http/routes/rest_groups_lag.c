@@ -98,7 +98,7 @@ static struct rest_answer *ask_first_record(struct rest_call *call,
     request->topic = partition->id.topic;
     request->topic_id = topic->id;
     request->partition = partition->id.index;
-    request->begin_offset = partition->committed;
+    request->begin_offset = first_lagging_offset(partition);
     request->isolation_level = 0;
     request->max_records = 1;
     request->max_bytes = SEARCH_BYTES;

@@ -19,6 +19,7 @@ fi
     cairn kafka-topics --bootstrap-server "$servers" --create --if-not-exists --topic dlq.thumbnails --partitions 1 \
         --config errors.deadletterqueue.group.enable=true
     cairn config set --group thumbnailers share.auto.offset.reset=earliest share.delivery.count.limit=3 \
+        share.retry.backoff.ms=1000 \
         errors.deadletterqueue.topic.name=dlq.thumbnails errors.deadletterqueue.copy.record.enable=true
 } >/dev/null
 

@@ -12,6 +12,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/acks1.h"
+#include "tests/sim/share/waits.h"
 #include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
@@ -393,7 +394,7 @@ static void write_batch(struct writer *writer, struct lane *lane)
         /* The first record has a value, which tells the batch from all others. */
         if (i > 0 && plan->tombstone_percent && world_chance(world, 10 * plan->tombstone_percent))
             size = -1;
-        batch_add(&batch, &(struct record_data){.timestamp = wall,
+        batch_add(&batch, &(struct record_data){.timestamp = waits_timestamp(world, wall),
                                                 .key = {(const uint8_t *)key, plan->compact ? key_size : -1},
                                                 .value = {(uint8_t *)value, size}});
     }

@@ -8,6 +8,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/share/takings.h"
+#include "tests/sim/share/waits.h"
 
 #include <stdio.h>
 
@@ -17,6 +18,7 @@ struct grab { /* Records that were taken together. */
     struct place place;
     int64_t first, last;
     int8_t type; /* What becomes of them. */
+    int16_t deliveries;
 };
 
 struct talk { /* With one leader. */
@@ -32,7 +34,7 @@ struct taker {
     struct client client; /* First. */
     struct peer link;     /* To the coordinator. */
     int32_t coordinator, epoch;
-    bool asking, upgraded, begun;
+    bool asking, upgraded, begun, has_ended_delay;
     char id[16];
     struct partition_set assigned;
     struct timer speak;
@@ -64,20 +66,24 @@ static void on_begun(void *context, enum err err, void *body, struct arena *aren
 /* The group reads from the first record on. */
 static void set_begin(struct taker *taker)
 {
-    struct incremental_alter_configs_request_config configs[] = {
+    struct arena arena = {0};
+    struct incremental_alter_configs_request_config configs[4 + WAITS_CONFIGS] = {
         {STR("share.auto.offset.reset"), 0, STR("earliest")},
         {STR("errors.deadletterqueue.topic.name"), 0, STR(TAKERS_DLQ)},
         {STR("errors.deadletterqueue.copy.record.enable"), 0, STR("true")},
         {STR("share.isolation.level"), 0, STR("read_committed")}};
     int32_t count = world_of(taker)->plan.dlq ? 3 : 1;
     if (world_of(taker)->plan.takes_committed)
-        configs[count++] = configs[countof(configs) - 1];
+        configs[count++] = configs[3];
+    taker->has_ended_delay = waits_delay_has_to_end(world_of(taker));
+    count += waits_configs(world_of(taker), &arena, &configs[count]);
 
     struct incremental_alter_configs_request_resource resource = {32, STR(TAKERS), {configs, count}};
     struct incremental_alter_configs_request request = {{&resource, 1}, false};
     taker->asking = true;
     peer_call(client_peer(&taker->client, client_any_node(&taker->client)),
               &(struct call){on_begun, taker, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS}, &request);
+    arena_free(&arena);
 }
 
 static void on_upgraded(void *context, enum err err, void *body, struct arena *arena)
@@ -173,7 +179,7 @@ static void on_speak(struct timer *timer)
         return; /* The answer goes on. */
     if (world_of(taker)->plan.dlq && !taker->upgraded)
         enable_dlq(taker);
-    else if (!taker->begun)
+    else if (!taker->begun || (!taker->has_ended_delay && waits_delay_has_to_end(world_of(taker))))
         set_begin(taker);
     else if (!taker->coordinator)
         look_for_coordinator(taker);
@@ -205,8 +211,10 @@ static int8_t decide(struct world *world)
 
 static void note_fetch(const struct talk *talk, enum taking_fetch event)
 {
-    for (size_t i = 0; i < talk->places.count; i++)
+    for (size_t i = 0; i < talk->places.count; i++) {
         takings_fetch(world_of(talk->taker), talk->places.items[i], event);
+        waits_fetch(world_of(talk->taker), talk->places.items[i], event, talk->sent_us);
+    }
 }
 
 static void on_records(void *context, enum err err, void *body, struct arena *arena)
@@ -233,7 +241,8 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
                 open_anew(talk, AGAIN_MS);
             for (int32_t i = 0; i < from->acquired_records.count; i++) {
                 const struct share_fetch_response_acquired_record *got = &from->acquired_records.items[i];
-                struct grab grab = {place, got->first_offset, got->last_offset, decide(world_of(taker))};
+                struct grab grab = {place, got->first_offset, got->last_offset, decide(world_of(taker)),
+                                    got->delivery_count};
                 struct taken taken = {got->first_offset, got->last_offset, got->delivery_count,
                                       talk->node,        talk->sent_us,    &from->records};
                 if (!takings_given(world_of(taker), taker->id, place, &taken))
@@ -265,8 +274,8 @@ static void take(struct talk *talk)
         }
     }
     talk->busy = true;
-    note_fetch(talk, FETCH_SENT);
     talk->sent_us = world_of(talk->taker)->now_us;
+    note_fetch(talk, FETCH_SENT);
     peer_call(client_peer(&talk->taker->client, talk->node),
               &(struct call){on_records, talk, API_SHARE_FETCH, 2, CALL_MS}, request);
     arena_free(&arena);
@@ -297,6 +306,9 @@ static void on_ended(void *context, enum err err, void *body, struct arena *aren
         open_anew(talk, AGAIN_MS);
     else if (grab.type == ACK_ACCEPT)
         takings_ended(world, grab.place, grab.first, grab.last, TAKING_ACCEPTED);
+    else if (grab.type == ACK_RELEASE)
+        waits_released(world, grab.place,
+                       (struct release){grab.first, grab.last, grab.deliveries, talk->sent_us});
 }
 
 static void end_delivery(struct talk *talk)
@@ -314,6 +326,7 @@ static void end_delivery(struct talk *talk)
         takings_ended(world_of(talk->taker), grab->place, grab->first, grab->last,
                       grab->type == ACK_ACCEPT ? TAKING_ACCEPT_SENT : TAKING_REJECT_SENT);
     talk->busy = true;
+    talk->sent_us = world_of(talk->taker)->now_us;
     peer_call(client_peer(&talk->taker->client, talk->node),
               &(struct call){on_ended, talk, API_SHARE_ACKNOWLEDGE, 2, CALL_MS}, &request);
 }

@@ -16,6 +16,7 @@
 #include "common/config.h"
 #include "common/crc32c.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/share/waits.h"
 #include "tests/sim/storage/deletions.h"
 
 #define STATE_TOPIC "__share_group_state"
@@ -190,6 +191,7 @@ static bool check_records(const struct world *world, const char *who, const stru
             if (record.offset >= next) {
                 check_gap(world, history, next, record.offset);
                 check_record(world, who, history, &record);
+                waits_check_delay(world, history, taken, &record);
                 next = record.offset + 1;
             }
         record_iter_free(&iter);
@@ -220,8 +222,8 @@ static void note_leadership(const struct world *world, const struct history *his
  * A leader that was replaced and has not heard of it does not know what its successors have accepted. It may
  * be the leader again by the time that its response arrives.
  */
-static bool may_be_from_replaced_leader(const struct world *world, const struct history *history,
-                                        const struct taken *taken, const struct taking *record)
+bool takings_may_be_from_replaced_leader(const struct world *world, const struct history *history,
+                                         const struct taken *taken, int32_t epoch_then)
 {
     const struct leadership *node = &takings_of(world, history->place)->nodes[taken->node];
     if (truth_leader(world, history->place) != taken->node)
@@ -229,7 +231,7 @@ static bool may_be_from_replaced_leader(const struct world *world, const struct 
     if (taken->asked_us >= node->former_until_us)
         return false;
 
-    for (int32_t epoch = node->former_epoch + 1; epoch <= record->accepted_epoch; epoch++)
+    for (int32_t epoch = node->former_epoch + 1; epoch <= epoch_then; epoch++)
         if (history->leaders.items[epoch] && history->leaders.items[epoch] != taken->node)
             return true;
     return false;
@@ -246,10 +248,11 @@ bool takings_given(struct world *world, const char *who, struct place place, con
     for (int64_t offset = taken->first; offset <= taken->last; offset++) {
         struct taking *record = record_at(world, place, offset);
         if (record->accepted_us && record->accepted_us < taken->asked_us &&
-            !excused(may_be_from_replaced_leader(world, history, taken, record),
+            !excused(takings_may_be_from_replaced_leader(world, history, taken, record->accepted_epoch),
                      "Q1: a replaced leader delivered a record again"))
             world_fail(world, "Q1", "%s gets %lld of %s, which was accepted before he asked", who,
                        (long long)offset, truth_name(world, place));
+        waits_given(world, history, taken, offset);
         if (taken->deliveries > record->deliveries)
             record->deliveries = taken->deliveries;
         record->received++;
@@ -351,6 +354,7 @@ static void check_start(const struct world *world, struct place place, int64_t s
 
     for (; takings->checked < start; takings->checked++) {
         const struct taking *record = record_at(world, place, takings->checked);
+        waits_passed(world, history, takings->checked);
         if (record->accept_sent || record->dead_lettered || !is_owed(world, history, takings->checked))
             continue;
 

@@ -32,6 +32,10 @@ struct taken {
 /* Returns false if bit rot has made some of the records unreadable. */
 bool takings_given(struct world *world, const char *who, struct place place, const struct taken *taken);
 
+/* May the response lack what happened when the partition's highest leader epoch was `epoch_then`? */
+bool takings_may_be_from_replaced_leader(const struct world *world, const struct history *history,
+                                         const struct taken *taken, int32_t epoch_then);
+
 enum taking_end {
     TAKING_ACCEPT_SENT,
     TAKING_REJECT_SENT,
