@@ -4,6 +4,9 @@
 #include "common/bugs.h"
 #include "storage/tier_batches.h"
 
+/* A timestamp that is further ahead of its segment's upload is not the time of writing. */
+enum { CLOCK_LEAD_MS_MAX = 60000 };
+
 struct batch_cursor {
     struct tier_access access;
     struct remote_segment segment; /* Of `bytes`. */
@@ -174,7 +177,8 @@ static void note_timestamp(struct reading *self, int64_t offset, int64_t timesta
 {
     bool is_earlier =
         offset < self->range->earlier_end || self->main.segment.uploaded_ms < self->range->at_ms;
-    self->is_past_time |= !is_earlier && timestamp > self->range->at_ms;
+    bool is_scheduled = timestamp > self->main.segment.uploaded_ms + CLOCK_LEAD_MS_MAX;
+    self->is_past_time |= !is_earlier && !is_scheduled && timestamp > self->range->at_ms;
 }
 
 static enum err deliver(struct reading *self, const struct record_batch *batch)

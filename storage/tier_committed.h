@@ -5,7 +5,8 @@
  * markers have one timestamp, so each partition decides alike.
  *
  * OTHER RECORDS have only their producers' timestamps. They count if they were uploaded before the time, and
- * from there up to the partition's first later timestamp.
+ * from there up to the partition's first later timestamp. One that is far ahead of its own upload schedules
+ * a record, and ends nothing.
  *
  * MEMORY. A second cursor reads ahead to the marker of each transaction. Each cursor holds
  * TIER_CHUNKS_AT_ONCE chunks, and the markers between the two are remembered.

@@ -205,6 +205,29 @@ static struct str value_after(const struct topic_configs *configs, const char *k
                : str_of(image_config(self->controller->image, RESOURCE_TOPIC, configs->topic, key));
 }
 
+/* The value has passed its checks. A negative one is no limit. */
+static int64_t limit_after(const struct alteration *self, const char *key)
+{
+    struct str value = requested_value(self->request, key);
+    return value.size >= 0 ? strtoll(arena_str(self->arena, value).data, NULL, DECIMAL)
+                           : topic_setting_int(&self->controller->settings, str_of(self->topic->name), key);
+}
+
+/* An undelete deletes nothing that the topic would have kept. */
+static int16_t check_keeps_more(const struct alteration *self, const char *key)
+{
+    int64_t before = topic_setting_int(&self->controller->settings, str_of(self->topic->name), key);
+    int64_t after = limit_after(self, key);
+    if (after < 0 || (before >= 0 && after >= before))
+        return KE_NONE;
+
+    return refuse(self, KE_INVALID_CONFIG,
+                  arena_printf(self->arena,
+                               "%s=%lld would keep less than the topic's %lld. An undelete can only raise it; "
+                               "lower it afterwards.",
+                               key, (long long)after, (long long)before));
+}
+
 static int16_t check_configs(struct alteration *self)
 {
     const struct alter_deleted_topic_request *request = self->request;
@@ -244,9 +267,8 @@ static int16_t check_retention(const struct alteration *self)
 {
     const struct controller *controller = self->controller;
     struct str name = str_of(self->topic->name);
-    int64_t retention_ms = topic_setting_int(&controller->settings, name, "retention.ms");
-    if (retention_ms < 0 || requested_value(self->request, "retention.ms").size >= 0 ||
-        !topic_setting_has(&controller->settings, name, "cleanup.policy", "delete"))
+    int64_t retention_ms = limit_after(self, "retention.ms");
+    if (retention_ms < 0 || !topic_setting_has(&controller->settings, name, "cleanup.policy", "delete"))
         return KE_NONE;
 
     int64_t age_ms =
@@ -255,7 +277,7 @@ static int16_t check_retention(const struct alteration *self)
         return refuse(
             self, KE_INVALID_CONFIG,
             arena_printf(self->arena,
-                         "All records would be deleted at once: the topic has retention.ms=%lld, and "
+                         "All records would be deleted at once: retention.ms is %lld, and the topic "
                          "was deleted %lld ms ago. Undelete it with a longer retention.ms.",
                          (long long)retention_ms, (long long)age_ms));
 
@@ -360,6 +382,10 @@ static int16_t check_undelete(struct alteration *self)
         error = check_new_name(self);
     if (!error)
         error = check_configs(self);
+    if (!error)
+        error = check_keeps_more(self, "retention.ms");
+    if (!error)
+        error = check_keeps_more(self, "retention.bytes");
     return error ? error : check_retention(self);
 }
 

@@ -139,6 +139,7 @@ def test_several_of_one_name_need_an_id(single):
     (["absent"], "no deleted topic 'absent'"), (["t", "--as", "a b"], "a b"), (["t", "--as", "__consumer_offsets"], "internal"),
     (["t", "--as", "_schemas"], "internal"), (["t", "--as", "x_y"], "collides"), (["t", "--id", "AAAAAAAAAAAAAAAAAAAAAQ"], "with this id"),
     (["t", "--config", "segment.ms=1"], "Only retention.ms"), (["t", "--config", "retention.ms=soon"], "soon"),
+    (["t", "--config", "retention.ms=7"], "can only raise"), (["t", "--config", "retention.bytes=1000000"], "can only raise"),
     (["t", "--as", "x.y", "--replace"], "delete.protection.enable")])
 def test_a_refused_undelete_changes_nothing(single, words, complaint):
     single.create("x.y", delete_protection_enable="true")
