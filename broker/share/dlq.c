@@ -99,7 +99,7 @@ void dlq_resume(struct share_leader *leader)
 {
     struct dlq *dlq = &leader->dlq;
     struct share_run run;
-    if (is_source_deleted(leader) || dlq->write || dlq->queued.next || timer_is_set(&dlq->backoff) ||
+    if (dlq->write || dlq->queued.next || timer_is_set(&dlq->backoff) ||
         !share_archiving(&leader->share, &run, 1))
         return;
     list_push(&leader->leaders->dlq.queue, &dlq->queued);
@@ -367,9 +367,6 @@ static void describe_batch(struct dlq_write *write, const struct partition *sour
 
 static void start_write(struct share_leader *leader, struct str name)
 {
-    if (is_source_deleted(leader))
-        return;
-
     struct coordinators *coordinators = coordinators_of(leader);
     struct partition *source = share_leader_partition(leader);
     const char *copy =
@@ -464,7 +461,9 @@ static void start(struct share_leader *leader)
     struct str name = topic_name_of(settings, leader->id.group);
     const struct topic *topic;
     const char *fault = check_topic(settings, name, &topic);
-    if (str_empty(name)) {
+    if (is_source_deleted(leader)) {
+        retry(leader);
+    } else if (str_empty(name)) {
         struct share_run *runs = mem_alloc(RUNS_MAX * sizeof *runs);
         archive(leader, runs, share_archiving(&leader->share, runs, RUNS_MAX), INT64_MAX);
         mem_free(runs);

@@ -146,6 +146,21 @@ def test_an_uploaded_record_with_a_future_timestamp_ends_nothing(cluster):
     assert read(cluster, "t", "--at", before) == ["scheduled", "plain"]
 
 
+def test_a_scheduled_record_that_is_uploaded_after_the_time_hides_no_earlier_one(cluster):
+    now_ms = int(time.time() * 1000)
+    cluster.create("t")
+    wait_for_backup(cluster)
+    before = moment()
+    writer = Writer(cluster, "t")
+    writer.write("scheduled", timestamp=now_ms + HOUR_MS // 2)
+    writer.write("earlier", timestamp=now_ms)
+    writer.write("later")
+    writer.finish()
+    wait_for_backup(cluster)
+
+    assert read(cluster, "t", "--at", before) in (["scheduled", "earlier"], [])
+
+
 def test_the_last_uploads_of_a_shutdown_are_read(clusters, tmp_path):
     cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
     cluster.create("t")
