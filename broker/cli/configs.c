@@ -278,7 +278,7 @@ static void put_range(struct table *table, const struct option *option)
     struct buf text = {0};
     if (option->choices)
         buf_printf(&text, "%s", option->choices);
-    else if (option->max >= INT32_MAX)
+    else if (option->max == INT32_MAX || option->max == INT64_MAX)
         buf_printf(&text, "%lld or more", (long long)option->min);
     else if (option->min || option->max)
         buf_printf(&text, "%lld to %lld", (long long)option->min, (long long)option->max);

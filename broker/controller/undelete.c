@@ -221,11 +221,12 @@ static int16_t check_keeps_more(const struct alteration *self, const char *key)
     if (after < 0 || (before >= 0 && after >= before))
         return KE_NONE;
 
-    return refuse(self, KE_INVALID_CONFIG,
-                  arena_printf(self->arena,
-                               "%s=%lld would keep less than the topic's %lld. An undelete can only raise it; "
-                               "lower it afterwards.",
-                               key, (long long)after, (long long)before));
+    return refuse(
+        self, KE_INVALID_CONFIG,
+        arena_printf(self->arena,
+                     "%s=%lld would keep less than the topic's %lld. An undelete can only raise it; "
+                     "lower it afterwards.",
+                     key, (long long)after, (long long)before));
 }
 
 static int16_t check_configs(struct alteration *self)

@@ -3,7 +3,6 @@
 
 #include "broker/metadata/settings.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #define TIERED_KEY "remote.storage.enable"
@@ -146,9 +145,8 @@ static bool parse_limit(struct value value, int64_t *limit)
     char text[VALUE_TEXT], *end;
     text_join(text, sizeof text, value.text, "");
 
-    errno = 0;
     long long number = strtoll(text, &end, 10);
-    if (errno || end == text || end[strspn(end, " \t\r\n")])
+    if (end == text || end[strspn(end, " \t\r\n")])
         return false;
 
     if (number < 0 || __builtin_mul_overflow(number, value.unit, limit))

@@ -5,6 +5,9 @@
  * stays removed, a changed password stays changed, and a DENY ACL that was added since stays. What was added
  * since to admit a client is left out, as it may be the mistake. Each difference gets a note.
  *
+ * A cluster that was restored since has metadata of its own, in a later generation. The rule is applied again
+ * with the latest of those.
+ *
  * With --restore-access, what was removed or changed returns. The later DENY ACLs still stay.
  */
 #include "broker/metadata/rules.h"
@@ -190,11 +193,10 @@ static bool admits_without_acls(const struct restore *restore, const struct imag
            str_is(str_of(rules_value(newest, RULES_ACCESS, ALLOW_EVERYONE_CONFIG)), "true");
 }
 
-bool past_access_choose(struct restore_past *past)
+static void compare(struct restore_past *past, const struct image *then, const struct image *newest)
 {
-    const struct image *newest = past_image_of(&past->backups.items[0]);
     struct comparing self = {.past = past,
-                             .then = past_image_of(&vec_last(&past->backups)),
+                             .then = then,
                              .newest = newest,
                              .image = past->metadata.image,
                              .returns = past->restore->options.time.restores_access,
@@ -205,5 +207,54 @@ bool past_access_choose(struct restore_past *past)
     acls_each(&self.then->acls, on_earlier_acl, &self);
     acls_each(&self.newest->acls, on_newest_acl, &self);
     acls_each(&self.then->acls, check_protection, &self);
+}
+
+/* ---- later generations ---- */
+
+static void compare_generation(struct restore_past *past, const struct restore_source *later)
+{
+    if (later->set.metadata) {
+        struct image *then = image_clone(past->metadata.image);
+        findings_differ(past->notes, "users and ACLs are also compared with the later generation %016llx",
+                        (unsigned long long)later->generation);
+        compare(past, then, later->set.metadata->image);
+        image_free(then);
+    } else if (!past->restore->options.time.restores_access) {
+        findings_refuse(
+            past->restore->findings,
+            "the later generation %016llx is encrypted with another key, so it is not known which "
+            "users and ACLs were removed there. Add its key to remote.backup.encryption.old.keys, "
+            "or add " FLAG,
+            (unsigned long long)later->generation);
+    }
+}
+
+static void compare_latest_generation(struct restore_past *past)
+{
+    const struct restore_source *latest = &past->loaded;
+    source_list sources = {0};
+    bool good = restore_source_list(past->restore, &sources);
+
+    for (size_t i = 0; good && i < sources.count; i++) {
+        struct restore_source *other = &sources.items[i];
+        if (strcmp(other->cluster, past->loaded.cluster) != 0 || other->generation == past->loaded.generation)
+            continue;
+
+        good = restore_source_load(past->restore, other);
+        if ((other->set.metadata || other->set.lacks_key) && other->set.newest_ms > latest->set.newest_ms)
+            latest = other;
+    }
+    if (good && latest != &past->loaded)
+        compare_generation(past, latest);
+
+    for (size_t i = 0; i < sources.count; i++)
+        restore_source_free(&sources.items[i]);
+    vec_free(&sources);
+}
+
+bool past_access_choose(struct restore_past *past)
+{
+    compare(past, past_image_of(&vec_last(&past->backups)), past_image_of(&past->backups.items[0]));
+    compare_latest_generation(past);
     return past->restore->findings->refusals.count == 0;
 }

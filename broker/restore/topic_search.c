@@ -115,6 +115,72 @@ static bool search_earlier_metadata(struct search *self)
     return good;
 }
 
+/* ---- a topic that was tiered at the time, and is not any more ---- */
+
+struct tiered_search {
+    const struct topic_backup *backup;
+    struct tier_checkpoint last_tiered;
+    int64_t local_offset; /* Of the last metadata before the time in which it is not tiered. */
+};
+
+static bool has_tiered_state(const struct topic_backup *backup)
+{
+    const struct checkpoint_set *set = &backup->source->set;
+    for (size_t c = 0; c < set->checkpoints.count; c++) {
+        const struct tier_checkpoint *state = &set->checkpoints.items[c].content;
+        for (size_t i = 0; i < state->partitions.count; i++)
+            if (uuid_eq(state->partitions.items[i].topic_id, backup->topic->id))
+                return true;
+    }
+    return false;
+}
+
+static bool take_tiered(void *context, struct tier_checkpoint *metadata)
+{
+    struct tiered_search *self = context;
+    const struct topic *topic = image_topic_by_id(metadata->image, self->backup->topic->id);
+    int64_t offset = metadata->stamp.metadata_offset;
+    if (!topic)
+        return true;
+
+    if (!image_is_tiered(metadata->image, str_of(topic->name))) {
+        if (metadata->stamp.written_ms <= self->backup->at_ms && offset > self->local_offset)
+            self->local_offset = offset;
+    } else if (offset > self->last_tiered.stamp.metadata_offset) {
+        checkpoint_free(&self->last_tiered);
+        self->last_tiered = *metadata;
+        *metadata = (struct tier_checkpoint){0};
+    }
+    return true;
+}
+
+/* Its segments are then known only to the earlier metadata. */
+static bool search_tiered_metadata(struct topic_backup *backup)
+{
+    struct restore *restore = backup->restore;
+    if (backup->at_ms == INT64_MAX || backup->earlier.image ||
+        image_is_tiered(newest_metadata(backup)->image, str_of(backup->topic->name)) ||
+        !has_tiered_state(backup))
+        return true;
+
+    struct tiered_search search = {.backup = backup};
+    char prefix[STORE_KEY_MAX];
+    struct buf why = {0};
+    checkpoint_prefix(backup->source->cluster, backup->source->generation, prefix);
+    enum err err = checkpoint_each_metadata(restore->store, prefix, restore->config,
+                                            (struct metadata_visitor){take_tiered, &search}, &why);
+    bool good = !err || restore_store_failed(restore, err, &why);
+
+    if (search.last_tiered.stamp.metadata_offset > search.local_offset) {
+        backup->earlier = search.last_tiered;
+        backup->topic = image_topic_by_id(backup->earlier.image, backup->topic->id);
+    } else {
+        checkpoint_free(&search.last_tiered);
+    }
+    buf_free(&why);
+    return good;
+}
+
 /* ---- the choice ---- */
 
 static void refuse_choice(const struct search *self)
@@ -172,7 +238,7 @@ bool topic_backup_find(struct topic_backup *backup)
     }
     map_free(&self.unnamed);
     vec_free(&self.found);
-    if (!good)
+    if (!good || !search_tiered_metadata(backup))
         return false;
 
     const struct tier_checkpoint *metadata =

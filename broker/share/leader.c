@@ -349,7 +349,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
     }
     mark_if(state->state_batches.count > 0, "share-groups",
             "a share partition recovers its in-flight records");
-    mark_if(leader->share.waiting.early.count > 0, "share-waits", "a new leader begins a back-off anew");
+    mark_if(leader->share.waiting.early.count > 0, "share-waits", "a new leader begins a back-off again");
     /* The number of finished records is not loaded, and leader_waits.c compares the one that was written. */
     leader->share.untold |= wait_rules_are_on(&leader->share.limits.waits);
     leader->phase = LEADER_ACTIVE;

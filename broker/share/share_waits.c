@@ -175,9 +175,12 @@ bool share_has_waits(const struct share *share)
     if (waiting_records(&share->waiting) > 0)
         return true;
 
-    for (size_t i = 0; share->limits.waits.backoff_ms > 0 && i < share->runs.count; i++)
-        if (share->runs.items[i].batch.state == SHARE_AVAILABLE && share->runs.items[i].batch.deliveries > 0)
+    for (size_t i = 0; wait_rules_are_on(&share->limits.waits) && i < share->runs.count; i++) {
+        const struct share_run *run = &share->runs.items[i];
+        bool is_retry = share->limits.waits.backoff_ms > 0 && run->batch.deliveries > 0;
+        if (run->batch.state == SHARE_AVAILABLE && (is_retry || run->has_waited))
             return true;
+    }
     return false;
 }
 

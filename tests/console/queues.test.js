@@ -7,7 +7,7 @@ import { consoleTests, plainCluster, see } from "./fixture.js";
 const ONE_REPLICA = { "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.num.partitions": 1 };
 const test = consoleTests(plainCluster({ size: 1, configs: () => ONE_REPLICA }));
 
-test("a share group shows its waiting records apart from its lag", async ({ page, cluster }) => {
+test("a share group shows its waiting records apart from its lag", async (page, cluster) => {
     await cluster.cairn(["config", "set", "--group", "reminders", "share.auto.offset.reset=earliest", "share.delivery.delay.ms=0"]);
     await cluster.cairn(["produce", "jobs", "--timestamp", "+50m"], "a\nb\nc\n");
     cluster.background(["kafka-console-share-consumer", "--topic", "jobs", "--group", "reminders"]);

@@ -158,7 +158,7 @@ def test_a_scheduled_record_that_is_uploaded_after_the_time_hides_no_earlier_one
     writer.finish()
     wait_for_backup(cluster)
 
-    assert read(cluster, "t", "--at", before) in (["scheduled", "earlier"], [])
+    assert read(cluster, "t", "--at", before) == ["scheduled", "earlier"]
 
 
 def test_the_last_uploads_of_a_shutdown_are_read(clusters, tmp_path):
@@ -171,6 +171,19 @@ def test_the_last_uploads_of_a_shutdown_are_read(clusters, tmp_path):
 
     assert read(cluster, "t") == [*EARLY_VALUES, "last"]
     assert read(cluster, "t", "--at", before) == EARLY_VALUES
+
+
+def test_a_topic_is_read_as_it_was_before_its_tiering_was_switched_off(cluster):
+    before = fill(cluster, **TIERED)
+    wait_for_cut(cluster.nodes[1])
+    cluster.cairn("config", "set", "--topic", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    produce(cluster, "t", [("k", "later")])
+    wait_for_backup(cluster)
+    after = moment()
+    wait_for_backup(cluster)
+
+    assert read(cluster, "t", "--at", before) == EARLY_VALUES
+    assert read(cluster, "t", "--at", after)[-1] == "later"
 
 
 def test_a_tiered_topic_is_read_with_its_deleted_records(cluster):

@@ -397,6 +397,24 @@ def test_removed_access_returns_only_on_request(clusters, tmp_path):
     assert acls_of(cluster) == [("changed", "allow"), ("changed", "deny"), ("removed", "allow"), ("same", "allow")]
 
 
+def test_access_that_a_restored_cluster_has_removed_stays_removed_in_a_second_restore(clusters, tmp_path):
+    cluster = start_secured(clusters, tmp_path)
+    fill(cluster, "t")
+    cluster.cairn("user", "add", "alice", text="p\n")
+    cluster.cairn("acl", "add", "alice", "describe", "--topic", "t")
+    before = settled_moment(cluster)
+    go_back(cluster, before)
+
+    cluster.cairn("user", "remove", "alice")
+    cluster.cairn("acl", "remove", "alice")
+    cluster.cairn("acl", "add", "bob", "describe", "--topic", "t", "--deny")
+    settled_moment(cluster)
+
+    assert "user alice was removed since, and returns only with --restore-access" in go_back(cluster, before)
+    assert "alice" not in cluster.cairn("user", "list")
+    assert acls_of(cluster) == [("bob", "deny")]
+
+
 def test_no_resource_opens_to_all_users_for_lack_of_acls(clusters, tmp_path):
     cluster = start_secured(clusters, tmp_path, allow_everyone_if_no_acl_found="true")
     fill(cluster, "was-open", "was-closed")

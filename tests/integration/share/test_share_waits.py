@@ -193,6 +193,15 @@ def test_a_back_off_goes_on_without_members(start):
     assert accept(consumer, 1) == [0]
 
 
+def test_a_due_record_is_reported_as_overdue_without_members(start):
+    cluster, consumer = start(share_delivery_delay_ms=0)
+    write(cluster, [2000])
+    wait_for_row(cluster, consumer, waiting=1)
+    consumer.close()
+
+    wait_for(lambda: sum(metrics.read(cluster)["cairn_share_overdue_seconds"].values()) > 1, "the record to be overdue")
+
+
 def test_a_reset_drops_the_waits(start):
     cluster, consumer = start(share_retry_backoff_ms=HOUR_MS)
     write(cluster, [0, 0])

@@ -29,7 +29,8 @@ void backup_restore_earlier(struct world *world, const struct restore *latest, c
 {
     int64_t start_ms = cut->set->newest_ms - world->plan.backup.delete_delay_ms;
     int64_t end_ms = cut->is_shut_down ? cut->closed_ms - 1 : cut->cut_ms;
-    if (end_ms < start_ms || excused(world->plan.waits.has_delay, "V16: timestamps are not the time of writing"))
+    if (end_ms < start_ms ||
+        excused(world->plan.waits.has_delay, "V16: timestamps are not the time of writing"))
         return;
 
     const struct prng saved = world->prng;

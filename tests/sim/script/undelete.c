@@ -258,6 +258,19 @@ static void commit_transaction(struct script_run *run, struct producer_id produc
     }
 }
 
+static void check_ended(struct script_run *run, const struct twin *twin)
+{
+    enum { STEP_MS = 100, STEPS_MAX = 600 };
+    const struct place place = {twin->id, 0};
+    const struct history *history = map_get(&run->world->truth->partitions, &place, sizeof place);
+
+    for (int steps = 0; history && history->open.count > 0; steps++) {
+        if (steps == STEPS_MAX)
+            world_fail(run->world, "Z5", "a committed transaction stays open in a deleted topic");
+        script_pause(run, STEP_MS);
+    }
+}
+
 /* ---- the topics ---- */
 
 /* A broker that has not heard of it would take requests by name for the other topic. */
@@ -345,6 +358,7 @@ static void change_places(struct script_run *run, struct twin *leaving, struct t
     kill_one(run);
     if (has_transaction)
         commit_transaction(run, producer);
+    check_ended(run, leaving);
     check_offset(run, coming);
     for (size_t i = 0; i < coming->offsets.count; i++)
         check_record(run, coming, i);

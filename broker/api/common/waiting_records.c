@@ -1,5 +1,5 @@
 /* waiting_records.c - see waiting_records.h. */
-#include "broker/api/share/waiting_records.h"
+#include "broker/api/common/waiting_records.h"
 
 #include "broker/api/common/access.h"
 #include "broker/metadata/share_waits.h"

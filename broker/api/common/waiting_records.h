@@ -6,8 +6,8 @@
  *
  * THREAD: the control loop.
  */
-#ifndef BROKER_API_SHARE_WAITING_RECORDS_H
-#define BROKER_API_SHARE_WAITING_RECORDS_H
+#ifndef BROKER_API_COMMON_WAITING_RECORDS_H
+#define BROKER_API_COMMON_WAITING_RECORDS_H
 
 #include "broker/api/common/api_common.h"
 #include "messages.h"
