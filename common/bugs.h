@@ -267,7 +267,7 @@ enum bug {
 
     BUG_DELETED_SHOWN,  /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
     BUG_WAIT_SKIPPED,   /* Z2 with only,undelete: a deleted topic expires at once. */
-    BUG_RENAME_UNNOTED, /* Z3 with only,scripted-faults: a renamed directory has no checkpoints at first. */
+    BUG_RENAME_LOSES_START, /* Z3 with only,scripted-faults: a renamed replica forgets its start offset. */
     BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
     BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
 

@@ -184,7 +184,7 @@ void renames_start(struct replicas *replicas)
 /* A start would take a name without a directory in the last checkpoints for a lost replica. */
 const char *partition_other_home(const struct partition *partition)
 {
-    return partition->dir->is_final || has_bug(BUG_RENAME_UNNOTED) ? NULL : partition->other_home;
+    return partition->dir->is_final ? NULL : partition->other_home;
 }
 
 /* ---- the end of a batch ---- */
@@ -322,6 +322,8 @@ static void rename_replica(struct partition *partition, struct rename_entry *ent
         path_follow_rename(&replicas->garbage.items[i].path, partition->log->dir, path);
     plog_rename(partition->log, path);
     move_old_offsets(partition->dir, from.text, to.text);
+    if (has_bug(BUG_RENAME_LOSES_START))
+        partition->log->start_offset = 0;
 
     char *new_home = entry->other_home;
     partition->other_home = entry->other_home = mem_copy_str(str_of(partition->home));

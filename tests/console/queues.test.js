@@ -12,7 +12,7 @@ test("a share group shows its waiting records apart from its lag", async (page, 
     await cluster.cairn(["produce", "jobs", "--timestamp", "+50m"], "a\nb\nc\n");
     cluster.background(["kafka-console-share-consumer", "--topic", "jobs", "--group", "reminders"]);
 
-    await show(page, "/groups/reminders");
+    await show(page, "groups/reminders");
     await see(page.getByRole("main"), /next due .*\d\d:\d\d:\d\d/);
     const table = page.getByRole("table", { name: "Offsets" });
     const titles = await table.getByRole("columnheader").allTextContents();

@@ -146,17 +146,16 @@ def test_an_uploaded_record_with_a_future_timestamp_ends_nothing(cluster):
     assert read(cluster, "t", "--at", before) == ["scheduled", "plain"]
 
 
-def test_a_scheduled_record_that_is_uploaded_after_the_time_hides_no_earlier_one(cluster):
-    now_ms = int(time.time() * 1000)
+def test_a_scheduled_record_that_is_uploaded_after_the_time_hides_no_earlier_one(clusters, tmp_path):
+    cluster = clusters(1, **backup_settings(tmp_path, HOUR_MS))
     cluster.create("t")
-    wait_for_backup(cluster)
-    before = moment()
     writer = Writer(cluster, "t")
-    writer.write("scheduled", timestamp=now_ms + HOUR_MS // 2)
-    writer.write("earlier", timestamp=now_ms)
-    writer.write("later")
+    writer.write("scheduled", timestamp=int(time.time() * 1000) + HOUR_MS // 2)
+    writer.write("earlier")
     writer.finish()
-    wait_for_backup(cluster)
+    before = moment()
+    produce(cluster, "t", [("k", "later")])
+    cluster.nodes[1].stop()
 
     assert read(cluster, "t", "--at", before) == ["scheduled", "earlier"]
 
@@ -174,6 +173,7 @@ def test_the_last_uploads_of_a_shutdown_are_read(clusters, tmp_path):
 
 
 def test_a_topic_is_read_as_it_was_before_its_tiering_was_switched_off(cluster):
+    cluster.create("plain")
     before = fill(cluster, **TIERED)
     wait_for_cut(cluster.nodes[1])
     cluster.cairn("config", "set", "--topic", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true")

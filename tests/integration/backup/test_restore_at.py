@@ -172,7 +172,7 @@ def test_a_later_timestamp_ends_a_batch_and_no_transaction(clusters, tmp_path, c
     producer = begin(cluster, "whole", ("t", 0))
     writer = Writer(cluster, "t", compression_type="zstd", linger_ms=1000)
     writer.producer.list_topics("t", GUARD_S)
-    for value, ahead_ms in ("kept" * 50, 0), ("scheduled", HOUR_MS // 2), ("hidden", 0):
+    for value, ahead_ms in ("kept" * 50, 0), ("of a clock that leads", 55_000), ("hidden", 0):
         writer.write(value, timestamp=int(time.time() * 1000) + ahead_ms)
     writer.finish()
     produce(cluster, "t", [(None, "hidden")])
