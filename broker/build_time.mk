@@ -7,7 +7,8 @@ objects = $(filter $(foreach word,$(2),$(B)/$(1)/$(word)%),$(CORE_O) $(OUTER_O))
 
 # What Produce, Fetch, replication, groups and transactions run keeps -O2, which `make instructions` checks. That is
 # all that is in neither list below, and these files of the listed folders, which see each request or batch.
-O2_OBJECTS := $(call objects,broker,server/server. schema/record_names. registry/state_ids.) \
+O2_OBJECTS := $(call objects,broker,server/server. schema/record_names. schema/avro_decode. schema/proto_decode. \
+		schema/proto_scan. registry/state_ids.) \
 	$(call objects,broker/mirror,copy source) $(call objects,broker/tier,ahead. cache. fetch. search. tiers.)
 
 # Off the data path, but the work grows with the cluster or with a user's input.
@@ -21,7 +22,7 @@ O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
 # Commands, administration, what runs at startup or mostly waits for a remote service, and generated tables.
 Og_OBJECTS := $(filter-out $(O2_OBJECTS) $(O1_OBJECTS),$(GENERATED:%.c=%.o) \
 	$(call objects,broker,api/admin/ cli/ config/ diagnosis/ http/ lifecycle/ main/ mirror/ operations/ registry/ \
-		server/ telemetry/ backup/ checkpoint/ remote/ restore/ tier/) \
+		server/ table/report. table/run table/tables. telemetry/ backup/ checkpoint/ remote/ restore/ tier/) \
 	$(call objects,broker/cluster,identity. import_ kafka_metadata. listener_plan.) \
 	$(call objects,broker/shell,java_ kerberos keystore oauth_ store/ url. tls_context. tls_keys. tls_protocols.) \
 	$(call objects,common,java_ providers. store_config.))

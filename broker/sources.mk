@@ -3,7 +3,7 @@
 # CORE runs in the simulator as well. OUTER uses the operating system.
 OUTER := $(wildcard $(patsubst %,broker/%/*.c,main shell shell/store client server cli cli/kafka cli/migrate cli/restore))
 CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
-	$(filter-out $(OUTER),$(wildcard broker/*/*.c broker/api/*/*.c broker/http/*/*.c))
+	$(filter-out $(OUTER),$(wildcard broker/*/*.c broker/api/*/*.c broker/http/*/*.c broker/table/*/*.c))
 
 # The Kafka client of the command line, for programs that tests build on it.
 CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broker/cli/connect.c

@@ -265,17 +265,24 @@ enum bug {
     BUG_LOOP_SAVES_VOTES,   /* E4: the control loop writes quorum-state itself. */
     BUG_TRUNCATION_PASSED,  /* K9: a follower appends before its log's files are truncated. */
 
-    BUG_DELETED_SHOWN,  /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
-    BUG_WAIT_SKIPPED,   /* Z2 with only,undelete: a deleted topic expires at once. */
+    BUG_DELETED_SHOWN,      /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
+    BUG_WAIT_SKIPPED,       /* Z2 with only,undelete: a deleted topic expires at once. */
     BUG_RENAME_LOSES_START, /* Z3 with only,scripted-faults: a renamed replica forgets its start offset. */
-    BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
-    BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
+    BUG_OFFSETS_NOT_MOVED,  /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
+    BUG_NAMESAKE_UNMARKED,  /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
 
     BUG_BACKOFF_FORGOTTEN, /* Q7 with only,share-waits,aimed-faults: a new leader delivers retries at once. */
     BUG_DELAY_BY_FIRST,    /* Q7 with only,share-waits: a batch is due with its first record. */
     BUG_WAITING_PASSED,    /* Q2 with only,share-waits: the start offset passes waiting records. */
     BUG_DELETED_UNCOUNTED, /* Q8 with only,share-waits,delete-records: deleted waiting records are not
                               counted. */
+
+    BUG_TABLE_SHOWS_ABORTED, /* W1 with only,tables,transactions: a table has aborted records. */
+    BUG_TABLE_GAP_UNNOTED,   /* W1 with only,tables,delete-records: deleted records are skipped in silence. */
+    BUG_TABLE_COMMIT_UNFENCED,  /* W2 with only,tables: the controller takes any broker's commit. */
+    BUG_TABLE_SWEEPS_NEWEST,    /* W3 with only,tables: files are deleted that an earlier snapshot needs. */
+    BUG_TABLE_PUBLISHED_EARLY,  /* W4 with only,tables: metadata.json is written before the commit. */
+    BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
 };
 
 #ifndef BUG

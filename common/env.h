@@ -297,6 +297,7 @@ struct env {
      */
     uint32_t (*identify_file)(struct disk *disk, const char *path);
     const struct kept_memory_ops *kept; /* See kept_memory.h. NULL: the machine keeps none. */
+    struct store *table_store; /* Of Iceberg tables, in the control loop's env. NULL: there is none. */
 };
 
 static inline int64_t env_now(struct env *env)

@@ -158,20 +158,20 @@ static enum err take_container(const char *key, struct str name, struct store_lo
     return OK;
 }
 
-static enum err take_azure_url(const char *rest, struct store_location *location, struct buf *why)
+static enum err take_azure_url(const char *key, const char *rest, struct store_location *location,
+                               struct buf *why)
 {
     if (strpbrk(rest, "?#"))
-        return invalid(STORE_URL, "takes no parameters; a SAS token belongs in " STORE_AZURE "sas.token",
-                       why);
+        return invalid(key, "takes no parameters; a SAS token belongs in " STORE_AZURE "sas.token", why);
 
     struct str account = {rest, (int32_t)strcspn(rest, "/")};
     rest += account.size + (rest[account.size] == '/');
     struct str container = {rest, (int32_t)strcspn(rest, "/")};
 
-    enum err err = take_account(STORE_URL, account, location, why);
+    enum err err = take_account(key, account, location, why);
     if (!err)
-        err = take_container(STORE_URL, container, location, why);
-    return err ? err : take_prefix(STORE_URL, rest + container.size, location->prefix, why);
+        err = take_container(key, container, location, why);
+    return err ? err : take_prefix(key, rest + container.size, location->prefix, why);
 }
 
 static enum err take_dir(const char *key, const char *path, struct store_location *location, struct buf *why)
@@ -193,14 +193,14 @@ static int hex_value(char digit)
 }
 
 /* File managers and Java write a space as %20. Another '%' stands for itself. */
-static enum err take_file_url(const char *rest, struct store_location *location, struct buf *why)
+static enum err take_file_url(const char *key, const char *rest, struct store_location *location,
+                              struct buf *why)
 {
     char path[STORE_DIR_MAX + 1];
     size_t size = 0;
     rest += begins(rest, "//localhost/") ? strlen("//localhost") : begins(rest, "//") ? 2 : 0;
     if (*rest != '/')
-        return invalid(STORE_URL, "write a directory as file:///DIR, with three slashes and an absolute path",
-                       why);
+        return invalid(key, "write a directory as file:///DIR, with three slashes and an absolute path", why);
     for (; *rest && size < STORE_DIR_MAX; size++) {
         bool escaped =
             *rest == '%' && isxdigit((uint8_t)rest[1]) && isxdigit((uint8_t)rest[2]) && !begins(rest, "%00");
@@ -208,29 +208,27 @@ static enum err take_file_url(const char *rest, struct store_location *location,
         rest += escaped ? 3 : 1;
     }
     path[size] = '\0';
-    return take_dir(STORE_URL, path, location, why);
+    return take_dir(key, path, location, why);
 }
 
-static enum err take_url(const char *url, struct store_location *location, struct buf *why)
+static enum err take_url(const char *key, const char *url, struct store_location *location, struct buf *why)
 {
     if (strncasecmp(url, "file:", strlen("file:")) == 0)
-        return take_file_url(url + strlen("file:"), location, why);
+        return take_file_url(key, url + strlen("file:"), location, why);
     if (strncasecmp(url, "azure://", strlen("azure://")) == 0)
-        return take_azure_url(url + strlen("azure://"), location, why);
+        return take_azure_url(key, url + strlen("azure://"), location, why);
     if (strncasecmp(url, "s3", strlen("s3")) != 0 && strstr(url, ".core.windows.net"))
-        return invalid(STORE_URL, "write a container on Azure as " AZURE_FORM, why);
+        return invalid(key, "write a container on Azure as " AZURE_FORM, why);
     if (strncasecmp(url, "http", strlen("http")) == 0 || strncasecmp(url, "gs:", strlen("gs:")) == 0)
-        return invalid(STORE_URL, "write s3://BUCKET/PREFIX, and the server's URL in " STORE_S3 "endpoint",
-                       why);
+        return invalid(key, "write s3://BUCKET/PREFIX, and the server's URL in " STORE_S3 "endpoint", why);
     if (strncasecmp(url, "s3://", strlen("s3://")) != 0 && strncasecmp(url, "s3a://", strlen("s3a://")) != 0)
-        return invalid(STORE_URL, "must be " FORMS, why);
+        return invalid(key, "must be " FORMS, why);
     if (strpbrk(url, "?#"))
-        return invalid(STORE_URL, "takes no parameters; use " STORE_S3 "region and " STORE_S3 "endpoint",
-                       why);
+        return invalid(key, "takes no parameters; use " STORE_S3 "region and " STORE_S3 "endpoint", why);
     const char *bucket = strchr(url, '/') + 2;
     size_t size = strcspn(bucket, "/");
-    enum err err = take_bucket(STORE_URL, (struct str){bucket, (int32_t)size}, location, why);
-    return err ? err : take_prefix(STORE_URL, bucket + size, location->prefix, why);
+    enum err err = take_bucket(key, (struct str){bucket, (int32_t)size}, location, why);
+    return err ? err : take_prefix(key, bucket + size, location->prefix, why);
 }
 
 /* The plug-in's backends, each with the key that it cannot do without. */
@@ -322,7 +320,56 @@ enum err store_config_locate(const struct config *config, struct store_location 
     enum err err = check_plugin(config, why);
     if (err)
         return err;
-    return url ? take_url(url, location, why) : take_aiven(config, location, why);
+    return url ? take_url(STORE_URL, url, location, why) : take_aiven(config, location, why);
+}
+
+void store_location_put_url(const struct store_location *location, struct buf *out)
+{
+    if (*location->dir)
+        buf_printf(out, "file://%s/", location->dir);
+    else if (location->is_azure)
+        buf_printf(out, "abfss://%s@%s.dfs.core.windows.net/%s", location->bucket, location->account,
+                   location->prefix);
+    else
+        buf_printf(out, "s3://%s/%s", location->bucket, location->prefix);
+
+    while (out->data[out->size - 2] == '/' && out->data[out->size - 3] != ':')
+        out->size--;
+}
+
+static bool overlaps_remote_store(const struct config *config, const struct store_location *tables)
+{
+    struct store_location remote;
+    struct buf a = {0}, b = {0};
+    bool overlaps = false;
+
+    if (!store_config_locate(config, &remote, &a)) {
+        a.size = 0;
+        store_location_put_url(&remote, &a);
+        store_location_put_url(tables, &b);
+        overlaps = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size) == 0;
+    }
+    buf_free(&a);
+    buf_free(&b);
+    return overlaps;
+}
+
+enum err store_config_locate_tables(const struct config *config, struct store_location *location,
+                                    struct buf *why)
+{
+    const char *url = config_text(config, TABLE_URL);
+    *location = (struct store_location){0};
+    if (!url)
+        return ERR_MISSING;
+
+    enum err err = take_url(TABLE_URL, url, location, why);
+    if (!err && overlaps_remote_store(config, location))
+        return invalid(TABLE_URL,
+                       "must neither contain " STORE_URL
+                       " nor lie in it, because the readers of tables must not "
+                       "see the credentials in its checkpoints. Choose another directory or prefix",
+                       why);
+    return err;
 }
 
 /* ---- keys without effect ---- */
@@ -385,9 +432,21 @@ static bool is_for_other_store(const struct config *config, const char *name)
     return !*location.dir && strcmp(name, ROOT) == 0;
 }
 
+static bool is_for_table_store(const struct config *config, const char *name)
+{
+    struct store_location location;
+    struct buf why = {0};
+    bool is_bucket = !store_config_locate_tables(config, &location, &why) && !*location.dir;
+
+    buf_free(&why);
+    return is_bucket && begins(name, location.is_azure ? STORE_AZURE : STORE_S3);
+}
+
 bool store_config_ignores(const struct config *config, const char *name, struct buf *reason)
 {
     size_t before = reason->size;
+    if (is_for_table_store(config, name))
+        return false;
     for (size_t i = 0; i < countof(unused_keys) && begins(name, STORE_AIVEN); i++)
         if (strcmp(name + strlen(STORE_AIVEN), unused_keys[i].name) == 0)
             buf_printf(reason, "%s", unused_keys[i].reason);

@@ -10,6 +10,7 @@
 #include "common/config.h"
 
 #define STORE_URL "remote.log.storage.url"
+#define TABLE_URL "iceberg.url"
 #define STORE_S3 "remote.log.storage.s3."
 #define STORE_AZURE "remote.log.storage.azure."
 #define STORE_AIVEN "rsm.config."
@@ -30,6 +31,12 @@ bool store_config_is_account(struct str name); /* Can an Azure storage account h
 /* ERR_MISSING: the configs name no store. ERR_INVALID: they are wrong, or ask for what Cairn cannot do. */
 NODISCARD enum err store_config_locate(const struct config *config, struct store_location *location,
                                        struct buf *why);
+
+/* The same for the store of Iceberg tables. With ERR_MISSING, `why` stays as it is. */
+NODISCARD enum err store_config_locate_tables(const struct config *config, struct store_location *location,
+                                              struct buf *why);
+void store_location_put_url(const struct store_location *location,
+                            struct buf *out); /* For readers; it ends with '/'. */
 
 /* The key that is in force for one of Cairn's: that of Aiven's plug-in if only that is set. */
 const char *store_config_key(const struct config *config, const char *name);

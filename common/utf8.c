@@ -49,3 +49,23 @@ void utf8_put(struct buf *out, uint32_t code)
     while (more--)
         buf_put_u8(out, (uint8_t)(0x80 | (code >> 6 * more & 63)));
 }
+
+int32_t utf8_valid_size(struct str text)
+{
+    int32_t pos = 0;
+    while (pos < text.size) {
+        uint64_t word = UINT64_MAX;
+        if (text.size - pos >= (int32_t)sizeof word)
+            memcpy(&word, text.data + pos, sizeof word);
+
+        int32_t size = 1;
+        if (!(word & UINT64_C(0x8080808080808080)))
+            size = sizeof word;
+        else if (text.data[pos] & 0x80)
+            size = utf8_size((struct str){text.data + pos, text.size - pos});
+        if (!size)
+            break;
+        pos += size;
+    }
+    return pos;
+}

@@ -10,6 +10,8 @@
 int32_t utf8_size(struct str text);
 /* The code point of that character. If it is none: the first byte, as in ISO 8859-1. */
 uint32_t utf8_code(struct str text);
+/* How many bytes at the start of `text` are UTF-8. */
+int32_t utf8_valid_size(struct str text);
 /* As many whole characters as fit into `most` bytes. */
 struct str utf8_front(struct str text, int32_t most);
 /* Half of a pair of UTF-16 is no character, and becomes a question mark. */

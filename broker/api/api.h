@@ -31,6 +31,7 @@ struct api_parts {
     struct remote_store *remote;
     struct mirrors *mirrors;
     struct registry *registry;
+    struct tables *tables;
     struct node_describer describer;
 };
 

@@ -84,6 +84,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .remote = parts->remote,
                                     .mirrors = parts->mirrors,
                                     .registry = parts->registry,
+                                    .tables = parts->tables,
                                     .describer = parts->describer};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};

@@ -117,6 +117,9 @@
     ROW(API_DESCRIBE_BALANCER, 0, 0, 0, ON_BOTH, handle_describe_balancer, &all->controller)                 \
     ROW(API_ALTER_DELETED_TOPIC, 0, 0, 0, ON_BOTH, handle_alter_deleted_topic, &all->controller)             \
     ROW(API_DESCRIBE_DELETED_TOPICS, 0, 0, 0, ON_BOTH, handle_describe_deleted_topics, &all->controller)     \
+    ROW(API_UPDATE_TABLE, 0, 0, 0, ON_CONTROLLER, handle_update_table, &all->controller)                     \
+    ROW(API_DROP_TABLE, 0, 0, 0, ON_BOTH, handle_drop_table, &all->controller)                               \
+    ROW(API_DESCRIBE_TABLES, 0, 0, 0, ON_BROKER, handle_describe_tables, &all->admin)                        \
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \
     ROW(API_DESCRIBE_MIRRORS, 0, 0, 0, ON_BROKER, handle_describe_mirrors, &all->admin)                      \
     ROW(API_DESCRIBE_NODE, 0, 0, 0, ON_BROKER, handle_describe_node, &all->admin)                            \

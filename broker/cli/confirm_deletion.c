@@ -77,7 +77,14 @@ bool confirm_deletion(const struct args *args, struct client *client, const conf
         fprintf(stderr, "cairn: warning: %.*s\n", TERMINAL_ARG(preview.warning));
     arena_free(&arena);
 
-    bool asks = warns && !arg_flag(args, "--yes") && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    return !warns || confirm_on_terminal(args, STR_NULL);
+}
+
+bool confirm_on_terminal(const struct args *args, struct str warning)
+{
+    bool asks = !arg_flag(args, "--yes") && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    if (asks && warning.size > 0)
+        (void)fprintf(stderr, "cairn: warning: %.*s\n", TERMINAL_ARG(warning));
     if (!asks || user_agrees())
         return true;
 

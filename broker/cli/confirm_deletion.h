@@ -9,5 +9,7 @@
 
 /* It asks only on a terminal, and not with --yes. false: the user has declined, and has been told so. */
 bool confirm_deletion(const struct args *args, struct client *client, const config_changes *changes);
+/* The same question for any deletion. The warning is shown only with the question, and may be null. */
+bool confirm_on_terminal(const struct args *args, struct str warning);
 
 #endif

@@ -3,6 +3,7 @@
 #include "broker/cli/demo_schema.h"
 #include "broker/client/cluster.h"
 #include "broker/client/writer.h"
+#include "broker/metadata/tables.h"
 #include "common/prng.h"
 #include "protocol/list_offsets.h"
 
@@ -99,6 +100,19 @@ static bool limit_offsets_topic(struct client *client)
         !client_complain("cannot set segment.bytes of", name, result->error_code, result->error_message);
     arena_free(&arena);
     return is_set;
+}
+
+/* The demo goes without it in a cluster that has no iceberg.url. */
+static void enable_table(struct client *client)
+{
+    const struct config_change changes[] = {{STR(TABLE_ENABLE), STR("true")},
+                                            {STR(TABLE_INTERVAL), STR("10000")},
+                                            {STR(TABLE_RETENTION), STR("3600000")},
+                                            {STR(TABLE_SNAPSHOT_RETENTION), STR("300000")}};
+    struct arena arena = {0};
+
+    cluster_alter(client, &arena, TOPIC_RESOURCE, STR(DEMO_SHIPMENTS), changes, (int32_t)countof(changes));
+    arena_free(&arena);
 }
 
 static int64_t count_records(struct routes *routes, struct routed_topic *topic)
@@ -232,6 +246,9 @@ static bool create_topics(const struct shop *shop)
     for (int i = 0; i < shop->topic_count; i++)
         if (!create_topic(shop->client, &topics[i]))
             return false;
+
+    if (shop->schema)
+        enable_table(shop->client);
     return limit_offsets_topic(shop->client);
 }
 

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 extern char **environ;
@@ -36,6 +37,15 @@ void local_store_url(const char *dir, char url[LOCAL_PATH])
     char full[PATH_MAX];
     if (!realpath(dir, full) || snprintf(url, LOCAL_PATH, "file://%s/store", full) >= LOCAL_PATH)
         snprintf(url, LOCAL_PATH, "file://%s/store", dir);
+}
+
+/* A node that had to create the directory would sync the whole file system. */
+void local_make_table_store(const char *dir, char url[LOCAL_PATH])
+{
+    char full[PATH_MAX];
+    if (!realpath(dir, full) || snprintf(url, LOCAL_PATH, "file://%s/tables", full) >= LOCAL_PATH)
+        snprintf(url, LOCAL_PATH, "file://%s/tables", dir);
+    mkdir(url + strlen("file://"), 0777);
 }
 
 bool local_is_tiered(const char *dir, int id)

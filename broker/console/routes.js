@@ -18,6 +18,7 @@ import { readOnlyTopicPage, readOnlyTopicsPage } from "./pages/read_only_topics.
 import { reassignmentsPage } from "./pages/reassignments.js";
 import { schemasPage } from "./pages/schemas.js";
 import { subjectPage } from "./pages/subject.js";
+import { tablePage, tablesPage } from "./pages/tables.js";
 import { tiersPage } from "./pages/tiers.js";
 import { topicPage } from "./pages/topic.js";
 import { topicsPage } from "./pages/topics.js";
@@ -41,6 +42,7 @@ const FULL = [
     { path: "topics", label: "Topics", icon: "topics", page: topicsPage, itemPage: topicPage },
     { path: "groups", label: "Consumer groups", icon: "groups", page: groupsPage, itemPage: groupPage },
     { path: "schemas", label: "Schemas", icon: "schemas", page: schemasPage, itemPage: subjectPage },
+    { path: "tables", label: "Tables", icon: "tables", page: tablesPage, itemPage: tablePage },
     { heading: "Operations", path: "failovers", label: "Failovers", icon: "failovers", page: failoversPage },
     { path: "doctor", label: "Doctor", icon: "doctor", page: doctorPage },
     { path: "balancer", label: "Balancer", icon: "balancer", page: balancerPage },

@@ -13,6 +13,7 @@
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
+#include "broker/controller/tables.h"
 #include "broker/controller/validation.h"
 #include "broker/metadata/copy_lag.h"
 
@@ -449,6 +450,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = controller_check_validation(controller, &altered.configs, why);
     if (!error && asked->type == RESOURCE_TOPIC)
         error = controller_check_delete_protection(controller, &altered.configs, why);
+    if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_table(controller, &altered.configs, why);
     const struct topic *topic =
         !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
     if (topic)
@@ -494,6 +497,7 @@ static void apply(struct controller *controller, const struct alteration *asked)
     if (asked->type == RESOURCE_TOPIC) {
         controller_review_former_backup(controller, asked->name);
         controller_review_cut_role(controller, asked->name, role);
+        controller_review_table(controller, asked->name);
     }
     controller_review_outside_cut(controller, &outside);
 }

@@ -4,6 +4,7 @@
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
+#include "broker/controller/tables.h"
 #include "broker/controller/validation.h"
 
 #include <stdio.h>
@@ -227,6 +228,8 @@ static int16_t check_configs(const struct controller *controller,
         error = controller_check_validation(controller, &own.configs, &why);
     if (!error)
         error = controller_check_delete_protection(controller, &own.configs, &why);
+    if (!error)
+        error = controller_check_table(controller, &own.configs, &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
@@ -253,6 +256,7 @@ static void create(struct controller *controller, const struct create_topics_req
     }
     for (int32_t i = 0; i < plan->partitions; i++)
         decide_partition(controller, result->topic_id, i, &plan->placed[i]);
+    controller_review_table(controller, asked->name);
     log_event(controller->logger, LOG_INFO, "controller", "created a topic",
               "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->partitions, plan->replicas);
 }

@@ -100,6 +100,12 @@ bool guards_is_of_type(const struct http_request *request, const char *content_t
 
 void session_answer(struct http_conn *conn); /* /v1/session */
 
+/* ---- catalog_tokens.c ---- */
+
+#define CATALOG_TOKENS_PATH "/iceberg/v1/oauth/tokens"
+
+void catalog_tokens_answer(struct http_conn *conn); /* With admin.access=full. */
+
 /* ---- rest_bridge.c ---- */
 
 /* To a route of rest.h. A read ends with its session, or without one when a login becomes required. */

@@ -207,6 +207,8 @@ static void admit(struct http_conn *conn)
     if (page_exists(conn->request.path)) {
         if (is_plain_get(conn) && !http_puts_off(conn))
             page_answer(conn);
+    } else if (admin->full && str_is(conn->request.path, CATALOG_TOKENS_PATH)) {
+        catalog_tokens_answer(conn);
     } else if (admin->full && !guards_admit_site(conn)) {
         return;
     } else if (str_is(conn->request.path, "/v1/session")) {
@@ -230,7 +232,7 @@ static struct str without_proxy_path(const struct admin *admin, struct str path)
         return path;
 
     bool is_own = page_exists(path) || find_route(path) || str_is(path, "/v1/session") ||
-                  rest_has_path(admin->routes, path);
+                  str_is(path, CATALOG_TOKENS_PATH) || rest_has_path(admin->routes, path);
     return is_own ? path : (struct str){path.data + prefix.size, path.size - prefix.size};
 }
 

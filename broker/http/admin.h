@@ -35,6 +35,7 @@
 #include "broker/tier/tiers.h"
 
 struct registry;
+struct tables;
 
 struct admin {
     struct runtime *runtime;
@@ -50,6 +51,7 @@ struct admin {
     struct remote_store *remote;
     struct mirrors *mirrors;
     const struct registry *registry;
+    const struct tables *tables;
     const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
@@ -75,6 +77,7 @@ struct admin {
     struct buf summary;    /* Of brokers and topics, for status.c... */
     int64_t summary_offset; /* ...as of so much metadata. */
     struct buf openapi;     /* Empty until it is first asked for. */
+    int table_loads;        /* The catalog's jobs that wait for the store. */
     bool rejoined_isr;      /* /readyz?isr has succeeded once in this process. */
 };
 

@@ -8,6 +8,7 @@
 #include "broker/http/queue_health.h"
 #include "broker/http/registry_health.h"
 #include "broker/http/rule_findings.h"
+#include "broker/http/table_health.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
@@ -148,6 +149,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     node_backup_add_findings(admin, arena, response);
     registry_health_describe(admin, arena, response);
     queue_health_describe(admin, arena, response);
+    table_health_describe(admin, arena, response);
     rule_findings_describe(admin->view, arena, response);
 }
 
@@ -174,6 +176,7 @@ static void put_broker_metrics(const struct admin *admin, struct buf *out)
                  longest_ms / 1000);
     aside_health_put_metrics(admin, out);
     queue_health_put_metrics(admin, out);
+    table_health_put_metrics(admin, out);
 }
 
 static void put_controller_metrics(const struct admin *admin, struct buf *out)

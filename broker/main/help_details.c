@@ -286,6 +286,12 @@ static const struct help_details details[] = {
     {"quorum update", NULL, "", "cairn quorum update 3@kafka3:9093\n"},
     {"quorum remove", NULL, "", "cairn quorum remove 4\n"},
     {"import", NULL, HELP_MIGRATION, "cairn import server.properties --dry-run --to /var/lib/cairn\n"},
+    {"table list", NULL, "", "cairn table list\n"},
+    {"table describe", NULL, "--id ID\tThe table's id, if several have the name\n",
+     "cairn table describe orders\n"},
+    {"table drop", NULL,
+     "--id ID\tThe table's id, if several have the name\n--yes\tDo not ask on a terminal\n",
+     "cairn table drop orders\n"},
     {"backup status", NULL, "", "cairn backup status\n"},
     {"backup verify", NULL,
      "--max-age DURATION\tFail if the cut is older, as in 15m, 2h or 1d\n" HELP_GENERATION

@@ -63,6 +63,7 @@ enum resource_type {
     RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
     RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
     RESOURCE_DELETED_TOPIC = 121, /* In the metadata only: see deleted_topics.h. */
+    RESOURCE_TABLE = 122,         /* The same: see tables.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 

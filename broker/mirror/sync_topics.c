@@ -15,6 +15,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/rules.h"
+#include "broker/metadata/tables.h"
 #include "broker/metadata/validation.h"
 #include "broker/mirror/foreign_configs.h"
 #include "protocol/kafka_error.h"
@@ -48,7 +49,7 @@ static bool is_copied(const struct topic_option *option)
            strncmp(option->name, "remote.", 7) != 0 && strncmp(option->name, "local.retention.", 16) != 0 &&
            strcmp(option->name, "min.insync.replicas") != 0 && strcmp(option->name, REGISTRY_MANAGED) != 0 &&
            strcmp(option->name, "unclean.leader.election.enable") != 0 &&
-           strcmp(option->name, DELETE_PROTECTION) != 0;
+           strcmp(option->name, DELETE_PROTECTION) != 0 && !is_table_config(option->name);
 }
 
 static bool decides_deletion(const struct topic_option *option)

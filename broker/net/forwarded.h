@@ -31,6 +31,7 @@ static inline bool needs_controller(int16_t key)
     case API_ALTER_MIRROR:
     case API_ALTER_BALANCER:
     case API_DESCRIBE_BALANCER:
+    case API_DROP_TABLE:
     case API_ALTER_DELETED_TOPIC:
     case API_DESCRIBE_DELETED_TOPICS:
     case API_ADD_RAFT_VOTER:

@@ -25,6 +25,7 @@
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
+#include "broker/table/tables.h"
 #include "broker/txn/txn.h"
 
 #include <stdio.h>
@@ -152,6 +153,7 @@ static void on_running(void *owner)
     mirrors_refresh(&node->mirrors);
     replicas_pause_all(&node->replicas);
     node_remote_refresh(node->remote);
+    tables_refresh(node->tables);
 }
 
 /* The final checkpoint takes group offsets and coverage from what the broker still leads. */
@@ -266,6 +268,16 @@ static struct registry *new_registry(struct node *node)
                                                  .creation_refusal = mirror_names_refusal});
 }
 
+static struct tables *new_tables(struct node *node)
+{
+    return tables_new(&(struct tables){.runtime = &node->runtime,
+                                       .view = &node->view,
+                                       .peers = &node->peers,
+                                       .replicas = &node->replicas,
+                                       .quorum = &node->quorum,
+                                       .registry = node->registry});
+}
+
 static struct apis *new_apis(struct node *node)
 {
     return api_new(&(struct api_parts){.runtime = &node->runtime,
@@ -282,6 +294,7 @@ static struct apis *new_apis(struct node *node)
                                        .remote = &node->remote->remote,
                                        .mirrors = &node->mirrors,
                                        .registry = node->registry,
+                                       .tables = node->tables,
                                        .describer = {node->admin, node_report_describe}});
 }
 
@@ -300,6 +313,7 @@ static struct admin *new_admin(struct node *node)
                                      .remote = &node->remote->remote,
                                      .mirrors = &node->mirrors,
                                      .registry = node->registry,
+                                     .tables = node->tables,
                                      .routes = rest_route_tables,
                                      .answer_metrics = metrics_answer});
 }
@@ -331,6 +345,8 @@ static enum err check_config(struct node *node, struct buf *why)
         err = first_topics_check(node->runtime.config, why);
     if (!err)
         err = encryption_check_config(node->runtime.config, why);
+    if (!err)
+        err = tables_check_config(node->runtime.config, why);
     if (!err)
         err = security_open(&node->auth, why);
     return err ? err : peers_open(&node->peers, why);
@@ -380,6 +396,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         limits_apply(&node->view, &node->server);
         channel_init(&node->quorum);
         node->registry = node->remote->backups.registry = new_registry(node);
+        node->tables = new_tables(node);
         node->admin = new_admin(node);
         err = init_replicas(node, &trusted, why);
         if (!err)
@@ -436,6 +453,7 @@ void node_destroy(struct node *node)
     server_close_all(&node->server);
     data_loops_fail_calls(node);
     registry_close(node->registry);
+    tables_close(node->tables);
     admin_free(node->admin);
     api_close(node->apis);
     mirrors_close(&node->mirrors);
@@ -453,6 +471,7 @@ void node_destroy(struct node *node)
     data_loops_free(node);
     quorum_close(&node->quorum);
     channel_free(&node->quorum);
+    tables_free(node->tables);
     dirs_close(&node->log_dirs);
     vec_free(&node->replicas.dirs);
     view_free(&node->view);

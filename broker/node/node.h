@@ -26,6 +26,7 @@ struct admin;
 struct apis;
 struct node_remote;
 struct registry;
+struct tables;
 
 struct node {
     struct runtime runtime;
@@ -44,6 +45,7 @@ struct node {
     struct mirrors mirrors;
     struct node_remote *remote;
     struct registry *registry;
+    struct tables *tables;
     struct apis *apis;
     struct admin *admin; /* Answers over HTTP. */
     bool settings_due;   /* See node_take_settings(). */

@@ -10,6 +10,7 @@
 #include "broker/node/node_remote.h"
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
+#include "broker/table/tables.h"
 #include "broker/txn/txn_check.h"
 
 void node_check(const struct node *node)
@@ -38,6 +39,7 @@ void node_check(const struct node *node)
     mirrors_check(&node->mirrors);
     node_remote_check(node->remote);
     registry_check(node->registry);
+    tables_check(node->tables);
     api_check(node->apis);
     admin_check(node->admin);
 }

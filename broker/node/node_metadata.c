@@ -18,6 +18,7 @@
 #include "broker/replica/strays.h"
 #include "broker/replica/whole_image.h"
 #include "broker/share/ledger.h"
+#include "broker/table/tables.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -151,6 +152,7 @@ static void tell_components(struct node *node, const struct meta_record *record,
     api_on_metadata(node->apis, record);
     mirrors_on_record(&node->mirrors, record);
     node_remote_on_record(node->remote, record);
+    tables_on_record(node->tables, record);
 }
 
 static void apply_paused(struct node *node, const struct meta_record *record)
@@ -254,6 +256,7 @@ void node_adopt(struct node *node, struct image *image)
         node->telemetry.subscriptions.stale = true;
         fetchers_readdress(&node->replication);
         mirrors_refresh(&node->mirrors);
+        tables_refresh(node->tables);
     }
     image_free_soon(node->runtime.env, old);
 }

@@ -3,7 +3,6 @@
 
 #include "broker/schema/json_doc.h"
 #include "broker/schema/proto_message_name.h"
-#include "broker/schema/schema_id.h"
 #include "common/map.h"
 #include "common/utf8.h"
 
@@ -346,13 +345,39 @@ static void report_context(struct entry *entry, struct schema_result *result)
     entry->is_reported = true;
 }
 
+bool schema_field_id(const struct schema_field *field, struct schema_id *id)
+{
+    return field->data.size >= 0 && (schema_id_read(field->header, id) || schema_id_read(field->data, id));
+}
+
+struct str schema_cache_payload(struct schema_cache *cache, const struct schema_field *field,
+                                const struct schema_id *id)
+{
+    struct schema_id in_header;
+    return schema_id_read(field->header, &in_header) ? payload_after_header(cache, id->rest, field->data)
+                                                     : id->rest;
+}
+
+enum schema_outcome schema_cache_find(struct schema_cache *cache, const struct schema_field *field,
+                                      const struct schema **schema, struct buf *why)
+{
+    struct schema_id id;
+    struct entry *entry;
+    if (!schema_field_id(field, &id))
+        return SCHEMA_ABSENT;
+
+    name_target(&cache->target, field, &id);
+    enum schema_outcome outcome = find_schema(cache, &entry, why);
+    *schema = outcome == SCHEMA_DONE ? entry->parsed : NULL;
+    return outcome;
+}
+
 enum schema_outcome schema_cache_decode(struct schema_cache *cache, const struct schema_field *field,
                                         struct schema_result *result)
 {
     begin_result(result);
     struct schema_id id;
-    bool has_header = schema_id_read(field->header, &id);
-    if (field->data.size < 0 || (!has_header && !schema_id_read(field->data, &id)))
+    if (!schema_field_id(field, &id))
         return SCHEMA_ABSENT;
 
     result->id = id.id;
@@ -363,7 +388,7 @@ enum schema_outcome schema_cache_decode(struct schema_cache *cache, const struct
         return outcome;
 
     result->type = entry->source.type;
-    struct str payload = has_header ? payload_after_header(cache, id.rest, field->data) : id.rest;
+    struct str payload = schema_cache_payload(cache, field, &id);
     if (schema_decode(entry->parsed, payload, &result->data, &result->why)) {
         result->data.size = 0;
         return SCHEMA_FAILED;

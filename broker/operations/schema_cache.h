@@ -12,6 +12,7 @@
 #define BROKER_OPERATIONS_SCHEMA_CACHE_H
 
 #include "broker/schema/schema.h"
+#include "broker/schema/schema_id.h"
 
 /* A cache that holds more than this forgets everything when a record names a schema that it lacks. */
 enum { SCHEMA_CACHE_ENTRIES_MAX = 4096, SCHEMA_CACHE_BYTES_MAX = 16 * 1024 * 1024 };
@@ -39,6 +40,15 @@ struct schema_field {
     struct str data;   /* The key or the value. */
     struct str header; /* The value of the last SCHEMA_KEY_HEADER or SCHEMA_VALUE_HEADER, or null. */
 };
+
+bool schema_field_id(const struct schema_field *field, struct schema_id *id); /* false: SCHEMA_ABSENT. */
+
+/* For schema_visit(). The schema lives until the cache is asked for another. `why` has to be empty. */
+enum schema_outcome schema_cache_find(struct schema_cache *cache, const struct schema_field *field,
+                                      const struct schema **schema, struct buf *why);
+/* What follows the field's id. It lives until the next call. */
+struct str schema_cache_payload(struct schema_cache *cache, const struct schema_field *field,
+                                const struct schema_id *id);
 
 /* Each call empties it first. The caller frees it by schema_result_free(). */
 struct schema_result {

@@ -9,6 +9,7 @@
 #include "broker/replica/tiered.h"
 #include "common/marks.h"
 #include "messages.h"
+#include "storage/aborted_filter.h"
 
 enum { READ_BYTES = 256 * 1024, FETCH_WAIT_MS = 2000, AFTER_DAMAGE_MS = 1000, COMPLAIN_MS = 60000 };
 enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, READ_COMMITTED = 1 };
@@ -252,13 +253,7 @@ static void on_start_offset(void *context, enum err err, void *response, struct 
 
 static void replay_response(struct registry *registry, const struct fetch_response_partition *partition)
 {
-    aborted_list aborted = {0};
-
-    for (int32_t i = 0; i < partition->aborted_transactions.count; i++) {
-        struct aborted_txn *txn = vec_add(&aborted);
-        txn->producer_id = partition->aborted_transactions.items[i].producer_id;
-        txn->first_offset = partition->aborted_transactions.items[i].first_offset;
-    }
+    aborted_list aborted = aborted_list_of(partition);
 
     (void)replay(registry,
                  &(struct fetched){.data = partition->records.data,

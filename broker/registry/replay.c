@@ -10,37 +10,9 @@
 #include "broker/registry/parts.h"
 
 #include "common/marks.h"
-#include "common/sort.h"
+#include "storage/aborted_filter.h"
 
 enum { UNPACKED_BYTES_PER_STEP = 2 * 1024 * 1024, SKIPPED_LOGGED_MAX = 10, LOADING_AWAY_MS = 10000 };
-
-struct aborted_filter {
-    const aborted_list *listed; /* By their first offsets. */
-    size_t next;
-    struct map open; /* The producers whose present transaction is aborted. */
-};
-
-static int by_first_offset(const void *a, const void *b)
-{
-    return compare_ints(((const struct aborted_txn *)a)->first_offset,
-                        ((const struct aborted_txn *)b)->first_offset);
-}
-
-/* It has to see each batch, in order. */
-static bool has_visible_records(struct aborted_filter *filter, const struct record_batch *batch)
-{
-    const aborted_list *listed = filter->listed;
-
-    while (filter->next < listed->count &&
-           listed->items[filter->next].first_offset <= batch_last_offset(batch))
-        map_put_int(&filter->open, listed->items[filter->next++].producer_id, filter);
-
-    if (batch->attributes & BATCH_CONTROL) {
-        map_remove_int(&filter->open, batch->producer_id);
-        return false;
-    }
-    return !(batch->attributes & BATCH_TRANSACTIONAL) || !map_get_int(&filter->open, batch->producer_id);
-}
 
 static void skip(struct registry *registry, int64_t offset, struct str why)
 {
@@ -128,7 +100,7 @@ static enum err replay_batches(struct registry *registry, const struct fetched *
         if (batch_last_offset(&batch) >= fetched->stable_offset)
             return OK;
 
-        bool is_visible = has_visible_records(filter, &batch);
+        bool is_visible = aborted_filter_shows(filter, &batch);
         if (batch_last_offset(&batch) < follower->next_offset)
             continue;
         if (has_gap(follower, &batch) && !pass_gap(registry, fetched))
@@ -147,12 +119,11 @@ static enum err replay_batches(struct registry *registry, const struct fetched *
 enum err replay_fetched(struct registry *registry, const struct fetched *fetched)
 {
     struct registry_follower *follower = &registry->follower;
-    struct aborted_filter filter = {.listed = fetched->aborted};
+    struct aborted_filter filter = aborted_filter_of(fetched->aborted);
     uint64_t generation = follower->generation;
 
-    sort_array(fetched->aborted, by_first_offset);
     enum err err = replay_batches(registry, fetched, &filter);
-    map_free(&filter.open);
+    aborted_filter_free(&filter);
 
     if (follower->generation == generation && follower->next_offset >= fetched->stable_offset) {
         follower->is_loaded = true;

@@ -47,6 +47,7 @@ static bool stays_newest(const struct meta_record *record)
     case RESOURCE_LEVEL_HOLD:
     case RESOURCE_NODE_CONFIGS:
     case RESOURCE_NODE_OWNERS:
+    case RESOURCE_TABLE:
     case RESOURCE_CLOCKS: return true;
     default: return false;
     }

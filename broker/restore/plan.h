@@ -8,6 +8,7 @@
  *   restore_shares.c   the share groups
  *   restore_missing.c  what the store lacks, in words
  *   restore_schemas.c  the schema registry
+ *   restore_tables.c   Iceberg tables
  *   restore_image.c    the new cluster's metadata
  *   restore_guards.c   the protection that listeners, users and ACLs had
  *   restore_history.c  what has happened since the last plan
@@ -206,6 +207,9 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
 /* Adds _schemas to the source's metadata if it may have been created after that, and then returns true. */
 bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source);
 void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets plan.schemas. */
+
+/* ---- restore_tables.c ---- */
+void restore_tables_renew(const struct restore *restore, struct restore_draft *draft);
 
 /* ---- restore_image.c ---- */
 void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,

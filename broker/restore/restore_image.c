@@ -379,6 +379,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
         fork_registry(draft);
+        restore_tables_renew(restore, draft);
         record_time(restore, draft);
         if (restore->options.drill)
             make_drill(restore, draft);

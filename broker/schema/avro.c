@@ -70,9 +70,10 @@ static void compare(struct schema_comparison *comparison)
     avro_compare(avro_of(comparison->reader)->root, avro_of(comparison->writer)->root, comparison);
 }
 
-static enum err decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why)
+static enum err visit(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why)
 {
-    return avro_decode(avro_of(schema)->root, payload, out, why);
+    return avro_decode(avro_of(schema)->root, payload, visitor, why);
 }
 
 static enum err encode(const struct schema *schema, const struct schema_input *input, struct buf *out,
@@ -90,5 +91,5 @@ const struct schema_format avro_format = {.parse = parse,
                                           .print = print,
                                           .name = name,
                                           .compare = compare,
-                                          .decode = decode,
+                                          .visit = visit,
                                           .encode = encode};

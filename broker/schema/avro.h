@@ -161,6 +161,10 @@ bool avro_refuse(struct avro_error *error, const struct avro_path *path, const c
 bool avro_exceed(struct avro_error *error, const struct avro_path *path, const char *format, ...)
     PRINTF(3, 4);
 
+/* The same with what the visitor has refused. */
+bool avro_relay_refusal(struct avro_error *error, const struct avro_path *path,
+                        const struct schema_visitor *visitor);
+
 /* ---- avro_check.c ---- */
 
 bool avro_name_is_valid(struct str name);
@@ -186,8 +190,8 @@ void avro_print_identity(const struct avro_type *type, struct buf *out);
 void avro_compare(const struct avro_type *reader, const struct avro_type *writer,
                   struct schema_comparison *comparison);
 
-NODISCARD enum err avro_decode(const struct avro_type *type, struct str payload, struct buf *out,
-                               struct buf *why);
+NODISCARD enum err avro_decode(const struct avro_type *type, struct str payload,
+                               struct schema_visitor *visitor, struct buf *why);
 NODISCARD enum err avro_encode(const struct avro_type *type, struct str json, struct buf *out,
                                struct buf *why);
 

@@ -77,3 +77,10 @@ bool avro_exceed(struct avro_error *error, const struct avro_path *path, const c
     error->err = ERR_LIMIT;
     return false;
 }
+
+bool avro_relay_refusal(struct avro_error *error, const struct avro_path *path,
+                        const struct schema_visitor *visitor)
+{
+    return visitor->err == ERR_LIMIT ? avro_exceed(error, path, "%s", visitor->reason)
+                                     : avro_refuse(error, path, "%s", visitor->reason);
+}

@@ -7,7 +7,7 @@
 #ifndef BROKER_SCHEMA_FORMAT_H
 #define BROKER_SCHEMA_FORMAT_H
 
-#include "broker/schema/schema.h"
+#include "broker/schema/visitor.h"
 
 struct schema_format {
     enum err (*parse)(const struct schema_source *source, enum schema_origin origin, struct schema **schema,
@@ -19,7 +19,8 @@ struct schema_format {
     /* It returns early once schema_take_step() has failed. */
     void (*compare)(struct schema_comparison *comparison);
 
-    enum err (*decode)(const struct schema *schema, struct str payload, struct buf *out, struct buf *why);
+    enum err (*visit)(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why);
     enum err (*encode)(const struct schema *schema, const struct schema_input *input, struct buf *out,
                        struct buf *why);
 };

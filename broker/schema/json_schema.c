@@ -1,6 +1,7 @@
-/* json_schema.c - JSON Schema as a format of schema.h. A record is JSON text, so it is only printed
- * compactly. */
+/* json_schema.c - JSON Schema as a format of schema.h. A record is JSON text. */
 #include "broker/schema/json_schema.h"
+
+#include "broker/schema/avro.h"
 
 static const struct json_schema *json_schema_of(const struct schema *schema)
 {
@@ -64,18 +65,22 @@ static struct str name(const struct schema *schema)
     return doc_is(title, DOC_STRING) ? title->text : STR("");
 }
 
-/* Without a schema, the record is not validated. */
+static const struct doc *parse_record(struct str text, struct arena *arena, enum err *err, struct buf *why)
+{
+    if (text.size <= SCHEMA_DECODED_MAX)
+        return doc_parse(text, DOC_STRICT, arena, err, why);
+
+    buf_printf(why, "The record has %d bytes, and the limit is %d.", text.size, SCHEMA_DECODED_MAX);
+    *err = ERR_LIMIT;
+    return NULL;
+}
+
 static enum err reprint(const struct json_schema *schema, struct str text, struct buf *out, struct buf *why)
 {
-    if (text.size > SCHEMA_DECODED_MAX) {
-        buf_printf(why, "The record has %d bytes, and the limit is %d.", text.size, SCHEMA_DECODED_MAX);
-        return ERR_LIMIT;
-    }
-
     struct arena arena = {0};
     enum err err = OK;
-    const struct doc *value = doc_parse(text, DOC_STRICT, &arena, &err, why);
-    if (value && schema)
+    const struct doc *value = parse_record(text, &arena, &err, why);
+    if (value)
         err = json_schema_validate(schema, value, why);
     if (value && !err)
         doc_print(value, DOC_AS_WRITTEN, out);
@@ -84,10 +89,44 @@ static enum err reprint(const struct json_schema *schema, struct str text, struc
     return err;
 }
 
-static enum err decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why)
+static bool visit_value(const struct doc *doc, struct schema_visitor *visitor, const struct avro_path *path,
+                        struct avro_error *error)
 {
+    static const enum value_kind KINDS[] = {
+        [DOC_NULL] = VALUE_NULL,     [DOC_FALSE] = VALUE_BOOLEAN, [DOC_TRUE] = VALUE_BOOLEAN,
+        [DOC_NUMBER] = VALUE_NUMBER, [DOC_STRING] = VALUE_STRING, [DOC_ARRAY] = VALUE_LIST,
+        [DOC_OBJECT] = VALUE_RECORD};
+    const struct schema_value value = {
+        .kind = KINDS[doc->kind], .integer = doc->kind == DOC_TRUE, .text = doc->text};
+    if (!visitor->value(visitor, &value))
+        return avro_relay_refusal(error, path, visitor);
+    if (value.kind < VALUE_RECORD)
+        return true;
+
+    for (uint32_t i = 0; i < doc->count; i++) {
+        const struct avro_path inner = {path, doc->kind == DOC_OBJECT ? doc->items[i].name : STR_NULL, i};
+        if (doc->kind == DOC_OBJECT && !visitor->member(visitor, MEMBER_BY_NAME, inner.name))
+            return avro_relay_refusal(error, &inner, visitor);
+        if (!visit_value(&doc->items[i], visitor, &inner, error))
+            return false;
+    }
+    return visitor->end(visitor, value.kind) || avro_relay_refusal(error, path, visitor);
+}
+
+/* The record is not validated. */
+static enum err visit(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why)
+{
+    struct arena arena = {0};
+    struct avro_error error = {.why = why};
     (void)schema;
-    return reprint(NULL, payload, out, why);
+
+    const struct doc *value = parse_record(payload, &arena, &error.err, why);
+    if (value)
+        visit_value(value, visitor, NULL, &error);
+
+    arena_free(&arena);
+    return error.err;
 }
 
 static enum err encode(const struct schema *base, const struct schema_input *input, struct buf *out,
@@ -107,5 +146,5 @@ const struct schema_format json_schema_format = {.parse = parse,
                                                  .print = print,
                                                  .name = name,
                                                  .compare = json_schema_compare,
-                                                 .decode = decode,
+                                                 .visit = visit,
                                                  .encode = encode};

@@ -1,12 +1,9 @@
-/* proto_decode.c - shows a Protobuf record in the JSON form of proto_json.h. */
+/* proto_decode.c - passes a Protobuf record to a visitor, in the form that proto_json.h describes. */
 #include "broker/schema/proto_json.h"
 #include "broker/schema/proto_message_name.h"
 #include "broker/schema/proto_scan.h"
 #include "broker/schema/proto_steps.h"
 
-#include "broker/schema/json_number.h"
-#include "common/crypto.h"
-#include "common/printable.h"
 #include "common/utf8.h"
 
 #include <inttypes.h>
@@ -16,9 +13,9 @@ enum { PARTS_MAX = 6 };
 struct decoder {
     const struct proto_schema *schema;
     struct proto_scan scan;
-    struct buf *out;
-    size_t out_size_max;
+    struct schema_visitor *visitor;
     struct avro_error error;
+    struct buf text; /* Of the last map key or well-known type. */
     int depth;
 };
 
@@ -31,26 +28,13 @@ struct parts {
 static void put_message(struct decoder *decoder, const struct proto_message *message, struct proto_run all,
                         const struct avro_path *path);
 
-static void put(const struct decoder *decoder, const char *text)
-{
-    proto_put_text(decoder->out, str_of(text));
-}
-
-static void put_comma(const struct decoder *decoder)
-{
-    uint8_t last = decoder->out->data[decoder->out->size - 1];
-    buf_put(decoder->out, ",", last != '{' && last != '[');
-}
-
-/* Reports an error of the scan, or too much output. Any error ends the scan, and with it all loops. */
+/* Reports an error of the scan. Any error ends the scan, and with it all loops. */
 static bool is_sound(struct decoder *decoder, const struct avro_path *path)
 {
     if (decoder->scan.err == ERR_LIMIT)
         avro_exceed(&decoder->error, path, "the record cannot be read, because %s", decoder->scan.reason);
     else if (decoder->scan.err)
         avro_refuse(&decoder->error, path, "the record cannot be read, because %s", decoder->scan.reason);
-    else if (decoder->out->size > decoder->out_size_max)
-        avro_exceed(&decoder->error, path, "the record has more than %d bytes as JSON", SCHEMA_DECODED_MAX);
 
     if (decoder->error.err && !decoder->scan.err) {
         decoder->scan.err = decoder->error.err;
@@ -59,53 +43,94 @@ static bool is_sound(struct decoder *decoder, const struct avro_path *path)
     return !decoder->error.err;
 }
 
+static void relay_refusal(struct decoder *decoder, const struct avro_path *path)
+{
+    avro_relay_refusal(&decoder->error, path, decoder->visitor);
+    is_sound(decoder, path);
+}
+
+/* The visitor is told nothing after an error. */
+static void emit(struct decoder *decoder, const struct schema_value *value, const struct avro_path *path)
+{
+    if (is_sound(decoder, path) && !decoder->visitor->value(decoder->visitor, value))
+        relay_refusal(decoder, path);
+}
+
+static void emit_kind(struct decoder *decoder, enum value_kind kind, const struct avro_path *path)
+{
+    emit(decoder, &(struct schema_value){.kind = kind}, path);
+}
+
+static void emit_string(struct decoder *decoder, struct str text, const struct avro_path *path)
+{
+    emit(decoder, &(struct schema_value){.kind = VALUE_STRING, .text = text}, path);
+}
+
+static void emit_member(struct decoder *decoder, int32_t key, struct str name, const struct avro_path *path)
+{
+    if (is_sound(decoder, path) && !decoder->visitor->member(decoder->visitor, key, name))
+        relay_refusal(decoder, path);
+}
+
+static void emit_end(struct decoder *decoder, enum value_kind kind, const struct avro_path *path)
+{
+    if (is_sound(decoder, path) && !decoder->visitor->end(decoder->visitor, kind))
+        relay_refusal(decoder, path);
+}
+
 static bool is_utf8(struct str text)
 {
-    for (int32_t pos = 0, size = 0; pos < text.size; pos += size) {
-        size = utf8_size((struct str){text.data + pos, text.size - pos});
-        if (!size)
-            return false;
-    }
-    return true;
+    return utf8_valid_size(text) == text.size;
 }
 
-static void put_base64(const struct decoder *decoder, struct str bytes)
-{
-    put(decoder, "\"");
-    buf_put_base64(decoder->out, bytes.data, (size_t)bytes.size);
-    put(decoder, "\"");
-}
-
-static void put_enum(const struct decoder *decoder, const struct proto_field *field, int32_t number)
+static struct schema_value enum_value(const struct proto_field *field, int32_t number)
 {
     const struct proto_constant *constant = proto_constant_by_number(field->enumeration, number);
     if (proto_is_null_enum(field))
-        put(decoder, "null");
-    else if (constant)
-        printable_put_json(decoder->out, constant->name);
-    else
-        buf_put_decimal(decoder->out, number);
+        return (struct schema_value){.kind = VALUE_NULL};
+    if (constant)
+        return (struct schema_value){.kind = VALUE_STRING, .text = constant->name};
+    return (struct schema_value){.kind = VALUE_INTEGER, .integer = number};
+}
+
+static struct schema_value integer_value(struct proto_integer integer)
+{
+    uint64_t bits = integer.is_negative ? 0 - integer.magnitude : integer.magnitude;
+    bool is_signed = integer.is_negative || bits <= INT64_MAX;
+    return (struct schema_value){.kind = is_signed ? VALUE_INTEGER : VALUE_UNSIGNED,
+                                 .integer = (int64_t)bits};
+}
+
+static struct schema_value scalar_value(const struct proto_field *field, const struct proto_wire *wire)
+{
+    switch (field->type) {
+    case PROTO_DOUBLE:
+        return (struct schema_value){.kind = VALUE_DOUBLE,
+                                     .real = proto_real_of_bits(field->type, wire->bits)};
+    case PROTO_FLOAT:
+        return (struct schema_value){.kind = VALUE_FLOAT,
+                                     .real = proto_real_of_bits(field->type, wire->bits)};
+    case PROTO_BOOL: return (struct schema_value){.kind = VALUE_BOOLEAN, .integer = wire->bits != 0};
+    case PROTO_BYTES: return (struct schema_value){.kind = VALUE_BYTES, .text = wire->bytes};
+    case PROTO_STRING: return (struct schema_value){.kind = VALUE_STRING, .text = wire->bytes};
+    case PROTO_ENUM: return enum_value(field, (int32_t)wire->bits);
+    default: return integer_value(proto_integer_of_bits(field->type, wire->bits));
+    }
+}
+
+static void check_string(struct decoder *decoder, const struct proto_field *field,
+                         const struct proto_wire *wire, const struct avro_path *path)
+{
+    if (field->type == PROTO_STRING && !is_utf8(wire->bytes))
+        avro_refuse(&decoder->error, path, "the string is not UTF-8");
 }
 
 static void put_scalar(struct decoder *decoder, const struct proto_field *field,
                        const struct proto_wire *wire, const struct avro_path *path)
 {
-    struct buf *out = decoder->out;
-    switch (field->type) {
-    case PROTO_DOUBLE: json_number_put_double(out, proto_real_of_bits(field->type, wire->bits)); break;
-    case PROTO_FLOAT: json_number_put_float(out, (float)proto_real_of_bits(field->type, wire->bits)); break;
-    case PROTO_BOOL: put(decoder, wire->bits ? "true" : "false"); break;
-    case PROTO_BYTES: put_base64(decoder, wire->bytes); break;
-    case PROTO_ENUM: put_enum(decoder, field, (int32_t)wire->bits); break;
-    case PROTO_STRING:
-        if (is_utf8(wire->bytes))
-            printable_put_json(out, wire->bytes);
-        else
-            avro_refuse(&decoder->error, path, "the string is not UTF-8");
-        break;
-    default: proto_put_integer(out, proto_integer_of_bits(field->type, wire->bits));
-    }
-    is_sound(decoder, path);
+    struct schema_value value = scalar_value(field, wire);
+    check_string(decoder, field, wire, path);
+    emit(decoder, &value, path);
 }
 
 /* An empty run is the field's zero, or an empty message. */
@@ -128,16 +153,14 @@ static void put_list(struct decoder *decoder, const struct proto_field *field, s
     struct avro_path item = proto_path_at(path, 0);
     struct proto_wire wire;
 
-    put(decoder, "[");
+    emit_kind(decoder, VALUE_LIST, path);
     for (struct proto_items items = {.run = run}; proto_scan_item(scan, field, &items, &wire); item.index++) {
-        put_comma(decoder);
         if (field->message)
             put_message(decoder, field->message, proto_scan_open(scan, field->message, wire.bytes), &item);
         else
             put_scalar(decoder, field, &wire, &item);
     }
-    put(decoder, "]");
-    is_sound(decoder, path);
+    emit_end(decoder, VALUE_LIST, path);
 }
 
 static struct parts split(const struct decoder *decoder, const struct proto_message *message,
@@ -154,17 +177,25 @@ static struct parts split(const struct decoder *decoder, const struct proto_mess
     return parts;
 }
 
-/* Opens the entry at `index`, and appends its key. */
-static struct parts put_key(struct decoder *decoder, const struct proto_message *entry, size_t index,
-                            struct proto_run *all, const struct avro_path *path)
+/* Opens the entry at `index`, and writes its key as text into decoder->text. */
+static struct parts open_entry(struct decoder *decoder, const struct proto_message *entry, size_t index,
+                               struct proto_run *all, const struct avro_path *path)
 {
     const struct proto_field *key = entry->by_number.items[0];
     *all = proto_scan_open(&decoder->scan, entry, proto_scan_at(&decoder->scan, index).bytes);
     struct parts parts = split(decoder, entry, *all);
+    struct proto_wire wire = proto_scan_last(&decoder->scan, parts.of[0]);
 
-    put(decoder, key->type == PROTO_STRING ? "" : "\"");
-    put_single(decoder, key, parts.of[0], path);
-    put(decoder, key->type == PROTO_STRING ? "" : "\"");
+    decoder->text.size = 0;
+    if (key->type == PROTO_STRING)
+        proto_put_text(&decoder->text, wire.bytes);
+    else if (key->type == PROTO_BOOL)
+        proto_put_text(&decoder->text, wire.bits ? STR("true") : STR("false"));
+    else
+        proto_put_integer(&decoder->text, proto_integer_of_bits(key->type, wire.bits));
+
+    check_string(decoder, key, &wire, path);
+    is_sound(decoder, path);
     return parts;
 }
 
@@ -172,30 +203,27 @@ static struct parts put_key(struct decoder *decoder, const struct proto_message 
 static void put_map(struct decoder *decoder, const struct proto_message *entry, struct proto_run run,
                     const struct avro_path *path)
 {
-    struct buf *out = decoder->out;
-    struct map last = {0}; /* A key as JSON -> its index, in `indexes`. */
+    struct map last = {0}; /* A key as text -> its index, in `indexes`. */
     size_t *indexes = mem_alloc((run.end - run.first + 1) * sizeof *indexes), *index = indexes;
     struct proto_run all;
 
-    for (size_t i = run.first, start = out->size; i < run.end && !decoder->error.err; i++, index++) {
-        put_key(decoder, entry, i, &all, path);
+    for (size_t i = run.first; i < run.end && !decoder->error.err; i++, index++) {
+        open_entry(decoder, entry, i, &all, path);
         proto_scan_close(&decoder->scan, all);
         *index = i;
-        map_put(&last, out->data + start, out->size - start, index);
-        out->size = start;
+        map_put_str(&last, proto_text_of(&decoder->text), index);
     }
 
     struct str key;
-    put(decoder, "{");
+    emit_kind(decoder, VALUE_MAP, path);
     for (size_t at = 0; !decoder->error.err && map_next_key(&last, &at, &key, (void *)&index);) {
-        struct avro_path inner = proto_path_to(path, (struct str){key.data + 1, key.size - 2});
-        put_comma(decoder);
-        struct parts parts = put_key(decoder, entry, *index, &all, path);
-        put(decoder, ":");
+        struct avro_path inner = proto_path_to(path, key);
+        struct parts parts = open_entry(decoder, entry, *index, &all, path);
+        emit_member(decoder, MEMBER_BY_NAME, key, path);
         put_single(decoder, entry->by_number.items[1], parts.of[1], &inner);
         proto_scan_close(&decoder->scan, all);
     }
-    put(decoder, "}");
+    emit_end(decoder, VALUE_MAP, path);
 
     map_free(&last);
     mem_free(indexes);
@@ -226,19 +254,23 @@ static bool is_left_out(struct decoder *decoder, const struct proto_field *field
 
 static void put_unknown(struct decoder *decoder, struct proto_run run, const struct avro_path *path)
 {
-    put_comma(decoder);
-    put(decoder, "\"" PROTO_UNKNOWN_KEY "\":[");
+    emit_member(decoder, MEMBER_BY_NAME, STR(PROTO_UNKNOWN_KEY), path);
+    emit_kind(decoder, VALUE_LIST, path);
+
     for (size_t i = run.first; i < run.end && is_sound(decoder, path); i++) {
         struct proto_wire wire = proto_scan_at(&decoder->scan, i);
-        put_comma(decoder);
-        buf_printf(decoder->out, "{\"number\":%d,\"%s\":", wire.number, proto_wire_key(wire.type));
+        struct schema_value value = {.kind = VALUE_UNSIGNED, .integer = (int64_t)wire.bits};
         if (wire.type == PROTO_WIRE_BYTES || wire.type == PROTO_WIRE_GROUP)
-            put_base64(decoder, wire.bytes);
-        else
-            proto_put_integer(decoder->out, (struct proto_integer){false, wire.bits});
-        put(decoder, "}");
+            value = (struct schema_value){.kind = VALUE_BYTES, .text = wire.bytes};
+
+        emit_kind(decoder, VALUE_RECORD, path);
+        emit_member(decoder, MEMBER_BY_NAME, STR("number"), path);
+        emit(decoder, &(struct schema_value){.kind = VALUE_INTEGER, .integer = wire.number}, path);
+        emit_member(decoder, MEMBER_BY_NAME, str_of(proto_wire_key(wire.type)), path);
+        emit(decoder, &value, path);
+        emit_end(decoder, VALUE_RECORD, path);
     }
-    put(decoder, "]");
+    emit_end(decoder, VALUE_LIST, path);
 }
 
 static void put_members(struct decoder *decoder, const struct proto_message *message, struct proto_run rest,
@@ -248,9 +280,7 @@ static void put_members(struct decoder *decoder, const struct proto_message *mes
     for (const struct proto_field *field; (field = proto_scan_field(&decoder->scan, message, &rest, &run));) {
         struct avro_path inner = proto_path_to(path, field->key);
         if (!is_left_out(decoder, field, run)) {
-            put_comma(decoder);
-            printable_put_json(decoder->out, field->key);
-            put(decoder, ":");
+            emit_member(decoder, field->number, field->key, &inner);
             put_field(decoder, field, run, &inner);
         }
         is_sound(decoder, &inner);
@@ -267,46 +297,55 @@ static bool put_any(struct decoder *decoder, const struct parts *parts, const st
     if (!message)
         return false;
 
-    put(decoder, "{\"" PROTO_TYPE_KEY "\":");
-    printable_put_json(decoder->out, url);
+    emit_kind(decoder, VALUE_RECORD, path);
+    emit_member(decoder, MEMBER_BY_NAME, STR(PROTO_TYPE_KEY), path);
+    emit_string(decoder, url, path);
+
     struct proto_run all =
         proto_scan_open(&decoder->scan, message, proto_scan_last(&decoder->scan, parts->of[1]).bytes);
     if (message->known) {
-        put(decoder, ",\"value\":");
+        emit_member(decoder, MEMBER_BY_NAME, STR("value"), path);
         put_message(decoder, message, all, path);
     } else {
         put_members(decoder, message, all, path);
         proto_scan_close(&decoder->scan, all);
     }
 
-    put(decoder, "}");
+    emit_end(decoder, VALUE_RECORD, path);
     return true;
 }
 
 static bool put_mask(struct decoder *decoder, struct proto_run paths)
 {
     for (size_t i = paths.first; i < paths.end; i++) {
-        put(decoder, i > paths.first ? "," : "");
-        if (!proto_mask_put(proto_scan_at(&decoder->scan, i).bytes, decoder->out))
+        buf_put(&decoder->text, ",", i > paths.first);
+        if (!proto_mask_put(proto_scan_at(&decoder->scan, i).bytes, &decoder->text))
             return false;
     }
     return true;
 }
 
-static bool put_text(struct decoder *decoder, enum proto_known known, const struct parts *parts)
+static bool put_text(struct decoder *decoder, enum proto_known known, const struct parts *parts,
+                     const struct avro_path *path)
 {
     struct proto_wire wires[PROTO_TEXT_PARTS];
     for (size_t i = 0; i < PROTO_TEXT_PARTS; i++)
         wires[i] = proto_scan_last(&decoder->scan, parts->of[i]);
 
-    size_t start = decoder->out->size;
-    put(decoder, "\"");
-    bool has_text = known == PROTO_KNOWN_FIELD_MASK ? put_mask(decoder, parts->of[0])
-                                                    : proto_text_put(known, wires, decoder->out);
-    put(decoder, "\"");
+    if (known == PROTO_KNOWN_TIMESTAMP) {
+        struct schema_value value = {
+            .kind = VALUE_INSTANT, .integer = (int64_t)wires[0].bits, .nanos = (int32_t)wires[1].bits};
+        bool is_valid = proto_timestamp_is_valid(value.integer, value.nanos);
+        if (is_valid)
+            emit(decoder, &value, path);
+        return is_valid;
+    }
 
-    if (!has_text)
-        decoder->out->size = start;
+    decoder->text.size = 0;
+    bool has_text = known == PROTO_KNOWN_FIELD_MASK ? put_mask(decoder, parts->of[0])
+                                                    : proto_text_put(known, wires, &decoder->text);
+    if (has_text)
+        emit_string(decoder, proto_text_of(&decoder->text), path);
     return has_text;
 }
 
@@ -319,7 +358,7 @@ static void put_json_value(struct decoder *decoder, const struct proto_message *
             return;
         }
     }
-    put(decoder, "null");
+    emit_kind(decoder, VALUE_NULL, path);
 }
 
 /* false: the message has to be shown as an object with its fields. */
@@ -339,7 +378,7 @@ static bool put_known(struct decoder *decoder, const struct proto_message *messa
     if (known == PROTO_KNOWN_ANY)
         return put_any(decoder, &parts, path);
     if (!is_json && known != PROTO_KNOWN_WRAPPER)
-        return put_text(decoder, known, &parts);
+        return put_text(decoder, known, &parts, path);
 
     if (known == PROTO_KNOWN_VALUE)
         put_json_value(decoder, message, &parts, path);
@@ -357,9 +396,9 @@ static void put_message(struct decoder *decoder, const struct proto_message *mes
                     SCHEMA_DEPTH_MAX);
 
     if (is_sound(decoder, path) && !(message->known && put_known(decoder, message, all, path))) {
-        put(decoder, "{");
+        emit_kind(decoder, VALUE_RECORD, path);
         put_members(decoder, message, all, path);
-        put(decoder, "}");
+        emit_end(decoder, VALUE_RECORD, path);
     }
 
     decoder->depth--;
@@ -401,25 +440,31 @@ static const struct proto_message *read_indexes(struct decoder *decoder, struct 
     return message;
 }
 
-struct str proto_message_name(const struct schema *schema, struct str payload)
+const struct proto_message *proto_message_of(const struct schema *schema, struct str payload)
 {
     if (schema->type != SCHEMA_PROTOBUF)
-        return STR("");
+        return NULL;
 
     struct buf ignored = {0};
     struct decoder decoder = {.schema = (const struct proto_schema *)schema, .error = {.why = &ignored}};
     struct cursor in = proto_cursor(payload);
     const struct proto_message *message = read_indexes(&decoder, &in);
     buf_free(&ignored);
+    return message;
+}
+
+struct str proto_message_name(const struct schema *schema, struct str payload)
+{
+    const struct proto_message *message = proto_message_of(schema, payload);
     return message ? message->full_name : STR("");
 }
 
-enum err proto_decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why)
+enum err proto_decode(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why)
 {
     struct decoder decoder = {.schema = (const struct proto_schema *)schema,
                               .scan = {.in = payload},
-                              .out = out,
-                              .out_size_max = out->size + SCHEMA_DECODED_MAX,
+                              .visitor = visitor,
                               .error = {.why = why}};
     if (payload.size > SCHEMA_DECODED_MAX) {
         avro_exceed(&decoder.error, NULL, "the record has more than %d bytes", SCHEMA_DECODED_MAX);
@@ -430,10 +475,10 @@ enum err proto_decode(const struct schema *schema, struct str payload, struct bu
     const struct proto_message *message = read_indexes(&decoder, &in);
     if (message) {
         struct str bytes = {(const char *)in.at, (int32_t)cursor_left(&in)};
-        buf_reserve(out, 1);
         put_message(&decoder, message, proto_scan_open(&decoder.scan, message, bytes), NULL);
     }
 
+    buf_free(&decoder.text);
     vec_free(&decoder.scan.occurrences);
     return decoder.error.err;
 }

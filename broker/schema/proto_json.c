@@ -32,12 +32,16 @@ static void put_fraction(struct buf *out, int32_t nanos)
         buf_printf(out, ".%03d", nanos / 1000000);
 }
 
+bool proto_timestamp_is_valid(int64_t seconds, int32_t nanos)
+{
+    return seconds >= YEAR_1_SECONDS && seconds < YEAR_10000_SECONDS && nanos >= 0 && nanos < SECOND_NANOS;
+}
+
 static bool put_timestamp(int64_t seconds, int32_t nanos, struct buf *out)
 {
     struct tm parts;
     time_t instant = (time_t)seconds;
-    if (seconds < YEAR_1_SECONDS || seconds >= YEAR_10000_SECONDS || nanos < 0 || nanos >= SECOND_NANOS ||
-        !gmtime_r(&instant, &parts))
+    if (!proto_timestamp_is_valid(seconds, nanos) || !gmtime_r(&instant, &parts))
         return false;
 
     buf_printf(out, "%04d-%02d-%02dT%02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,

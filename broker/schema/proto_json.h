@@ -25,6 +25,8 @@ enum { PROTO_TEXT_PARTS = 3 };
 /* The key of an unknown field's value. NULL for PROTO_WIRE_GROUP_END. */
 const char *proto_wire_key(enum proto_wire_type type);
 
+bool proto_timestamp_is_valid(int64_t seconds, int32_t nanos); /* Its year is from 1 to 9999. */
+
 /* A Timestamp, a Duration or a Decimal, from its fields. false: it has no text, and nothing is appended. */
 bool proto_text_put(enum proto_known known, const struct proto_wire parts[PROTO_TEXT_PARTS], struct buf *out);
 

@@ -4,7 +4,12 @@
 
 #include "broker/schema/schema.h"
 
-/* The full name, which lives as long as the schema. Empty: another format, or the indexes name no message. */
+struct proto_message;
+
+/* It lives as long as the schema. NULL: another format, or the indexes name no message. */
+const struct proto_message *proto_message_of(const struct schema *schema, struct str payload);
+
+/* Its full name, or an empty text. */
 struct str proto_message_name(const struct schema *schema, struct str payload);
 
 #endif

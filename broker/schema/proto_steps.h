@@ -3,6 +3,7 @@
 #define BROKER_SCHEMA_PROTO_STEPS_H
 
 #include "broker/schema/proto_model.h"
+#include "broker/schema/visitor.h"
 
 /* proto_load.c: reads and links a source and all that it imports. NULL: `err` and `why` are set. */
 struct proto_schema *proto_load(const struct schema_source *source, enum schema_origin origin, enum err *err,
@@ -38,7 +39,8 @@ void proto_write_descriptor(const struct proto_schema *schema, struct buf *out);
 
 /* proto_compare.c, proto_decode.c and proto_encode.c: see format.h. */
 void proto_compare(struct schema_comparison *comparison);
-enum err proto_decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why);
+enum err proto_decode(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why);
 enum err proto_encode(const struct schema *schema, const struct schema_input *input, struct buf *out,
                       struct buf *why);
 

@@ -76,6 +76,6 @@ const struct schema_format protobuf_format = {
     .print = print,
     .name = name,
     .compare = proto_compare,
-    .decode = proto_decode,
+    .visit = proto_decode,
     .encode = proto_encode,
 };

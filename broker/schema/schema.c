@@ -1,8 +1,12 @@
 /* schema.c - see schema.h. It checks the limits that all formats share, and passes each call on. */
 #include "broker/schema/format.h"
 
+#include "broker/schema/visitor_json.h"
 #include "common/map.h"
 #include "common/utf8.h"
+
+#include <stdarg.h>
+#include <stdio.h>
 
 enum { DESCRIPTION_MAX = 1000 };
 
@@ -154,7 +158,26 @@ enum err schema_compare(struct schema_comparison *comparison, struct buf *why)
 
 enum err schema_decode(const struct schema *schema, struct str payload, struct buf *out, struct buf *why)
 {
-    return FORMATS[schema->type]->decode(schema, payload, out, why);
+    struct json_visitor json;
+    json_visitor_init(&json, schema->type, out);
+    return schema_visit(schema, payload, &json.visitor, why);
+}
+
+enum err schema_visit(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
+                      struct buf *why)
+{
+    return FORMATS[schema->type]->visit(schema, payload, visitor, why);
+}
+
+bool visitor_refuse(struct schema_visitor *visitor, enum err err, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(visitor->reason, sizeof visitor->reason, format, arguments);
+    va_end(arguments);
+
+    visitor->err = err;
+    return false;
 }
 
 enum err schema_encode(const struct schema *schema, const struct schema_input *input, struct buf *out,

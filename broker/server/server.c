@@ -460,6 +460,8 @@ int cli_server(int argc, char **argv)
     if (!err)
         err = shell_store_for_node(&config, &process.shell.env.store, &why);
     if (!err)
+        err = shell_store_for_tables(&config, &process.shell.env.table_store, &why);
+    if (!err)
         err = node_create(&process.shell.env, &config, &process.node, &why);
     if (err) {
         config_report_print(&config);

@@ -112,6 +112,24 @@ $(I)/protobuf/done: $(S)/protobuf_requirements.txt
 
 interop-fetched: $(I)/protobuf/done
 
+# Readers of Iceberg tables. Polars, ClickHouse and Spark are large, so they need LONG=1.
+$(I)/tables/python/done: $(S)/tables/requirements.txt
+	@rm -rf $(@D)
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
+	@touch $@
+
+$(I)/tables/long/done: $(S)/tables/requirements_long.txt
+	@rm -rf $(@D)
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
+	@touch $@
+
+$(I)/tables/spark/done: $(S)/tables/pom.xml | $(I)/jars/done
+	@rm -rf $(@D) && mkdir -p $(@D)
+	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
+	@touch $@
+
+interop-fetched: $(I)/tables/python/done $(if $(LONG),$(I)/tables/long/done $(I)/tables/spark/done)
+
 .PHONY: interop interop-fetched interop-built
 interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka43/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/avro-classes/done $(I)/franz/done

@@ -336,7 +336,8 @@ void process_start(struct process *process, struct machine *machine, const struc
                                 store_of(machine),
                                 plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL,
                                 NULL,
-                                &sim_kept_memory_ops};
+                                &sim_kept_memory_ops,
+                                table_store_of(machine)};
     if (process->env.state_dir)
         process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;

@@ -31,7 +31,7 @@ def broker(*names):
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("balancer", "controller", "quorum")
 PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "registry", "replication",
-                        "remote", "share", "telemetry", "tier", "txn")
+                        "remote", "share", "table", "table/format", "telemetry", "tier", "txn")
 HTTP = PARTS | broker("diagnosis", "http", "operations")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
@@ -72,8 +72,10 @@ MAY_SEE = {
     "broker/tier": CLUSTER | broker("remote"),
     "broker/backup": QUORUM | broker("checkpoint", "coordinator", "group", "registry", "remote", "restore", "share", "txn"),
     "broker/registry": QUORUM,
+    "broker/table/format": CORE | broker("schema"),
+    "broker/table": QUORUM | broker("operations", "registry", "table/format"),
     "broker/mirror": QUORUM | broker("coordinator"),
-    "broker/operations": DATA | broker("group", "sasl"),
+    "broker/operations": DATA | broker("group", "sasl", "table/format"),
     "broker/http": HTTP,
     "broker/http/metrics": HTTP,
     "broker/http/registry": HTTP,

@@ -19,6 +19,7 @@
 #include "broker/controller/owners.h"
 #include "broker/controller/reachability.h"
 #include "broker/controller/roster.h"
+#include "broker/controller/tables.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/quorum.h"
@@ -159,6 +160,9 @@ ADMIN_HANDLER(alter_deleted_topic, alter_deleted_topic_response, true, set_allow
               response->throttle_time_ms = pause_of(&controller->allowance))
 ADMIN_HANDLER(describe_deleted_topics, describe_deleted_topics_response, false,
               controller_describe_deleted(controller, arena, response))
+ADMIN_HANDLER(drop_table, drop_table_response, true,
+              controller_drop_table(controller, request->body, arena, response);
+              audit_table_dropped(request, response))
 ADMIN_HANDLER(create_partitions, create_partitions_response, true, set_allowance(api, request, 3);
               controller_create_partitions(controller, request->body, arena, response);
               response->throttle_time_ms = pause_of(&controller->allowance))
@@ -316,6 +320,15 @@ void handle_update_tier(struct controller_api *api, struct request *request)
     struct controller *controller = controller_now(api);
     REFUSE_WITHOUT_CONTROLLER()
     controller_update_tier(controller, request->body, response);
+    reply_when_committed(api, request, response, false);
+}
+
+void handle_update_table(struct controller_api *api, struct request *request)
+{
+    struct update_table_response *response = wire_new(&request->arena, update_table_response);
+    struct controller *controller = controller_now(api);
+    REFUSE_WITHOUT_CONTROLLER()
+    response->error_code = controller_update_table(controller, request->body);
     reply_when_committed(api, request, response, false);
 }
 

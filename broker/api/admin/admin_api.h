@@ -16,6 +16,7 @@ struct admin_api {
     struct remote_store *remote;
     struct mirrors *mirrors;
     struct registry *registry;
+    const struct tables *tables;
     struct node_describer describer;
 };
 
@@ -33,6 +34,7 @@ void handle_get_telemetry_subscriptions(struct admin_api *api, struct request *r
 void handle_push_telemetry(struct admin_api *api, struct request *request);
 void handle_describe_mirrors(struct admin_api *api, struct request *request);
 void handle_describe_node(struct admin_api *api, struct request *request);
+void handle_describe_tables(struct admin_api *api, struct request *request);
 void handle_schema_registry(struct admin_api *api, struct request *request);
 void handle_verify_mirror(struct admin_api *api, struct request *request);
 void handle_list_config_resources(struct admin_api *api, struct request *request);

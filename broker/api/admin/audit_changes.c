@@ -150,6 +150,15 @@ void audit_controller_unregistered(const struct request *request, int16_t error)
                       asked->controller_id);
 }
 
+void audit_table_dropped(const struct request *request, const struct drop_table_response *response)
+{
+    const struct drop_table_request *asked = request->body;
+    char id[UUID_TEXT];
+    if (!response->error_code)
+        audit_request(request, AUDIT_CHANGE, "table dropped", "topic=%.*s table=%s",
+                      STR_ARG(audit_text(asked->name)), uuid_print(response->table_id, id));
+}
+
 void audit_change(const void *context, const struct meta_record *record)
 {
     const struct request *request = context;

@@ -14,6 +14,7 @@ void audit_change(const void *request, const struct meta_record *record);
 
 /* The same for an AlterMirror request as a whole, with the error code of its response. */
 void audit_mirror_change(const struct request *request, int16_t error);
+void audit_table_dropped(const struct request *request, const struct drop_table_response *response);
 void audit_controller_unregistered(const struct request *request, int16_t error);
 
 #endif

@@ -37,6 +37,8 @@ void handle_alter_mirror(struct controller_api *api, struct request *request);
 void handle_update_mirror(struct controller_api *api, struct request *request);
 void handle_alter_balancer(struct controller_api *api, struct request *request);
 void handle_describe_balancer(struct controller_api *api, struct request *request);
+void handle_update_table(struct controller_api *api, struct request *request);
+void handle_drop_table(struct controller_api *api, struct request *request);
 void handle_alter_deleted_topic(struct controller_api *api, struct request *request);
 void handle_describe_deleted_topics(struct controller_api *api, struct request *request);
 void handle_update_tier(struct controller_api *api, struct request *request);

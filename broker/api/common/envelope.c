@@ -175,6 +175,7 @@ static int32_t level_needed(const struct request *request)
     switch (request->key) {
     case API_ALTER_BALANCER:
     case API_DESCRIBE_BALANCER: return CAIRN_BALANCER;
+    case API_DROP_TABLE:
     case API_ALTER_DELETED_TOPIC:
     case API_DESCRIBE_DELETED_TOPICS: return CAIRN_NODE_CHECKS;
     default: return 0;

@@ -7,6 +7,7 @@
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/share_waits.h"
+#include "broker/metadata/tables.h"
 #include "broker/metadata/validation.h"
 #include "common/config.h"
 #include "common/store_config.h"
@@ -196,6 +197,8 @@ const char *export_config_fault(const struct image *image, int32_t type, const c
         return "Kafka cannot protect one topic from deletion";
     if (type == RESOURCE_GROUP && is_share_wait_config(str_of(key)))
         return "Kafka has no back-off and no delay, so it delivers waiting records at once";
+    if (is_table_config(key))
+        return "Kafka writes no tables; the files of existing ones stay";
     if (strcmp(key, DELETED_RETENTION) == 0)
         return "Kafka cannot undelete a topic";
     if (strcmp(key, BACKUP_ENABLE) == 0)

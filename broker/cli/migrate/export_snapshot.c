@@ -387,6 +387,7 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_NODE_OWNERS:
     case RESOURCE_CLOCKS:
     case RESOURCE_DELETED_TOPIC:
+    case RESOURCE_TABLE:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(

@@ -12,6 +12,7 @@ const PATHS = {
     balancer: "M8 2v12M5 14h6M3.5 4h9M3.5 4l-2 5a2 1.5 0 0 0 4 0zM12.5 4l-2 5a2 1.5 0 0 0 4 0z",
     reassignments: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
     mirrors: "M5.5 5.5H14V14H5.5zM10.5 3V2H2v8.5h1",
+    tables: "M2 3h12v10H2zM2 6.5h12M6.5 3v10",
     tiers: "M4.5 12.5a3 3 0 0 1-.3-6 4 4 0 0 1 7.7.500 2.8 2.8 0 0 1-.4 5.5z",
     backup: "M2 2.5h12v3H2zM3 5.5v8h10v-8M6.5 8.5h3",
     acls: "M8 1.8 2.8 3.7v4c0 3 2 5.3 5.2 6.5 3.2-1.2 5.2-3.5 5.2-6.5v-4z",

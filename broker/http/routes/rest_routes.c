@@ -25,5 +25,9 @@ const struct rest_route *const rest_route_tables[] = {
     /* The schema registry. */
     rest_subject_routes,
 
+    /* Iceberg tables and their catalog. */
+    rest_table_routes,
+    rest_catalog_routes,
+
     NULL,
 };

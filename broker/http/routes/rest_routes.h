@@ -20,6 +20,9 @@ extern const struct rest_route rest_records_routes[], rest_produce_routes[];
 /* The schema registry. */
 extern const struct rest_route rest_subject_routes[];
 
+/* Iceberg tables and their catalog. */
+extern const struct rest_route rest_table_routes[], rest_catalog_routes[];
+
 /* All of the above, up to a NULL. */
 extern const struct rest_route *const rest_route_tables[];
 

@@ -56,23 +56,28 @@ void store_before_upload(const struct shell_store *store)
     setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + UPLOAD_NICENESS);
 }
 
+static enum err open_location(const struct store_opening *opening, struct store **store, struct buf *why)
+{
+    struct shell_store *opened = NULL;
+    enum err err = OK;
+    if (*opening->location->dir)
+        opened = store_dir_open(opening->location->dir, opening->for_node);
+    else if (opening->location->is_azure)
+        err = store_azure_open(opening, &opened, why);
+    else
+        err = store_s3_open(opening, &opened, why);
+    if (err)
+        return err;
+    opened->yields = opening->for_node;
+    *store = &opened->store;
+    return OK;
+}
+
 static enum err open_store(const struct config *config, bool for_node, struct store **store, struct buf *why)
 {
     struct store_location location;
-    const struct store_opening opening = {config, &location, for_node};
-    struct shell_store *opened = NULL;
     enum err err = store_config_locate(config, &location, why);
-    if (!err && *location.dir)
-        opened = store_dir_open(location.dir, for_node);
-    else if (!err && location.is_azure)
-        err = store_azure_open(&opening, &opened, why);
-    else if (!err)
-        err = store_s3_open(&opening, &opened, why);
-    if (err)
-        return err;
-    opened->yields = for_node;
-    *store = &opened->store;
-    return OK;
+    return err ? err : open_location(&(struct store_opening){config, &location, for_node}, store, why);
 }
 
 enum err shell_store_open(const struct config *config, struct store **store, struct buf *why)
@@ -98,6 +103,17 @@ enum err shell_store_for_node(const struct config *config, struct store **store,
     if (err == ERR_MISSING)
         buf_printf(why, ", or set remote.log.storage.system.enable=false");
     return err;
+}
+
+enum err shell_store_for_tables(const struct config *config, struct store **store, struct buf *why)
+{
+    struct store_location location;
+    *store = NULL;
+    if (!config_text(config, TABLE_URL) || !is_broker(config))
+        return OK;
+
+    enum err err = store_config_locate_tables(config, &location, why);
+    return err ? err : open_location(&(struct store_opening){config, &location, true}, store, why);
 }
 
 void shell_store_close(struct store *store)

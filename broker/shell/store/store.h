@@ -21,6 +21,8 @@
 NODISCARD enum err shell_store_open(const struct config *config, struct store **store, struct buf *why);
 /* For a node. *store is NULL unless it is a broker with tiered storage on. Creates a missing directory. */
 NODISCARD enum err shell_store_for_node(const struct config *config, struct store **store, struct buf *why);
+/* The same for Iceberg tables. *store is NULL unless the node is a broker with iceberg.url. */
+NODISCARD enum err shell_store_for_tables(const struct config *config, struct store **store, struct buf *why);
 void shell_store_close(struct store *store); /* No call is in flight. NULL is fine. */
 
 /* ---- for the stores ---- */

@@ -1,0 +1,197 @@
+/* tables.c - see tables.h. */
+#include "broker/controller/tables.h"
+
+#include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/drill.h"
+#include "broker/metadata/levels.h"
+#include "common/bugs.h"
+#include "common/store_config.h"
+
+#include <stdlib.h>
+
+#define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
+
+enum { RETENTION_MS_MIN = 3600000 };
+
+static void set_record(struct controller *controller, struct uuid id, const struct table_record *table)
+{
+    char key[UUID_TEXT], text[TABLE_RECORD_TEXT];
+    controller_set_config(controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(id, key)),
+                          table ? str_of(table_record_print(table, text)) : STR_NULL);
+}
+
+/* ---- configs ---- */
+
+static bool has_valid_retention(const struct topic_configs *configs, struct buf *why)
+{
+    char text[NUMBER_TEXT];
+    struct str value = configs->get(configs, TABLE_RETENTION);
+    text_join(text, sizeof text, value, "");
+
+    long long ms = strtoll(text, NULL, 10);
+    if (value.size < 0 || ms < 0 || ms >= RETENTION_MS_MIN)
+        return true;
+
+    buf_printf(why, TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
+               ms);
+    return false;
+}
+
+static const char *why_no_table(const struct controller *controller, struct str topic)
+{
+    if (topic_is_internal(topic))
+        return "An internal topic cannot have a table.";
+    if (!config_text(controller->settings.config, TABLE_URL))
+        return "The cluster has no store for tables. Set " TABLE_URL " on all nodes, controllers included.";
+    if (!image_checks_nodes(controller->image))
+        return "Tables need " CAIRN_FEATURE " 8. Upgrade all nodes first.";
+    if (image_is_drill(controller->image))
+        return "A cluster from cairn restore --drill writes no tables.";
+    if (image_table_count(controller->image) >= TABLES_MAX)
+        return "The cluster has 10,000 tables. Drop some with cairn table drop.";
+    return NULL;
+}
+
+int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
+                               struct buf *why)
+{
+    if (!has_valid_retention(configs, why))
+        return KE_INVALID_CONFIG;
+    if (!str_is_any_case(configs->get(configs, TABLE_ENABLE), "true") ||
+        topic_wants_table(controller->image, configs->topic))
+        return KE_NONE;
+
+    if (!controller_may(controller, ACL_READ, ACL_TOPIC, configs->topic)) {
+        buf_printf(why, TABLE_ENABLE "=true needs Read on the topic, because the table shows its records.");
+        return KE_TOPIC_AUTHORIZATION_FAILED;
+    }
+
+    const char *reason = why_no_table(controller, configs->topic);
+    if (reason)
+        buf_printf(why, TABLE_ENABLE ": %s", reason);
+    return reason ? KE_INVALID_CONFIG : KE_NONE;
+}
+
+void controller_review_table(struct controller *controller, struct str topic)
+{
+    const struct topic *found = image_topic(controller->image, topic);
+    struct table_record table;
+    char id[UUID_TEXT];
+    if (!found || !topic_wants_table(controller->image, topic) || image_is_drill(controller->image) ||
+        image_current_table(controller->image, found->id, &table))
+        return;
+
+    table = (struct table_record){
+        .id = controller_new_id(controller), .topic_id = found->id, .role = TABLE_CURRENT};
+    text_join(table.first_name, sizeof table.first_name, topic, "");
+    set_record(controller, table.id, &table);
+    log_event(controller->logger, LOG_INFO, "table", "created a table", "topic=%.*s table=%s", STR_ARG(topic),
+              uuid_print(table.id, id));
+}
+
+/* ---- UpdateTable ---- */
+
+int16_t controller_update_table(struct controller *controller, const struct update_table_request *request)
+{
+    const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
+    struct table_record table;
+    if (!broker || broker->epoch != request->broker_epoch)
+        return KE_STALE_BROKER_EPOCH;
+    if (!image_table(controller->image, request->table_id, &table) ||
+        request->is_dropped != (table.role == TABLE_DROPPING))
+        return KE_RESOURCE_NOT_FOUND;
+
+    if (request->is_dropped) {
+        set_record(controller, table.id, NULL);
+        return KE_NONE;
+    }
+
+    if (!has_bug(BUG_TABLE_COMMIT_UNFENCED)) {
+        if (table_writer_of(controller->image, &table) != request->broker_id)
+            return KE_NOT_LEADER_OR_FOLLOWER;
+        if (request->sequence != table.commit.sequence + 1)
+            return KE_INVALID_UPDATE_VERSION;
+    }
+
+    table.commit = (struct table_commit){.sequence = request->sequence,
+                                         .nonce = request->nonce,
+                                         .state_size = request->state_size,
+                                         .time_ms = request->time_ms,
+                                         .rows = request->rows,
+                                         .files = request->files,
+                                         .bytes = request->bytes,
+                                         .gaps = request->gaps,
+                                         .gap_ms = request->gap_ms};
+    set_record(controller, table.id, &table);
+    return KE_NONE;
+}
+
+/* ---- DropTable ---- */
+
+static int16_t find_table(const struct controller *controller, const struct drop_table_request *request,
+                          struct table_record *found, const char **reason)
+{
+    struct table_record table;
+    int count = 0;
+
+    for (size_t at = 0; image_next_table(controller->image, &at, &table);) {
+        bool has_id = uuid_is_zero(request->table_id) || uuid_eq(request->table_id, table.id);
+        if (has_id && str_eq(table_name_of(controller->image, &table), request->name)) {
+            *found = table;
+            count++;
+        }
+    }
+    if (count == 1)
+        return KE_NONE;
+
+    *reason = count ? "Several tables have this name. Give the id of one." : "There is no such table.";
+    return count ? KE_DUPLICATE_RESOURCE : KE_RESOURCE_NOT_FOUND;
+}
+
+/* The table may be the only copy of its older rows, and may belong to a cluster that still runs. */
+static const char *why_not_dropped(const struct controller *controller, const struct table_record *table)
+{
+    const struct topic *topic = image_topic_by_id(controller->image, table->topic_id);
+    if (image_is_drill(controller->image))
+        return "A cluster from cairn restore --drill deletes nothing.";
+    if (table->role == TABLE_INHERITED && !broker_setting_bool(&controller->settings, DELETE_RESTORED))
+        return "The table belongs to the cluster that this one was restored from. If that cluster is gone "
+               "for good, "
+               "set " DELETE_RESTORED "=true for all brokers.";
+    if (table->role != TABLE_CURRENT || !topic)
+        return NULL;
+
+    if (topic->is_deleted)
+        return "Its topic can still be undeleted. Delete the topic permanently first.";
+    if (topic_wants_table(controller->image, str_of(topic->name)))
+        return "The table is in use. Set " TABLE_ENABLE "=false on its topic first.";
+    return NULL;
+}
+
+void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
+                           struct arena *arena, struct drop_table_response *response)
+{
+    struct table_record table;
+    const char *reason = "Dropping a table needs Delete on its topic's name.";
+    char id[UUID_TEXT];
+
+    response->error_code = controller_may(controller, ACL_DELETE, ACL_TOPIC, request->name)
+                               ? find_table(controller, request, &table, &reason)
+                               : KE_TOPIC_AUTHORIZATION_FAILED;
+    if (!response->error_code && (reason = why_not_dropped(controller, &table)))
+        response->error_code = KE_POLICY_VIOLATION;
+    if (response->error_code) {
+        response->error_message = arena_str(arena, str_of(reason));
+        return;
+    }
+
+    response->table_id = table.id;
+    if (table.role == TABLE_DROPPING)
+        return;
+
+    table.was_inherited = table.role == TABLE_INHERITED;
+    table.role = TABLE_DROPPING;
+    set_record(controller, table.id, &table);
+    log_event(controller->logger, LOG_INFO, "table", "dropping a table", "topic=%.*s table=%s",
+              STR_ARG(request->name), uuid_print(table.id, id));
+}

@@ -1,0 +1,20 @@
+/* tables.h - the controller's decisions about Iceberg tables; metadata/tables.h has the records. PURE. */
+#ifndef BROKER_CONTROLLER_TABLES_H
+#define BROKER_CONTROLLER_TABLES_H
+
+#include "broker/controller/tiers.h"
+#include "broker/metadata/tables.h"
+
+/* For a topic that is created or altered. Returns Kafka's error code. */
+int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
+                               struct buf *why);
+/* After a topic's configs are decided: adds its table if it needs one. */
+void controller_review_table(struct controller *controller, struct str topic);
+
+/* A commit is taken only from the table's writer, and only with the next sequence number. */
+int16_t controller_update_table(struct controller *controller, const struct update_table_request *request);
+
+void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
+                           struct arena *arena, struct drop_table_response *response);
+
+#endif

@@ -1,0 +1,132 @@
+/* state.c - see state.h. */
+#include "broker/table/format/state.h"
+
+#include "common/crc32c.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { VERSION = 0, VERSION_SIZE = 2, CRC_SIZE = 4 };
+
+static const struct {
+    const char *folder, *ending;
+} KEYS[OBJECT_KINDS] = {
+    [OBJECT_DATA] = {"data", "parquet"},
+    [OBJECT_MANIFEST] = {"manifests", "avro"},
+    [OBJECT_MANIFEST_LIST] = {"manifests", "list.avro"},
+    [OBJECT_FILE_LIST] = {"state", "files"},
+    [OBJECT_STATE] = {"state", "state"},
+    [OBJECT_METADATA] = {"metadata", "metadata.json"},
+};
+
+struct object_key object_key_of(struct object_name name)
+{
+    struct object_key key;
+    (void)snprintf(key.text, sizeof key.text, "%s/%010lld-%016llx-%d.%s", KEYS[name.kind].folder,
+                   (long long)name.sequence, (unsigned long long)name.nonce, name.number,
+                   KEYS[name.kind].ending);
+    return key;
+}
+
+bool object_name_parse(const char *key, struct object_name *name)
+{
+    const char *slash = strchr(key, '/');
+    char *end = NULL;
+    if (!slash)
+        return false;
+
+    name->sequence = strtoll(slash + 1, &end, 10);
+    name->nonce = *end ? (int64_t)strtoull(end + 1, &end, 16) : 0;
+    name->number = *end ? (int32_t)strtol(end + 1, &end, 10) : 0;
+
+    for (int kind = 0; kind < OBJECT_KINDS; kind++) {
+        name->kind = (enum object_kind)kind;
+        if (name->sequence > 0 && strcmp(object_key_of(*name).text, key) == 0)
+            return true;
+    }
+    return false;
+}
+
+const char *gap_reason_name(int reason)
+{
+    static const char *const NAMES[GAP_REASONS] = {"deleted", "truncated", "unreadable"};
+    return reason >= 0 && reason < GAP_REASONS ? NAMES[reason] : "unknown";
+}
+
+void state_encode(const struct table_state *state, struct buf *out)
+{
+    size_t start = out->size;
+    buf_put_u16(out, VERSION);
+    wire_encode(&table_state_message, VERSION, state, out, NULL);
+    buf_put_u32(out, crc32c(0, out->data + start, out->size - start));
+}
+
+struct table_state *state_decode(struct bytes bytes, struct object_name name, struct arena *arena)
+{
+    if (bytes.size < VERSION_SIZE + CRC_SIZE || get_be16(bytes.data) != VERSION)
+        return NULL;
+
+    size_t size = (size_t)bytes.size - CRC_SIZE;
+    struct cursor in = cursor_of(bytes.data + VERSION_SIZE, size - VERSION_SIZE);
+    void *decoded = NULL;
+    if (get_be32(bytes.data + size) != crc32c(0, bytes.data, size) ||
+        wire_decode(&table_state_message, VERSION, &in, arena, &decoded))
+        return NULL;
+
+    struct table_state *state = decoded;
+    return state->sequence == name.sequence && state->nonce == name.nonce ? state : NULL;
+}
+
+void *state_grow(struct arena *arena, const void *items, int32_t count, size_t item_size)
+{
+    void *grown = arena_zalloc(arena, ((size_t)count + 1) * item_size);
+    if (count > 0)
+        memcpy(grown, items, (size_t)count * item_size);
+    return grown;
+}
+
+void state_add_gap(struct table_state *state, struct arena *arena, const struct table_state_gap *gap)
+{
+    if (state->gaps.count >= STATE_GAPS_MAX) {
+        state->gaps.items++;
+        state->gaps.count--;
+    }
+
+    *state_add(arena, &state->gaps) = *gap;
+    state->gap_count++;
+}
+
+struct table_totals state_totals(const struct table_state *state)
+{
+    struct table_totals totals = {.files = state->files.count};
+    for (int32_t i = 0; i < state->files.count; i++) {
+        totals.rows += state->files.items[i].rows;
+        totals.bytes += state->files.items[i].size;
+    }
+
+    for (int32_t i = 0; i < state->manifests.count; i++) {
+        totals.rows += state->manifests.items[i].rows;
+        totals.files += state->manifests.items[i].files;
+        totals.bytes += state->manifests.items[i].bytes;
+    }
+    return totals;
+}
+
+struct table_state_manifest state_describe_manifest(const struct table_state *state)
+{
+    struct table_state_manifest manifest = {.sequence = state->sequence,
+                                            .nonce = state->nonce,
+                                            .min_sequence = state->sequence,
+                                            .files = state->files.count,
+                                            .oldest_ms = INT64_MAX};
+
+    for (int32_t i = 0; i < state->files.count; i++) {
+        const struct table_state_file *file = &state->files.items[i];
+        manifest.rows += file->rows;
+        manifest.bytes += file->size;
+        manifest.min_sequence =
+            file->sequence < manifest.min_sequence ? file->sequence : manifest.min_sequence;
+        manifest.oldest_ms = file->newest_ms < manifest.oldest_ms ? file->newest_ms : manifest.oldest_ms;
+    }
+    return manifest;
+}

@@ -1,0 +1,79 @@
+/*
+ * state.h - all that a commit says of a table, and the keys of its objects.
+ *
+ * struct table_state is in protocol/schema/tables.schema. It is stored as a version of two bytes, the
+ * message, and a CRC-32C. Iceberg's files are made from it, and are never read again.
+ *
+ * Each attempt at a commit has a SEQUENCE number, one above the last commit's, and a random NONCE. Both are
+ * in the key of every object that it writes, so no object is ever replaced. PURE.
+ */
+#ifndef BROKER_TABLE_FORMAT_STATE_H
+#define BROKER_TABLE_FORMAT_STATE_H
+
+#include "common/buf.h"
+#include "messages.h"
+
+enum { STATE_SIZE_MAX = 64 * 1024 * 1024, STATE_GAPS_MAX = 100 };
+
+enum object_kind {
+    OBJECT_DATA,          /* data/SEQUENCE-NONCE-NUMBER.parquet */
+    OBJECT_MANIFEST,      /* manifests/SEQUENCE-NONCE-NUMBER.avro */
+    OBJECT_MANIFEST_LIST, /* manifests/SEQUENCE-NONCE-0.list.avro */
+    OBJECT_FILE_LIST,     /* state/SEQUENCE-NONCE-NUMBER.files, the files of a full manifest */
+    OBJECT_STATE,         /* state/SEQUENCE-NONCE-0.state */
+    OBJECT_METADATA,      /* metadata/SEQUENCE-NONCE-0.metadata.json */
+    OBJECT_KINDS,
+};
+
+struct object_name {
+    enum object_kind kind;
+    int64_t sequence, nonce;
+    int32_t number;
+};
+
+struct object_key { /* Below the table's location. */
+    char text[80];
+};
+
+struct object_key object_key_of(struct object_name name);
+bool object_name_parse(const char *key, struct object_name *name); /* false: no table has such a key. */
+
+static inline struct object_name object_of_file(const struct table_state_file *file)
+{
+    return (struct object_name){OBJECT_DATA, file->sequence, file->nonce, file->number};
+}
+
+static inline struct object_name object_of_manifest(const struct table_state_manifest *manifest,
+                                                    enum object_kind kind)
+{
+    return (struct object_name){kind, manifest->sequence, manifest->nonce, manifest->number};
+}
+
+/* These numbers are stored. */
+enum table_operation { TABLE_APPEND, TABLE_REPLACE, TABLE_DELETE, TABLE_OPERATIONS };
+enum gap_reason { GAP_DELETED, GAP_TRUNCATED, GAP_UNREADABLE, GAP_REASONS };
+
+const char *gap_reason_name(int reason);
+
+void state_encode(const struct table_state *state, struct buf *out);
+/* NULL: it is damaged, or not that of `name`. The result points into `bytes`. */
+struct table_state *state_decode(struct bytes bytes, struct object_name name, struct arena *arena);
+
+/* Returns a new last item of one of the state's arrays, all zero. The array's old memory does not change. */
+#define state_add(arena, array)                                                                  \
+    ((array)->items = state_grow(arena, (array)->items, (array)->count, sizeof *(array)->items), \
+     &(array)->items[(array)->count++])
+void *state_grow(struct arena *arena, const void *items, int32_t count, size_t item_size);
+
+void state_add_gap(struct table_state *state, struct arena *arena, const struct table_state_gap *gap);
+
+struct table_totals {
+    int64_t rows, files, bytes;
+};
+
+struct table_totals state_totals(const struct table_state *state);
+
+/* Describes a manifest of the state's `files`, written by its commit, but for its number and its sizes. */
+struct table_state_manifest state_describe_manifest(const struct table_state *state);
+
+#endif

@@ -1,0 +1,572 @@
+/* run.c - the steps of a run, but for fetching; see run.h. */
+#include "broker/table/run.h"
+
+#include "broker/metadata/deleted_topics.h"
+#include "broker/quorum/channel.h"
+#include "broker/replica/replicas.h"
+#include "broker/replica/wall_clock.h"
+#include "common/bugs.h"
+#include "common/job_lanes.h"
+#include "common/marks.h"
+#include "common/store_config.h"
+#include "protocol/kafka_error.h"
+
+enum { BACKOFF_MS_MIN = 200, BACKOFF_MS_MAX = 30000, COMMIT_MS = 10000, SWEEP_MS_MAX = 600000 };
+
+static void begin_upkeep(struct table_run *run);
+static void begin_sweep(struct table_run *run);
+
+static int64_t now_of(const struct table_run *run)
+{
+    return env_now(run->tables->runtime->env);
+}
+
+static struct table_run *run_of(struct job *job)
+{
+    return container_of(job, struct table_run, job);
+}
+
+static struct str topic_of(const struct table_run *run)
+{
+    return table_name_of(run->tables->view->image, &run->access.record);
+}
+
+/* ---- the end ---- */
+
+void run_free(struct table_run *run)
+{
+    struct tables *tables = run->tables;
+    tables->runs[run->slot] = NULL;
+    tables->is_merging &= run->upkeep != UPKEEP_MERGE;
+    if (run->table)
+        run->table->run = NULL;
+
+    timer_cancel(&tables->runtime->timers, &run->timer);
+    peer_response_free(&run->response);
+    table_copy_free(&run->copy);
+    commit_free(&run->commit);
+    loaded_state_unref(run->loaded);
+    buf_free(&run->access.why);
+    buf_free(&run->problem);
+    mem_free(run->sources);
+    mem_free(run);
+}
+
+static void end(struct table_run *run)
+{
+    struct tables *tables = run->tables;
+    run_free(run);
+    tables_on_run_ended(tables);
+}
+
+bool run_ends_if_abandoned(struct table_run *run)
+{
+    bool is_abandoned = !run->table || run->tables->runtime->closing;
+    mark_if(!run->table, "tables", "a broker loses a table while it writes it");
+    if (is_abandoned)
+        end(run);
+    return is_abandoned;
+}
+
+static void clear_trouble(struct table_trouble *trouble)
+{
+    mem_free(trouble->why);
+    *trouble = (struct table_trouble){0};
+}
+
+/* A failure is logged when it has lasted, as those of a failover pass at once. */
+static void note_trouble(struct table_run *run, struct table_trouble *trouble, const struct buf *why)
+{
+    enum { LOGGED_AT_MS = 8 * BACKOFF_MS_MIN };
+    if (!trouble->why)
+        trouble->since_ms = now_of(run);
+    mem_free(trouble->why);
+    trouble->why = mem_copy_text((const char *)why->data, why->size);
+
+    int64_t doubled_ms = trouble->backoff_ms ? 2 * trouble->backoff_ms : BACKOFF_MS_MIN;
+    trouble->backoff_ms = doubled_ms < BACKOFF_MS_MAX ? doubled_ms : BACKOFF_MS_MAX;
+    trouble->retry_ms = now_of(run) + trouble->backoff_ms;
+    if (trouble->backoff_ms == LOGGED_AT_MS)
+        log_event(&run->tables->runtime->logger, LOG_WARN, "table",
+                  run->is_upkeep ? "cannot merge or delete the files of a table; retrying"
+                                 : "cannot write a table; retrying",
+                  "topic=%.*s error=\"%s\"", STR_ARG(topic_of(run)), trouble->why);
+}
+
+/* The next run begins with the store, so it fetches nothing while that is down. */
+static void fail(struct table_run *run)
+{
+    struct written_table *table = run->table;
+    if (!run->access.why.size)
+        buf_printf(&run->access.why, "the store of tables has failed: %s", err_text(run->err));
+
+    note_trouble(run, run->is_upkeep ? &table->upkeep_trouble : &table->trouble, &run->access.why);
+    if (!run->is_upkeep || run->step == RUN_PUBLISHING) {
+        loaded_state_unref(table->loaded);
+        table->loaded = NULL;
+        table->has_more = true;
+    }
+    end(run);
+}
+
+/* For the end of each job. true: the run has ended. */
+static bool ends_after_job(struct table_run *run)
+{
+    if (run_ends_if_abandoned(run))
+        return true;
+    if (!run->err)
+        return false;
+
+    fail(run);
+    return true;
+}
+
+void run_submit(struct table_run *run, void (*work)(struct job *job), void (*done)(struct job *job))
+{
+    struct env *env = run->tables->runtime->env;
+    const void *lane =
+        run->step == RUN_FETCHING ? (const void *)&job_lane_low : (const void *)&run->tables->runs[run->slot];
+
+    run->job = (struct job){.work = work, .done = done, .lane = lane};
+    env->ops->submit(env, &run->job);
+}
+
+static void keep_loaded(struct table_run *run)
+{
+    loaded_state_unref(run->table->loaded);
+    run->table->loaded = run->loaded ? loaded_state_ref(run->loaded) : NULL;
+}
+
+/* ---- a commit ---- */
+
+/* With outdated metadata or no agreed time, nothing expires. */
+static struct table_ages ages_of(const struct table_run *run)
+{
+    const struct tables *tables = run->tables;
+    int64_t retention_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_RETENTION);
+    int64_t snapshot_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
+    struct table_ages ages = {retention_ms, INT64_MIN, INT64_MIN};
+    if (!replicas_are_informed(tables->replicas) ||
+        !image_visible_topic(tables->view->image, run->access.record.topic_id))
+        return ages;
+
+    if (retention_ms >= 0)
+        ages.files_before_ms = wall_clock_for_retention(tables->replicas, retention_ms) - retention_ms;
+    ages.snapshots_before_ms = wall_clock_for_retention(tables->replicas, snapshot_ms) - snapshot_ms;
+    return ages;
+}
+
+static struct str location_of(const struct table_run *run, struct arena *arena)
+{
+    struct buf url = {0};
+    buf_put(&url, run->tables->url.data, run->tables->url.size);
+    table_put_path(&run->access.record, &url);
+
+    struct str location = arena_str(arena, (struct str){(const char *)url.data, (int32_t)url.size});
+    buf_free(&url);
+    return location;
+}
+
+/* Iceberg's snapshot ids are positive, and its snapshots are in the order of their times. */
+static void begin_commit(struct table_run *run)
+{
+    struct env *env = run->tables->runtime->env;
+    struct next_commit *commit = &run->commit;
+    int64_t time_ms = replicas_stamp(run->tables->replicas);
+    uint64_t random = 0;
+
+    commit_free(commit);
+    *commit =
+        (struct next_commit){.access = &run->access, .limits = run->tables->limits, .ages = ages_of(run)};
+    if (run->loaded) {
+        commit->state = *run->loaded->state;
+        commit->columns = run->loaded->columns;
+    } else {
+        commit->state.location = location_of(run, &commit->arena);
+    }
+
+    env->ops->random(env, &random, sizeof random);
+    commit->state.sequence++;
+    commit->state.nonce = (int64_t)(random >> 1 | 1);
+    commit->state.time_ms = time_ms > commit->state.time_ms ? time_ms : commit->state.time_ms + 1;
+}
+
+static void log_new_gaps(const struct table_run *run, const struct table_state *state)
+{
+    int64_t count = state->gap_count - (run->loaded ? run->loaded->state->gap_count : 0);
+    for (int32_t i = 0; i < state->gaps.count; i++) {
+        const struct table_state_gap *gap = &state->gaps.items[i];
+        if (i >= state->gaps.count - count)
+            log_event(&run->tables->runtime->logger, LOG_WARN, "table",
+                      "a table differs from its topic in a range of offsets",
+                      "topic=%.*s partition=%d first=%lld last=%lld reason=%s", STR_ARG(topic_of(run)),
+                      gap->partition, (long long)gap->first_offset, (long long)gap->end_offset - 1,
+                      gap_reason_name(gap->reason));
+    }
+}
+
+/* The rows that the run has fetched, if any, are in the table. */
+static void on_appended(struct table_run *run)
+{
+    struct written_table *table = run->table;
+    table->has_more = run->is_full;
+    table->next_partition = run->next_partition;
+
+    if (run->problem.size)
+        note_trouble(run, &table->trouble, &run->problem);
+    else
+        clear_trouble(&table->trouble);
+    if (!run->problem.size && !run->is_full)
+        table->complete_ms = run->begun_ms;
+
+    /* The partitions that can be read are not held up by one that cannot. */
+    int64_t next_ms = run->is_full ? now_of(run) : run->begun_ms + table->interval_ms;
+    if (run->problem.size && next_ms < table->trouble.retry_ms)
+        table->trouble.retry_ms = next_ms;
+
+    table_copy_free(&run->copy);
+    begin_upkeep(run);
+}
+
+static void publish(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    run->err = objects_publish(&run->access, run->loaded->state, run->loaded->columns);
+}
+
+static void on_published(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    if (ends_after_job(run))
+        return;
+
+    keep_loaded(run);
+    if (run->is_upkeep)
+        begin_sweep(run);
+    else
+        on_appended(run);
+}
+
+void run_on_metadata(struct table_run *run)
+{
+    if (!timer_is_set(&run->timer) || run_ends_if_abandoned(run))
+        return;
+
+    const struct table_commit *committed = &run->table->record.commit;
+    if (committed->sequence < run->commit.state.sequence || run->table->record.role == TABLE_DROPPING)
+        return;
+
+    timer_cancel(&run->tables->runtime->timers, &run->timer);
+    if (committed->sequence != run->commit.state.sequence || committed->nonce != run->commit.state.nonce) {
+        buf_printf(&run->access.why, "an earlier attempt was committed instead of this one");
+        fail(run);
+        return;
+    }
+
+    log_new_gaps(run, run->commit.written->state);
+    loaded_state_unref(run->loaded);
+    run->loaded = loaded_state_ref(run->commit.written);
+    run->access.record = run->table->record;
+    run->step = RUN_PUBLISHING;
+    run_submit(run, publish, on_published);
+}
+
+static void on_commit_overdue(struct timer *timer)
+{
+    struct table_run *run = container_of(timer, struct table_run, timer);
+    if (run_ends_if_abandoned(run))
+        return;
+
+    buf_printf(&run->access.why, "this broker's metadata does not show the commit; check the controllers");
+    fail(run);
+}
+
+/* Without a response the commit may still be made. The next run then finds it in the metadata. */
+static void on_commit_response(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct table_run *run = context;
+    const struct update_table_response *response = body;
+    (void)arena;
+    if (run_ends_if_abandoned(run))
+        return;
+
+    mark_if(err, "tables", "the commit of a table gets no response");
+    if (err || response->error_code) {
+        buf_printf(&run->access.why, "the controller has not taken the commit: %s",
+                   err ? err_text(err) : kafka_error_name(response->error_code));
+        fail(run);
+        return;
+    }
+
+    run->timer.fire = on_commit_overdue;
+    timer_set(&run->tables->runtime->timers, &run->timer, now_of(run) + COMMIT_MS);
+    run_on_metadata(run);
+}
+
+static void ask_controller(struct table_run *run, struct update_table_request *request)
+{
+    request->broker_id = run->tables->runtime->id;
+    request->broker_epoch = run->tables->replicas->broker_epoch;
+    request->table_id = run->access.record.id;
+
+    run->step = RUN_COMMITTING;
+    channel_call(run->tables->quorum, &(struct call){on_commit_response, run, API_UPDATE_TABLE, 0, COMMIT_MS},
+                 request);
+}
+
+static void write_objects(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    run->err =
+        run->is_upkeep ? commit_upkeep(&run->commit, run->upkeep) : commit_append(&run->commit, &run->copy);
+}
+
+static void on_written(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    if (ends_after_job(run))
+        return;
+
+    const struct table_state *state = run->commit.written->state;
+    struct table_totals totals = state_totals(state);
+    ask_controller(run,
+                   &(struct update_table_request){
+                       .sequence = state->sequence,
+                       .nonce = state->nonce,
+                       .state_size = (int64_t)run->commit.written->bytes.size,
+                       .time_ms = state->time_ms,
+                       .rows = totals.rows,
+                       .files = totals.files,
+                       .bytes = totals.bytes,
+                       .gaps = state->gap_count,
+                       .gap_ms = state->gaps.count ? state->gaps.items[state->gaps.count - 1].time_ms : 0});
+}
+
+/* ---- new rows ---- */
+
+static bool has_news(const struct table_run *run)
+{
+    const struct table_state *next = &run->commit.state, *last = run->loaded ? run->loaded->state : NULL;
+    if (!last || next->gap_count != last->gap_count)
+        return true;
+
+    for (int32_t i = 0; i < next->positions.count; i++)
+        if (next->positions.items[i].offset !=
+            (i < last->positions.count ? last->positions.items[i].offset : 0))
+            return true;
+    return false;
+}
+
+void run_on_fetched(struct table_run *run)
+{
+    if (!has_news(run)) {
+        on_appended(run);
+        return;
+    }
+
+    run->step = RUN_WRITING;
+    run_submit(run, write_objects, on_written);
+}
+
+/* A partition that the topic had before the first commit begins at its log start offset, and a later one at
+ * 0. */
+static void begin_positions(struct table_run *run, int32_t partition_count)
+{
+    struct table_state *state = &run->commit.state;
+    const struct table_state last = *state;
+    int32_t count = partition_count > last.positions.count ? partition_count : last.positions.count;
+
+    wire_array(&run->commit.arena, &state->positions, table_state_position, count);
+    run->sources = mem_alloc((size_t)count * sizeof *run->sources);
+    for (int32_t i = 0; i < count; i++) {
+        struct table_state_position *position = &state->positions.items[i];
+        if (i < last.positions.count)
+            *position = last.positions.items[i];
+        else if (run->loaded)
+            position->offset = 0;
+        run->sources[i] =
+            (struct run_source){.need = position->offset < 0 ? NEEDS_START : NEEDS_RECORDS, .end_offset = -1};
+    }
+}
+
+static void begin_fetch(struct table_run *run)
+{
+    const struct topic *topic = image_topic_by_id(run->tables->view->image, run->access.record.topic_id);
+    begin_commit(run);
+    begin_positions(run, topic ? topic->partition_count : 1);
+
+    run->step = RUN_FETCHING;
+    run->next_partition = run->table->next_partition;
+    run->copy =
+        (struct table_copy){.state = &run->commit.state,
+                            .arena = &run->commit.arena,
+                            .columns = run->loaded ? columns_clone(run->loaded->columns) : columns_new(),
+                            .topic = arena_str(&run->commit.arena, topic_of(run)),
+                            .file_size = run->tables->limits.file_size};
+    run_fetch(run);
+}
+
+/* ---- upkeep ---- */
+
+static void sweep(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    const struct table_state *state = run->loaded->state;
+    run->err = objects_sweep(
+        &run->access,
+        &state->snapshots.items[has_bug(BUG_TABLE_SWEEPS_NEWEST) ? state->snapshots.count - 1 : 0]);
+}
+
+static void on_swept(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    if (ends_after_job(run))
+        return;
+
+    run->table->swept_sequence = run->loaded->state->snapshots.items[0].sequence;
+    run->table->swept_ms = now_of(run);
+    clear_trouble(&run->table->upkeep_trouble);
+    end(run);
+}
+
+/* A sweep lists all of the table's objects, so it waits for garbage to gather. */
+static void begin_sweep(struct table_run *run)
+{
+    struct written_table *table = run->table;
+    const struct table_state *state = run->loaded->state;
+    int64_t pause_ms =
+        topic_setting_int(&run->tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
+    pause_ms = pause_ms < SWEEP_MS_MAX ? pause_ms : SWEEP_MS_MAX;
+
+    bool has_garbage =
+        state->snapshots.count > 0 && state->snapshots.items[0].sequence > table->swept_sequence;
+    if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
+        clear_trouble(&table->upkeep_trouble);
+        end(run);
+        return;
+    }
+
+    run->step = RUN_SWEEPING;
+    run_submit(run, sweep, on_swept);
+}
+
+static void begin_upkeep(struct table_run *run)
+{
+    struct tables *tables = run->tables;
+    const struct table_trouble *trouble = &run->table->upkeep_trouble;
+    run->is_upkeep = true;
+    if (trouble->why && now_of(run) < trouble->retry_ms) {
+        end(run);
+        return;
+    }
+
+    begin_commit(run);
+    enum upkeep_kind kind = commit_choose_upkeep(run->loaded->state, &tables->limits, &run->commit.ages);
+    if (kind == UPKEEP_NONE || (kind == UPKEEP_MERGE && tables->is_merging)) {
+        begin_sweep(run);
+        return;
+    }
+
+    mark_if(kind == UPKEEP_MERGE, "tables", "the files of a table are merged");
+    run->upkeep = kind;
+    tables->is_merging |= kind == UPKEEP_MERGE;
+    run->step = RUN_WRITING;
+    run_submit(run, write_objects, on_written);
+}
+
+/* ---- the beginning ---- */
+
+static void load(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    bool is_published = false;
+
+    run->err = objects_examine(&run->access, &is_published);
+    if (run->err || run->access.record.commit.sequence == 0)
+        return;
+
+    run->err = objects_load(&run->access, &run->loaded);
+    if (!run->err && !is_published)
+        run->err = objects_publish(&run->access, run->loaded->state, run->loaded->columns);
+}
+
+/* Iceberg's files name each other by their whole URLs. */
+static void on_loaded(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    if (ends_after_job(run))
+        return;
+
+    struct str location = location_of(run, &run->commit.arena);
+    if (run->loaded && !str_eq(run->loaded->state->location, location)) {
+        buf_printf(&run->access.why,
+                   "the table was written at %.*s, but this broker's " TABLE_URL
+                   " puts it at %.*s. A table cannot be moved",
+                   STR_ARG(run->loaded->state->location), STR_ARG(location));
+        fail(run);
+        return;
+    }
+
+    keep_loaded(run);
+    begin_fetch(run);
+}
+
+/* The files of a table that another copy of the cluster writes are left to that one. */
+static void delete_objects(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    bool is_published = false;
+
+    run->err = objects_examine(&run->access, &is_published);
+    if (!run->err || (run->err == ERR_EXISTS && run->access.record.was_inherited)) {
+        run->access.why.size = 0;
+        run->err = objects_delete_all(&run->access);
+    }
+}
+
+static void on_deleted(struct job *job)
+{
+    struct table_run *run = run_of(job);
+    bool is_foreign = run->err == ERR_EXISTS;
+    if (is_foreign) {
+        run->err = OK;
+        run->access.why.size = 0;
+    }
+    if (ends_after_job(run))
+        return;
+
+    log_event(&run->tables->runtime->logger, LOG_INFO, "table",
+              is_foreign ? "dropped a table, and left its files to another copy of the cluster"
+                         : "deleted the files of a dropped table",
+              "topic=%.*s", STR_ARG(topic_of(run)));
+    ask_controller(run, &(struct update_table_request){.is_dropped = true});
+}
+
+void run_start(struct tables *tables, struct written_table *table, int slot)
+{
+    struct table_run *run = mem_alloc(sizeof *run);
+    *run = (struct table_run){.tables = tables,
+                              .table = table,
+                              .slot = slot,
+                              .begun_ms = env_now(tables->runtime->env),
+                              .access = {tables->runtime->env->table_store, table->record, {0}}};
+    tables->runs[slot] = table->run = run;
+    table->begun_ms = run->begun_ms;
+    table->has_run = true;
+
+    const struct table_state *known = table->loaded ? table->loaded->state : NULL;
+    if (!run->access.store) {
+        buf_printf(&run->access.why, "broker %d has no " TABLE_URL "; set it on all nodes",
+                   tables->runtime->id);
+        fail(run);
+    } else if (table->record.role == TABLE_DROPPING) {
+        run->step = RUN_DELETING;
+        run_submit(run, delete_objects, on_deleted);
+    } else if (known && known->sequence == table->record.commit.sequence &&
+               known->nonce == table->record.commit.nonce) {
+        run->loaded = loaded_state_ref(table->loaded);
+        begin_fetch(run);
+    } else {
+        run_submit(run, load, on_loaded);
+    }
+}

@@ -1,0 +1,49 @@
+/* aborted_filter.c - see aborted_filter.h. */
+#include "storage/aborted_filter.h"
+
+#include "common/sort.h"
+#include "messages.h"
+
+aborted_list aborted_list_of(const struct fetch_response_partition *partition)
+{
+    aborted_list aborted = {0};
+
+    for (int32_t i = 0; i < partition->aborted_transactions.count; i++) {
+        struct aborted_txn *txn = vec_add(&aborted);
+        txn->producer_id = partition->aborted_transactions.items[i].producer_id;
+        txn->first_offset = partition->aborted_transactions.items[i].first_offset;
+    }
+    return aborted;
+}
+
+static int by_first_offset(const void *a, const void *b)
+{
+    return compare_ints(((const struct aborted_txn *)a)->first_offset,
+                        ((const struct aborted_txn *)b)->first_offset);
+}
+
+bool aborted_filter_shows(struct aborted_filter *filter, const struct record_batch *batch)
+{
+    const aborted_list *listed = filter->listed;
+
+    while (filter->next < listed->count &&
+           listed->items[filter->next].first_offset <= batch_last_offset(batch))
+        map_put_int(&filter->open, listed->items[filter->next++].producer_id, filter);
+
+    if (batch->attributes & BATCH_CONTROL) {
+        map_remove_int(&filter->open, batch->producer_id);
+        return false;
+    }
+    return !(batch->attributes & BATCH_TRANSACTIONAL) || !map_get_int(&filter->open, batch->producer_id);
+}
+
+struct aborted_filter aborted_filter_of(aborted_list *listed)
+{
+    sort_array(listed, by_first_offset);
+    return (struct aborted_filter){.listed = listed};
+}
+
+void aborted_filter_free(struct aborted_filter *filter)
+{
+    map_free(&filter->open);
+}
