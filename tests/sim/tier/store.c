@@ -386,3 +386,9 @@ struct store *store_direct(const struct world *world)
 {
     return &world->store->clients[0].store;
 }
+
+struct store *table_store_of(const struct machine *machine)
+{
+    (void)machine;
+    return NULL;
+}

@@ -15,7 +15,8 @@
 
 void store_begin(struct world *world); /* Both do nothing if the plan has no store. */
 void store_end(struct world *world);
-struct store *store_of(const struct machine *machine); /* NULL: there is none. */
+struct store *store_of(const struct machine *machine);       /* NULL: there is none. */
+struct store *table_store_of(const struct machine *machine); /* Likewise, for Iceberg tables. */
 
 /* A job does all its work at one moment, so the time that it takes comes before that and after it. */
 int64_t store_wait_us(const struct process *process, const struct job *job);
