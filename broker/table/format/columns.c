@@ -1,14 +1,19 @@
 /* columns.c - see columns.h. */
 #include "broker/table/format/columns.h"
 
+/* Spark refuses a column named _partition, because Iceberg has a metadata column of that name. */
 static const struct {
     const char *name;
     enum shape_kind kind;
 } RECORD[RECORD_COLUMNS] = {
-    [COLUMN_PARTITION] = {"_partition", SHAPE_INT},     [COLUMN_OFFSET] = {"_offset", SHAPE_LONG},
-    [COLUMN_TIMESTAMP] = {"_timestamp", SHAPE_INSTANT}, [COLUMN_KEY] = {"_key", SHAPE_BYTES},
-    [COLUMN_HEADERS] = {"_headers", SHAPE_LIST},        [COLUMN_SCHEMA_ID] = {"_schema_id", SHAPE_INT},
-    [COLUMN_VALUE] = {"_value", SHAPE_STRING},          [COLUMN_RAW] = {"_raw", SHAPE_BYTES},
+    [COLUMN_PARTITION] = {"_kafka_partition", SHAPE_INT},
+    [COLUMN_OFFSET] = {"_offset", SHAPE_LONG},
+    [COLUMN_TIMESTAMP] = {"_timestamp", SHAPE_INSTANT},
+    [COLUMN_KEY] = {"_key", SHAPE_BYTES},
+    [COLUMN_HEADERS] = {"_headers", SHAPE_LIST},
+    [COLUMN_SCHEMA_ID] = {"_schema_id", SHAPE_INT},
+    [COLUMN_VALUE] = {"_value", SHAPE_STRING},
+    [COLUMN_RAW] = {"_raw", SHAPE_BYTES},
     [COLUMN_ERROR] = {"_error", SHAPE_STRING},
 };
 
