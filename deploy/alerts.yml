@@ -162,6 +162,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has deleted records that waited in a share group. Run cairn doctor."
 
+      - alert: CairnTableBehind
+        expr: max by (topic) (cairn_table_lag_seconds{job="kafka"}) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Iceberg table of {{ $labels.topic }} has lacked records for {{ $value }} seconds. Run cairn table list."
+
+      - alert: CairnTableGap
+        expr: time() - max by (topic) (cairn_table_last_gap_timestamp_seconds{job="kafka"} > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The Iceberg table of {{ $labels.topic }} differs from its topic in a range of offsets. Run cairn table describe."
+
       - alert: CairnRemoteUploadFailing
         expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", topic=""}[5m]) > 0
         for: 10m

@@ -388,6 +388,38 @@ tests:
             exp_annotations:
               summary: "bad has deleted records that waited in a share group. Run cairn doctor."
 
+  - name: CairnTableBehind
+    interval: 1m
+    input_series:
+      - series: cairn_table_lag_seconds{job="kafka", topic="bad"}
+        values: 700+0x20
+      - series: cairn_table_lag_seconds{job="kafka", topic="good"}
+        values: 700 700 0+0x18
+    alert_rule_test:
+      - {alertname: CairnTableBehind, eval_time: 4m, exp_alerts: []}
+      - alertname: CairnTableBehind
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: bad}
+            exp_annotations:
+              summary: "The Iceberg table of bad has lacked records for 700 seconds. Run cairn table list."
+
+  - name: CairnTableGap
+    interval: 1m
+    input_series:
+      - series: cairn_table_last_gap_timestamp_seconds{job="kafka", topic="bad"}
+        values: 0 0 120+0x70
+      - series: cairn_table_last_gap_timestamp_seconds{job="kafka", topic="good"}
+        values: 0+0x72
+    alert_rule_test:
+      - {alertname: CairnTableGap, eval_time: 63m, exp_alerts: []}
+      - alertname: CairnTableGap
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: bad}
+            exp_annotations:
+              summary: "The Iceberg table of bad differs from its topic in a range of offsets. Run cairn table describe."
+
   - name: CairnMirrorProblems
     interval: 1m
     input_series:

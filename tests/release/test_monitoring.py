@@ -66,17 +66,18 @@ def schedule_a_record(cluster):
 
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a dead letter, a waiting record, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
+    """Has a topic, a consumer group, a dead letter, a waiting record, a table, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
     cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", audit_log_enable="true", **PATIENT,
-                      remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}")
+                      remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}",
+                      iceberg_url=f"file://{tmp_path_factory.mktemp('tables')}")
     source = Cluster(nodes=1)
     try:
         for node in cluster.nodes.values():
             node.start(listeners=f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:9093,SSL://{node.host}:9094")
         cluster.wait_ready()
-        cluster.create("t", partitions=3)
+        cluster.create("t", partitions=3, iceberg_enable="true")
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)
         reject_a_record(cluster)

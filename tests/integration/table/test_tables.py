@@ -1,0 +1,223 @@
+"""A topic's Iceberg table through failures and an operator's commands. tests/interop reads the rows with real readers."""
+import shutil
+import subprocess
+
+import pytest
+from support.backup_tools import backup_settings, delete_records
+from support.cluster import GUARD_S, wait_for
+from support.restoring import TIERED, lose, restore, values_of, wait_for_cut, write
+from support.tables import describe, path_of, published_rows, table_settings, tables, wait_for_problem, wait_for_rows
+from support.txns import producer_of
+
+ENABLED = {"iceberg_enable": "true"}
+
+
+@pytest.fixture
+def single(clusters, tmp_path):
+    return clusters(1, auto_create_topics_enable="false", **table_settings(tmp_path))
+
+
+def switch(cluster, topic, value):
+    cluster.cairn("config", "set", "--topic", topic, f"iceberg.enable={value}")
+
+
+def start_table(cluster, topic="t", count=3, **configs):
+    cluster.create(topic, **ENABLED, **configs)
+    write(cluster, topic, [str(number) for number in range(count)])
+    return wait_for_rows(cluster, topic, count)
+
+
+def test_earlier_records_and_new_partitions_are_copied_and_aborted_ones_are_not(single):
+    single.create("t", 2)
+    write(single, "t", ["a", "b"])
+    producer = producer_of(single, "writer")
+    for end in producer.abort_transaction, producer.commit_transaction:
+        producer.begin_transaction()
+        producer.produce("t", "c", partition=1)
+        producer.flush(GUARD_S)
+        end(GUARD_S)
+
+    switch(single, "t", "true")
+    assert published_rows(wait_for_rows(single, "t", 3)) == 3
+
+    single.cairn("kafka-topics", "--alter", "--topic", "t", "--partitions", 3)
+    single.cairn("produce", "t", "--partition", 2, text="d\n")
+    assert wait_for_rows(single, "t", 4)["gaps"] == 0
+
+
+def test_each_new_leader_goes_on_with_the_table(clusters, tmp_path):
+    cluster = clusters(3, **table_settings(tmp_path))
+    first = start_table(cluster, partitions=3)
+
+    for turn in range(1, 4):
+        write(cluster, "t", ["before"])
+        leader = cluster.leader("t")
+        leader.kill()
+        write(cluster, "t", ["after"])
+        table = wait_for_rows(cluster, "t", 3 + 2 * turn)
+        assert (table["id"], table["gaps"], published_rows(table)) == (first["id"], 0, 3 + 2 * turn)
+
+        leader.start()
+        cluster.wait_in_sync("t")
+
+
+def test_the_fields_of_a_schema_are_columns(clusters, tmp_path):
+    cluster = clusters(1, start=False, **table_settings(tmp_path))
+    cluster.nodes[1].start(schema_registry_listeners=f"http://{cluster.nodes[1].host}:8081")
+    cluster.wait_ready()
+    cluster.create("t", **ENABLED)
+
+    for rows, fields in enumerate(['{"name": "n", "type": "int"}', '{"name": "n", "type": "long"}, {"name": "N", "type": "int", "default": 0}'], 1):
+        schema = tmp_path / "t.avsc"
+        schema.write_text(f'{{"type": "record", "name": "T", "fields": [{fields}]}}')
+        wait_for(lambda: cluster.run("schema", "register", "t-value", schema).returncode == 0, "the registry")
+        cluster.cairn("produce", "t", "--value-subject", "t-value", text='{"n": 1}\n')
+        table = wait_for_rows(cluster, "t", rows)
+
+    assert table["columns"][-2:] == [{"name": "n", "type": "long"}, {"name": "N_2", "type": "int"}]
+
+
+def test_small_files_are_merged_and_then_deleted(single):
+    table = start_table(single, count=1, iceberg_snapshot_retention_ms=1000)
+    for rows in range(2, 62):
+        write(single, "t", ["x"])
+        wait_for(lambda rows=rows: tables(single)[0]["rows"] == rows, "a commit")
+
+    wait_for(lambda: len(list(path_of(table["location"]).glob("data/*"))) == tables(single)[0]["files"] <= 2, "the merge and its sweep")
+    assert published_rows(table) == 61
+
+
+def test_a_store_that_fails_delays_only_the_table(single, tmp_path):
+    start_table(single)
+    store, away = tmp_path / "tables", tmp_path / "away"
+    store.rename(away)
+    write(single, "t", ["during"])
+
+    wait_for(lambda: "table t is not written" in single.run("doctor").stdout, "the finding")
+    assert 'cairn_table_failing{topic="t"} 1' in single.nodes[1].get("/metrics")
+    assert values_of(single, "t")[-1] == "during" and tables(single)[0]["lag_ms"] > 0
+
+    assert not store.exists()
+    away.rename(store)
+    assert published_rows(wait_for_rows(single, "t", 4)) == 4
+    assert "table t" not in single.run("doctor").stdout
+
+
+def test_records_that_are_deleted_before_the_table_has_them_are_a_gap(single):
+    start_table(single)
+    switch(single, "t", "false")
+    wait_for(lambda: tables(single)[0]["status"] == "disabled", "the config")
+    write(single, "t", ["lost", "lost", "kept"])
+    delete_records(single, "t", 5)
+
+    switch(single, "t", "true")
+    gap, = wait_for_rows(single, "t", 4)["gap_ranges"]
+    assert (gap["partition"], gap["first"], gap["last"], gap["reason"]) == (0, 3, 4, "deleted")
+    assert "table t has 1 gap" in single.run("doctor").stdout
+    assert 'cairn_table_last_gap_timestamp_seconds{topic="t"} 0\n' not in single.nodes[1].get("/metrics")
+
+
+def test_a_damaged_state_stops_the_table_until_it_is_back(single):
+    table = start_table(single)
+    single.nodes[1].stop()
+    state = max(path_of(table["location"]).glob("state/*.state"))
+    intact = state.read_bytes()
+    state.write_bytes(intact[:10] + bytes([intact[10] ^ 1]) + intact[11:])
+
+    single.start()
+    write(single, "t", ["more"])
+    wait_for_problem(single, "t", "is damaged")
+    state.write_bytes(intact)
+    assert published_rows(wait_for_rows(single, "t", 4)) == 4
+
+
+def test_a_table_outlasts_its_topic_and_returns_with_it(single):
+    first = start_table(single)
+    single.cairn("topic", "delete", "t")
+    assert "can still be undeleted" in single.cairn("table", "drop", "t", status=1)
+    assert first["metadata"] in describe(single, "t")["duckdb"]
+
+    second = start_table(single, count=1)
+    assert second["location"] != first["location"] and published_rows(first) == 3
+    assert "Give the id" in single.cairn("table", "drop", "t", status=1)
+
+    single.cairn("topic", "undelete", "t", "--as", "u")
+    write(single, "u", ["more"])
+    assert wait_for_rows(single, "u", 4)["id"] == first["id"]
+
+
+def test_a_drop_deletes_the_files_of_one_table_that_is_not_in_use(single):
+    dropped, other = start_table(single), start_table(single, "t2")
+    assert "in use" in single.cairn("table", "drop", "t", status=1)
+    assert "no such table" in single.cairn("table", "drop", "t", "--id", other["id"], status=1)
+
+    switch(single, "t", "false")
+    single.cairn("table", "drop", "t")
+    wait_for(lambda: not tables(single, "t"), "the drop")
+    assert not [path for path in path_of(dropped["location"]).rglob("*") if path.is_file()]
+    assert published_rows(other) == 3 and len(values_of(single, "t")) == 3
+    assert "no such table" in single.cairn("table", "drop", "t", status=1)
+
+    switch(single, "t", "true")
+    assert wait_for_rows(single, "t", 3)["id"] != dropped["id"]
+
+
+def test_a_node_that_starts_from_an_old_disk_leaves_the_table_alone(single, tmp_path):
+    node, copy = single.nodes[1], tmp_path / "copy"
+    start_table(single)
+    node.stop()
+    shutil.copytree(single.directory, copy, symlinks=True)
+
+    single.start()
+    write(single, "t", ["more"])
+    table = wait_for_rows(single, "t", 4)
+    node.stop()
+    files = sorted(path_of(table["location"]).rglob("*"))
+    shutil.rmtree(single.directory)
+    shutil.copytree(copy, single.directory, symlinks=True)
+
+    single.start()
+    wait_for_problem(single, "t", "Another copy of the cluster")
+    switch(single, "t", "false")
+    single.cairn("table", "drop", "t")
+    wait_for(lambda: not tables(single), "the drop")
+    assert sorted(path_of(table["location"]).rglob("*")) == files
+
+
+def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tmp_path):
+    cluster = clusters(1, **{**backup_settings(tmp_path / "remote"), **table_settings(tmp_path)})
+    old = start_table(cluster, **TIERED)
+    wait_for_cut(cluster.nodes[1])
+    lose(cluster)
+
+    assert "begins a new Iceberg table" in str(restore(cluster.nodes[1], "--new")["differences"])
+    cluster.start()
+    new = wait_for_rows(cluster, "t", 3)
+    assert new["id"] != old["id"] and (published_rows(old), published_rows(new)) == (3, 3)
+    assert "restored from" in cluster.cairn("table", "drop", "t", "--id", old["id"], status=1)
+
+
+@pytest.mark.parametrize("topic, config, complaint", [
+    ("t", "iceberg.retention.ms=7", "less than an hour"), ("t", "iceberg.commit.interval.ms=1", "100"),
+    ("t", "iceberg.enable=yes", "true"), ("__transaction_state", "iceberg.enable=true", "internal topic")])
+def test_a_wrong_config_is_refused(single, topic, config, complaint):
+    single.create(topic)
+    assert complaint in single.cairn("config", "set", "--topic", topic, config, status=1)
+    assert tables(single) == []
+
+
+def test_a_cluster_without_a_store_refuses_a_table(clusters):
+    cluster = clusters(1)
+    assert "Set iceberg.url on all nodes" in cluster.cairn("topic", "create", "t", "--config", "iceberg.enable=true", status=1)
+
+
+def test_the_store_must_lie_outside_of_the_remote_one(clusters, tmp_path):
+    node = clusters(1, start=False, **{**backup_settings(tmp_path), **table_settings(tmp_path)}).nodes[1]
+    refused = subprocess.run(node.configure(), capture_output=True, text=True, timeout=GUARD_S, check=False)
+    assert refused.returncode != 0 and "must neither contain remote.log.storage.url" in refused.stderr
+
+
+def test_the_level_stays_while_there_is_a_table(single):
+    start_table(single)
+    refused = single.run("kafka-features", "downgrade", "--feature", "cairn.version=7")
+    assert refused.returncode == 1 and "tables are kept" in refused.stdout
