@@ -38,9 +38,9 @@ def test_every_broker_serves_the_latest_commit(clusters, tmp_path):
         assert api.get(TABLES + "/t", 200)["metadata"] == json.loads(path_of(table["metadata"]).read_text())
         assert listed(api) == ["t"]
 
-        summary, = api.get("/v1/tables")["tables"]
+        summary, = api.get("/v1/tables", 200)["tables"]
         assert (summary["rows"], summary["problem"], summary["writer"]) == (1, None, cluster.leader("t").id)
-        assert api.get("/v1/tables/t", 200)["tables"][0]["columns"] == table["columns"]
+        assert api.get("/v1/tables/t")["tables"][0]["columns"] == table["columns"]
 
 
 def test_the_catalog_changes_nothing_and_names_what_it_lacks(clusters, tmp_path):
