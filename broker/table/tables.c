@@ -217,14 +217,14 @@ void tables_check(const struct tables *tables)
             continue;
 
         verify(run->slot == slot);
-        verify(implies(run->table, run->table->run == run));
+        verify(!run->table || run->table->run == run);
         verify(implies(timer_is_set(&run->timer), run->step == RUN_COMMITTING));
         merges += run->upkeep == UPKEEP_MERGE;
     }
     verify(merges == tables->is_merging);
 
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);) {
-        verify(implies(table->run, tables->runs[table->run->slot] == table->run));
+        verify(!table->run || tables->runs[table->run->slot] == table->run);
         verify(implies(!table->run && free_slots > 0, timer_is_set(&tables->timer)));
     }
 }
