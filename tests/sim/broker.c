@@ -4,6 +4,7 @@
 
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
+#include "broker/table/tables.h"
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/balancer/balancer.h"
@@ -138,6 +139,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
     tier_plan_settings(&plan->tier, out);
+    table_plan_settings(&plan->tables, out);
     backup_plan_settings(machine->number, plan, out);
     if (plan->trim)
         buf_printf(out,
@@ -369,6 +371,8 @@ void broker_start(struct machine *machine)
             broker->node->replicas.backlog.slice_max = machine->world->plan.slice_max;
         broker->node->coordinators.last_epoch = (int16_t)machine->world->plan.last_epoch;
         broker->node->apis->produce.review_most = (size_t)machine->world->plan.unpack_max;
+        if (world->plan.tables.seed)
+            broker->node->tables->limits = world->plan.tables.limits;
         open_doors(broker, true);
     }
     buf_free(&settings);

@@ -54,6 +54,7 @@ static const struct {
     [WITH_LARGE_IMAGES] = {"large-images", 25, 0},
     [WITH_UNDELETE] = {"undelete", 60, BIT(TOPIC_DELETION)},
     [WITH_SHARE_WAITS] = {"share-waits", 60, BIT(SHARE_GROUPS)},
+    [WITH_TABLES] = {"tables", 12, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -113,9 +114,11 @@ uint64_t features_draw(struct prng *prng)
         drawn |= BIT(BALANCER);
     if (prng_below(&(struct prng){prng->state ^ 0xbc4df4}, 100) < features[WITH_BACKUP].percent)
         drawn |= BIT(BACKUP);
-    for (int i = WITH_WRONG_VOLUMES; i < SIM_FEATURES; i++)
-        if (prng_below(&(struct prng){prng->state ^ (0x3157a00 + (uint64_t)i)}, 100) < features[i].percent)
+    for (int i = WITH_WRONG_VOLUMES; i < SIM_FEATURES; i++) {
+        uint64_t stream = i == WITH_TABLES ? 0x104c88c3 : 0x3157a00 + (uint64_t)i;
+        if (prng_below(&(struct prng){prng->state ^ stream}, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);
+    }
     for (int i = 0; i < WITH_SCHEMAS; i++)
         if (prng_below(prng, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);

@@ -52,6 +52,7 @@ enum sim_feature {
     WITH_LARGE_IMAGES,
     WITH_UNDELETE,
     WITH_SHARE_WAITS,
+    WITH_TABLES,
     SIM_FEATURES,
 };
 

@@ -11,6 +11,7 @@
 #include "common/crc32c.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 
 static void add_record(void *context, const struct meta_record *record)
@@ -169,7 +170,7 @@ bool truth_is_well(struct world *world, struct buf *why)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (!partition_is_well(world, topic, &topic->partitions[i], why))
                 return false;
-    if (!tier_is_well(world, why))
+    if (!tier_is_well(world, why) || !tables_are_well(world, why))
         return false;
     for (size_t at = 0; map_next(&leader->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)

@@ -402,6 +402,7 @@ void plan_print(const struct plan *plan, struct buf *out)
     tier_plan_print(&plan->tier, out);
     backup_plan_print(plan, out);
     balancer_plan_print(plan, out);
+    table_plan_print(&plan->tables, out);
     if (plan->late_seed)
         buf_printf(out, "; late requests");
     if (plan->uneven)

@@ -15,6 +15,7 @@
 #include "tests/sim/backup/backup_plan.h"
 #include "tests/sim/balancer/balancer_plan.h"
 #include "tests/sim/features.h"
+#include "tests/sim/table/table_plan.h"
 #include "tests/sim/tier/tier_plan.h"
 
 enum { TOPICS_MAX = 4, GROUPS_MAX = 3, SCHEMA_CLIENTS = 3, COMMITTERS = 3 };
@@ -123,6 +124,7 @@ struct plan {
     struct tier_plan tier;
     struct backup_plan backup;
     struct balancer_plan balancer;
+    struct table_plan tables;
 
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */

@@ -21,6 +21,7 @@
 #include "tests/sim/slowness.h"
 #include "tests/sim/storage/spoil.h"
 #include "tests/sim/storage/truncation.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 #include "tests/sim/txn/ledger.h"
 
@@ -80,7 +81,7 @@ static void get_well(struct world *world)
          * first way round. */
         int64_t stored = truth_stored(world) + metadata_fetched(world, metadata_end);
         int64_t searched = rot_logs_searched(world, begun);
-        int64_t read = readers_offset_sum(world) + takings_accepted(world);
+        int64_t read = readers_offset_sum(world) + takings_accepted(world) + tables_position_sum(world);
         if (stored > most || searched > searched_most || read > read_most)
             until = world->now_us + PATIENCE_US;
         most = stored > most ? stored : most;

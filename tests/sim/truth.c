@@ -30,6 +30,7 @@
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/keys.h"
 #include "tests/sim/storage/platter.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 #include "tests/sim/txn/ledger.h"
 #include "tests/sim/txn/markers.h"
@@ -67,6 +68,7 @@ void truth_init(struct world *world)
     tier_begin(world);
     backup_truth_begin(world);
     balancer_truth_begin(world);
+    table_truth_begin(world);
 }
 
 static void free_history(struct history *history)
@@ -118,6 +120,7 @@ void truth_free(struct world *world)
     backup_truth_end(world);
     tier_end(world);
     balancer_truth_end(world);
+    table_truth_end(world);
     shares_free(world);
     takings_free(world);
     waits_free(world);
@@ -217,7 +220,8 @@ static void extend(struct world *world, struct history *history, int64_t start_o
                                                     .next = batch_next_offset(batch),
                                                     .epoch = batch->leader_epoch,
                                                     .crc = batch->crc,
-                                                    .max_timestamp = batch->max_timestamp}));
+                                                    .max_timestamp = batch->max_timestamp,
+                                                    .is_marker = batch->attributes & BATCH_CONTROL}));
     history->end = batch_next_offset(batch);
     if (history->compacted)
         keys_note(history, batch);

@@ -34,6 +34,7 @@ struct committed { /* One batch: all replicas have it. */
     int64_t max_timestamp;
     enum fate fate;      /* What became of its transaction. */
     int64_t producer_id; /* Of one with a transaction. */
+    bool is_marker;
 };
 
 struct searchable {         /* What stands at one offset. */
@@ -131,6 +132,7 @@ struct truth {
     struct backup_truth *backup;         /* See backup.h; NULL: the seed lacks the feature. */
     struct schemas *schemas;             /* See schemas.h. */
     struct balancer_truth *balancer;     /* See balancer.h; NULL: the seed lacks the feature. */
+    struct table_truth *tables;          /* See table.h; NULL: the seed lacks the feature. */
     struct volumes *volumes;             /* See mistakes.h; NULL: the seed lacks the feature. */
     struct files *files;                 /* Likewise. */
     struct mixed_commits *mixed_commits; /* See mixed_commits.h; NULL: there was none yet. */

@@ -18,6 +18,7 @@
  *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
  *   store.c    the object store                 tier*.c     tiered topics, and what must hold
  *   backup*.c  the continuous backup, its restores, and what must hold
+ *   table*.c   Iceberg tables, and what must hold
  *   balancer*.c  what makes the balancer move replicas, and what must hold
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
@@ -149,6 +150,7 @@ struct world {
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
     struct sim_store *store;       /* See store.h; NULL: nothing is tiered or backed up. */
+    struct sim_store *table_store; /* The same; NULL: there are no Iceberg tables. */
     char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;

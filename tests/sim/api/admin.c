@@ -16,6 +16,7 @@
 #include "tests/sim/excuses.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/storage/undelete.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
@@ -81,6 +82,7 @@ static void *create(struct admin *admin, struct arena *arena)
     topic->configs.items[4].name = STR("remote.storage.enable");
     topic->configs.items[4].value = STR("true");
     topic->configs.count -= !plan->tier.is_tiered || plan->tier.enabled_later;
+    table_admin_add_configs(plan, arena, topic);
     return request;
 }
 
@@ -311,6 +313,13 @@ static void check_trimmed(const struct admin *admin, const struct delete_records
     world_exercise(world, WITH_DELETE_RECORDS);
 }
 
+/* The first tiered topic and the first table need every controller to have registered. */
+static bool awaits_nodes(const struct world *world, const struct create_topics_response *response)
+{
+    struct str message = response->topics.items[0].error_message;
+    return tier_awaits_nodes(world, message) || table_awaits_nodes(world, message);
+}
+
 static void on_answer(void *context, enum err err, void *body, struct arena *arena)
 {
     struct admin *admin = context;
@@ -324,10 +333,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     /* While brokers are missing a topic cannot be made, and one may hear of a change late. */
     bool may_pass = error == KE_NETWORK_EXCEPTION ||
                     excused(error == KE_INVALID_REPLICATION_FACTOR, "A1: brokers may have been missing");
-    /* The first tiered topic needs every controller to have registered. */
-    may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE &&
-                tier_awaits_nodes(
-                    world, ((const struct create_topics_response *)body)->topics.items[0].error_message);
+    may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE && awaits_nodes(world, body);
     if (!done && !may_pass)
         world_fail(world, "A1", "the administrator cannot %s %s: %s", operations[admin->operation].name,
                    subject->name, kafka_error_name(error));

@@ -18,6 +18,7 @@
 #include "tests/sim/excuses.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/share/takings.h"
+#include "tests/sim/table/table.h"
 
 static bool report_says(const struct restoring *self, const char *words)
 {
@@ -149,4 +150,5 @@ void backup_check_cluster(struct restoring *restoring)
     check_shares(restoring);
     check_schemas(restoring);
     check_numbers(restoring);
+    table_check_restored(restoring->world, restoring->restore->plan.metadata.image);
 }

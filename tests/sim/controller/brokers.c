@@ -8,6 +8,7 @@
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/undelete.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 
 struct stage { /* The metadata behind one batch. */
@@ -164,6 +165,7 @@ static void note_record(struct world *world, const struct record *record)
     deletions_on_metadata(world, &change);
     undelete_on_metadata(world, &change);
     tier_note(world, &change);
+    table_on_metadata(world, &change);
     backup_note_metadata(world, &change);
     image_apply(brokers->image, &change);
     arena_free(&arena);

@@ -15,7 +15,7 @@ static void plan_backup(struct plan *plan, struct prng *prng)
     plan->backup.start = BACKUP_IN_ALL_FILES;
     plan->backup.switches = false;
     plan->tier.upload_ms = UPLOAD_MS;
-    plan->tier.error_percent = plan->tier.slow_percent = plan->tier.outage_percent = 0;
+    plan->tier.faults.error_percent = plan->tier.faults.slow_percent = plan->tier.faults.outage_percent = 0;
 }
 
 static void catch_up(struct script_run *run)
@@ -84,7 +84,7 @@ static void stop_all(struct script_run *run)
 static void start_all(struct script_run *run)
 {
     struct world *world = run->world;
-    world->plan.tier.call_us = SLOW_CALL_US / 100;
+    world->plan.tier.faults.call_us = SLOW_CALL_US / 100;
     for (int i = 1; i <= world->plan.nodes; i++) {
         world->machines[i].stays_down = false;
         timer_set(&world->events, &world->machines[i].start, world->now_us + 1);
@@ -103,7 +103,7 @@ static void plan_small_segments(struct plan *plan, struct prng *prng)
 static void fail_local_reads(struct script_run *run)
 {
     catch_up(run);
-    run->world->plan.tier.call_us = SLOW_CALL_US;
+    run->world->plan.tier.faults.call_us = SLOW_CALL_US;
     script_write(run, 2 * (int64_t)UPLOAD_MS);
     script_fail_reads(run, SCRIPT_TOPIC);
     script_write(run, 2 * (int64_t)UPLOAD_MS);
@@ -145,7 +145,7 @@ static void plan_short_retention(struct plan *plan, struct prng *prng)
 
 static void expire_during_last_uploads(struct script_run *run)
 {
-    run->world->plan.tier.call_us = SLOW_CALL_US;
+    run->world->plan.tier.faults.call_us = SLOW_CALL_US;
     script_write(run, world_between(run->world, UPLOAD_MS, FAULT_MS));
 
     stop_all(run);

@@ -205,7 +205,7 @@ static void fail_start_offset(struct script_run *run)
 static void plan_tiers(struct plan *plan, struct prng *prng)
 {
     plan_add_store(plan, prng);
-    plan->tier.error_percent = plan->tier.slow_percent = plan->tier.outage_percent = 0;
+    plan->tier.faults.error_percent = plan->tier.faults.slow_percent = plan->tier.faults.outage_percent = 0;
     plan->tier.is_tiered = true;
     plan->readers++;
     plan->clients++;

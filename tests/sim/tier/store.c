@@ -2,8 +2,10 @@
 #include "tests/sim/tier/store.h"
 
 #include "broker/node/node_remote.h"
+#include "broker/table/tables.h"
 #include "common/crc32c.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_US = 20000, SLOW_US = 15000000, OUTAGE_US = 12000000 };
@@ -12,18 +14,18 @@ struct object {
     char *key;
     struct buf bytes;
     int64_t put_us;
+    int machine; /* That has put it, or removes it. */
 };
 
 struct store_change { /* A put or a remove. */
     struct object object;
     bool removes;
-    int machine;
     int64_t at_us;
 };
 
 struct store_client {
     struct store store; /* First. */
-    struct world *world;
+    struct sim_store *owner;
     struct machine *machine; /* NULL: a checker. */
     int64_t down_until_us;
     bool fails_last_upload;
@@ -32,6 +34,7 @@ struct store_client {
 struct sim_store {
     struct world *world;
     struct prng prng;
+    const struct store_faults *faults; /* In the plan, where a script may change them. */
     struct store_client clients[MACHINES_MAX + 1];
     VEC(struct object) objects; /* By key. */
     VEC(struct store_change) late;
@@ -69,12 +72,38 @@ static size_t object_at(const struct sim_store *self, const char *key)
     return low;
 }
 
-const struct buf *store_peek(const struct world *world, const char *key)
+static const struct object *find_object(const struct sim_store *self, const char *key)
 {
-    const struct sim_store *self = world->store;
     size_t at = object_at(self, key);
     bool found = at < self->objects.count && strcmp(self->objects.items[at].key, key) == 0;
-    return found ? &self->objects.items[at].bytes : NULL;
+    return found ? &self->objects.items[at] : NULL;
+}
+
+static const struct buf *peek(const struct sim_store *self, const char *key)
+{
+    const struct object *object = find_object(self, key);
+    return object ? &object->bytes : NULL;
+}
+
+const struct buf *store_peek(const struct world *world, const char *key)
+{
+    return peek(world->store, key);
+}
+
+const struct buf *table_store_peek(const struct world *world, const char *key)
+{
+    return peek(world->table_store, key);
+}
+
+int table_store_author(const struct world *world, const char *key)
+{
+    const struct object *object = find_object(world->table_store, key);
+    return object ? object->machine : 0;
+}
+
+static bool is_for_tables(const struct sim_store *self)
+{
+    return self == self->world->table_store;
 }
 
 bool store_had_successor(const struct world *world, const char *key, const char *after, int64_t at_us)
@@ -101,9 +130,13 @@ static void apply(struct sim_store *self, struct store_change change)
 {
     size_t at = object_at(self, change.object.key);
     world_say(self->world, "the store %s %s for n%d", change.removes ? "removes" : "puts", change.object.key,
-              change.machine);
-    if (store_peek(self->world, change.object.key)) {
-        tier_on_object_lost(self->world, change.object.key, change.machine, change.removes);
+              change.object.machine);
+    if (is_for_tables(self))
+        table_on_object(self->world, change.object.key, change.removes ? NULL : &change.object.bytes,
+                        change.object.machine);
+    if (peek(self, change.object.key)) {
+        if (!is_for_tables(self))
+            tier_on_object_lost(self->world, change.object.key, change.object.machine, change.removes);
         object_free(&self->objects.items[at]);
         vec_remove(&self->objects, at);
     }
@@ -120,16 +153,20 @@ static void apply(struct sim_store *self, struct store_change change)
 /* `err`: how its call ends. */
 static void submit_change(struct store_client *client, enum err err, const char *key, const struct buf *bytes)
 {
-    struct sim_store *self = client->world->store;
+    struct sim_store *self = client->owner;
     int64_t fate = err ? draw(self, 4) : 0;
     if (fate > 1 || (err && self->dead))
         return;
+    /* A process that died in the middle of a turn may take a commit for durable that is not. */
+    if (is_for_tables(self) && client->machine->blown)
+        return;
+
     struct store_change change = {
-        {mem_copy_text(key, strlen(key)), {0}, self->world->now_us}, !bytes, client->machine->number, 0};
+        {mem_copy_text(key, strlen(key)), {0}, self->world->now_us, client->machine->number}, !bytes, 0};
     if (bytes && strstr(key, "/checkpoints/"))
         vec_push(&self->checkpoints, ((struct store_change){.object.key = mem_copy_str(str_of(key)),
                                                             .at_us = self->world->now_us}));
-    if (!bytes)
+    if (!bytes && !is_for_tables(self))
         tier_check_delayed(self->world, key, client->machine);
     if (bytes)
         buf_put(&change.object.bytes, bytes->data, bytes->size);
@@ -150,7 +187,7 @@ static struct store_client *client_of(struct store *store)
 /* `least`: the first view in which this call of a node finds nothing. */
 static bool is_hidden(const struct store_client *client, const struct object *object, enum store_view least)
 {
-    const struct sim_store *self = client->world->store;
+    const struct sim_store *self = client->owner;
     if (client->machine && self->view >= least)
         return true;
     if (client->machine && self->view == STORE_LACKS_CLAIMS && strstr(object->key, "/claims/"))
@@ -173,14 +210,14 @@ static bool strikes_last_upload(struct store_client *client)
 static enum err begin_call(struct store_client *client, struct buf *why)
 {
     static const enum err errors[] = {ERR_IO, ERR_TIMEOUT, ERR_CLOSED, ERR_SCARCE};
-    struct sim_store *self = client->world->store;
-    const struct tier_plan *plan = &client->world->plan.tier;
+    struct sim_store *self = client->owner;
+    const struct store_faults *faults = self->faults;
     if (!client->machine)
         return OK;
     bool down = self->dead || (!self->world->mended && client->down_until_us > self->world->now_us);
-    bool slow = down ? draw(self, 2) : strikes(self, plan->slow_percent);
-    self->spent_us += draw(self, slow ? SLOW_US : plan->call_us);
-    if (!down && !client->machine->process->dead && !strikes(self, plan->error_percent) &&
+    bool slow = down ? draw(self, 2) : strikes(self, faults->slow_percent);
+    self->spent_us += draw(self, slow ? SLOW_US : faults->call_us);
+    if (!down && !client->machine->process->dead && !strikes(self, faults->error_percent) &&
         !strikes_last_upload(client))
         return OK;
     buf_printf(why, "%s does not answer", client->store.url);
@@ -210,12 +247,12 @@ static enum err get(struct store *store, const char *key, int64_t pos, const str
                     struct buf *why)
 {
     struct store_client *client = client_of(store);
-    struct sim_store *self = client->world->store;
-    const struct buf *bytes = store_peek(client->world, key);
+    struct sim_store *self = client->owner;
+    const struct buf *bytes = peek(self, key);
     enum err err = begin_call(client, why);
     if (err || !bytes || is_hidden(client, &self->objects.items[object_at(self, key)], STORE_ONLY_LISTS))
         return err ? err : ERR_MISSING;
-    bool wrong = client->machine && strikes(self, client->world->plan.tier.wrong_percent);
+    bool wrong = client->machine && strikes(self, self->faults->wrong_percent);
     bool swapped = wrong && draw(self, 2);
     if (swapped)
         bytes = &self->objects.items[draw(self, (int64_t)self->objects.count)].bytes;
@@ -236,7 +273,7 @@ static enum err list(struct store *store, const char *prefix, const char *after,
                      bool (*each)(void *context, const struct store_object *object), void *context,
                      struct buf *why)
 {
-    struct sim_store *self = client_of(store)->world->store;
+    struct sim_store *self = client_of(store)->owner;
     enum err err = begin_call(client_of(store), why);
     int64_t left = err ? draw(self, 20) : INT64_MAX;
     for (size_t at = object_at(self, prefix); at < self->objects.count && left > 0; at++) {
@@ -263,21 +300,34 @@ static enum err remove_keys(struct store *store, const char *const *keys, size_t
 
 /* ---- time ---- */
 
+/* The lanes of a component's jobs are addresses within it. */
+static struct sim_store *store_of_job(const struct process *process, const struct job *job)
+{
+    const struct node *node = broker_node(process->machine);
+    if (node && (uintptr_t)job->lane - (uintptr_t)node->remote < sizeof *node->remote)
+        return process->world->store;
+    if (node && (uintptr_t)job->lane - (uintptr_t)node->tables < sizeof *node->tables)
+        return process->world->table_store;
+    return NULL;
+}
+
 int64_t store_wait_us(const struct process *process, const struct job *job)
 {
-    struct sim_store *self = process->world->store;
-    const struct node *node = self ? broker_node(process->machine) : NULL;
-    if (!node || (uintptr_t)job->lane - (uintptr_t)node->remote >= sizeof *node->remote)
-        return 0;
-    return strikes(self, process->world->plan.tier.slow_percent) ? draw(self, SLOW_US) : 0;
+    struct sim_store *self = store_of_job(process, job);
+    return self && strikes(self, self->faults->slow_percent) ? draw(self, SLOW_US) : 0;
+}
+
+static int64_t take_spent_us(struct sim_store *self)
+{
+    int64_t spent_us = self ? self->spent_us : 0;
+    if (spent_us)
+        self->spent_us = 0;
+    return spent_us < 2 * SLOW_US ? spent_us : 2 * SLOW_US;
 }
 
 int64_t store_spent_us(const struct world *world)
 {
-    int64_t spent_us = world->store ? world->store->spent_us : 0;
-    if (spent_us)
-        world->store->spent_us = 0;
-    return spent_us < 2 * SLOW_US ? spent_us : 2 * SLOW_US;
+    return take_spent_us(world->store) + take_spent_us(world->table_store);
 }
 
 static void on_tick(struct timer *timer)
@@ -291,7 +341,7 @@ static void on_tick(struct timer *timer)
         vec_remove(&self->late, i);
         apply(self, change);
     }
-    if (strikes(self, world->plan.tier.outage_percent)) {
+    if (strikes(self, self->faults->outage_percent)) {
         int64_t one = draw(self, world->plan.nodes + 1), until_us = world->now_us + draw(self, OUTAGE_US);
         world_say(world, "--- the store is down for n%lld (0: all) until %.3f", (long long)one,
                   (double)until_us / 1e6);
@@ -344,24 +394,26 @@ void store_settle(struct world *world)
 
 /* ---- life ---- */
 
-void store_begin(struct world *world)
+static struct sim_store *store_new(struct world *world, uint64_t seed, const struct store_faults *faults)
 {
     static const struct store_ops ops = {.put = put, .get = get, .list = list, .remove = remove_keys};
-    if (!world->plan.tier.seed)
-        return;
-    struct sim_store *self = world->store = mem_zalloc(sizeof *self);
+    if (!seed)
+        return NULL;
+
+    struct sim_store *self = mem_zalloc(sizeof *self);
     self->world = world;
-    self->prng.state = world->plan.tier.seed;
+    self->prng.state = seed;
+    self->faults = faults;
     for (int i = 0; i <= world->plan.nodes; i++)
         self->clients[i] =
-            (struct store_client){{&ops, "sim://"}, world, i ? &world->machines[i] : NULL, 0, false};
+            (struct store_client){{&ops, "sim://"}, self, i ? &world->machines[i] : NULL, 0, false};
     self->tick.fire = on_tick;
     timer_set(&world->events, &self->tick, 1);
+    return self;
 }
 
-void store_end(struct world *world)
+static void store_free(struct sim_store *self)
 {
-    struct sim_store *self = world->store;
     if (!self)
         return;
     for (size_t i = 0; i < self->objects.count; i++)
@@ -376,9 +428,28 @@ void store_end(struct world *world)
     mem_free(self);
 }
 
-struct store *store_of(const struct machine *machine)
+void store_begin(struct world *world)
 {
-    struct sim_store *self = machine->world->store;
+    world->store = store_new(world, world->plan.tier.seed, &world->plan.tier.faults);
+}
+
+void store_end(struct world *world)
+{
+    store_free(world->store);
+}
+
+void table_store_begin(struct world *world)
+{
+    world->table_store = store_new(world, world->plan.tables.seed, &world->plan.tables.faults);
+}
+
+void table_store_end(struct world *world)
+{
+    store_free(world->table_store);
+}
+
+static struct store *store_for(struct sim_store *self, const struct machine *machine)
+{
     return self && machine->number <= self->world->plan.nodes ? &self->clients[machine->number].store : NULL;
 }
 
@@ -389,6 +460,10 @@ struct store *store_direct(const struct world *world)
 
 struct store *table_store_of(const struct machine *machine)
 {
-    (void)machine;
-    return NULL;
+    return store_for(machine->world->table_store, machine);
+}
+
+struct store *store_of(const struct machine *machine)
+{
+    return store_for(machine->world->store, machine);
 }

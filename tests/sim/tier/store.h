@@ -5,7 +5,8 @@
  * failed may take effect all the same, at once or later. A get may return damaged bytes or another object's,
  * and a listing may fail halfway. All of it comes from a random stream of its own.
  *
- * Each change is reported to tier.h, which knows what the metadata refers to.
+ * Each change is reported to tier.h, which knows what the metadata refers to. Iceberg tables have a second
+ * store with faults of the same kinds, whose changes are reported to table.h.
  */
 #ifndef TESTS_SIM_STORE_H
 #define TESTS_SIM_STORE_H
@@ -15,8 +16,7 @@
 
 void store_begin(struct world *world); /* Both do nothing if the plan has no store. */
 void store_end(struct world *world);
-struct store *store_of(const struct machine *machine);       /* NULL: there is none. */
-struct store *table_store_of(const struct machine *machine); /* Likewise, for Iceberg tables. */
+struct store *store_of(const struct machine *machine); /* NULL: there is none. */
 
 /* A job does all its work at one moment, so the time that it takes comes before that and after it. */
 int64_t store_wait_us(const struct process *process, const struct job *job);
@@ -46,5 +46,13 @@ struct store *store_direct(const struct world *world);
  */
 bool store_had_successor(const struct world *world, const char *key, const char *after, int64_t at_us);
 const struct buf *store_peek(const struct world *world, const char *key); /* NULL: no such object. */
+
+/* ---- the store of Iceberg tables ---- */
+
+void table_store_begin(struct world *world);
+void table_store_end(struct world *world);
+struct store *table_store_of(const struct machine *machine);                    /* NULL: there is none. */
+const struct buf *table_store_peek(const struct world *world, const char *key); /* NULL: no such object. */
+int table_store_author(const struct world *world, const char *key); /* The node that has put it, or 0. */
 
 #endif

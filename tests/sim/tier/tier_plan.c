@@ -39,13 +39,21 @@ static void draw_limits(struct plan *plan, struct prng *prng)
     tier->upload_ms = PICK(200, 1000, 3000);
 }
 
-static void draw_faults(struct tier_plan *tier, struct prng *prng)
+struct store_faults store_faults_draw(struct prng *prng)
 {
-    tier->call_us = PICK(200, 2000, 20000);
-    tier->error_percent = PICK(0, 2, 15);
-    tier->slow_percent = PICK(0, 0, 1, 5);
-    tier->wrong_percent = PICK(0, 2, 15);
-    tier->outage_percent = PICK(0, 0, 2);
+    struct store_faults faults;
+    faults.call_us = PICK(200, 2000, 20000);
+    faults.error_percent = PICK(0, 2, 15);
+    faults.slow_percent = PICK(0, 0, 1, 5);
+    faults.wrong_percent = PICK(0, 2, 15);
+    faults.outage_percent = PICK(0, 0, 2);
+    return faults;
+}
+
+void store_faults_print(const struct store_faults *faults, struct buf *out)
+{
+    buf_printf(out, "%d %% errors, %d %% slow calls, %d %% wrong bytes%s", faults->error_percent,
+               faults->slow_percent, faults->wrong_percent, faults->outage_percent ? " and outages" : "");
 }
 
 void plan_add_tiers(struct plan *plan, struct prng *prng)
@@ -60,14 +68,14 @@ void plan_add_tiers(struct plan *plan, struct prng *prng)
     tier->skips_uploaded = PICK(0, 0, 1);
     tier->switches = plan->trim ? PICK(0, 1) : PICK(0, 0, 0, 1);
     tier->enabled_later = tier->switches && PICK(0, 1);
-    draw_faults(tier, prng);
+    tier->faults = store_faults_draw(prng);
 }
 
 void plan_add_store(struct plan *plan, struct prng *prng)
 {
     plan->tier.local_bytes = plan->tier.local_ms = -2;
     draw_limits(plan, prng);
-    draw_faults(&plan->tier, prng);
+    plan->tier.faults = store_faults_draw(prng);
 }
 
 void tier_plan_print(const struct tier_plan *plan, struct buf *out)
@@ -76,12 +84,12 @@ void tier_plan_print(const struct tier_plan *plan, struct buf *out)
         return;
     buf_printf(out,
                "; %s%s%s: segment=%d chunk=%d page=%d cache=%d upload=%d, locally %lld bytes and %lld ms; "
-               "the store has %d %% errors, %d %% slow calls, %d %% wrong bytes%s",
+               "the store has ",
                plan->is_tiered ? "tiered" : "a store", plan->enabled_later ? " later" : "",
                plan->switches ? ", on and off" : "", plan->segment_bytes, plan->chunk_bytes,
                plan->page_segments, plan->cache_bytes, plan->upload_ms, (long long)plan->local_bytes,
-               (long long)plan->local_ms, plan->error_percent, plan->slow_percent, plan->wrong_percent,
-               plan->outage_percent ? " and outages" : "");
+               (long long)plan->local_ms);
+    store_faults_print(&plan->faults, out);
 }
 
 void tier_plan_settings(const struct tier_plan *plan, struct buf *out)

@@ -1,0 +1,93 @@
+/*
+ * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W5).
+ *
+ * The plan's topics and the topic of unclean.h have tables, in a second store with the faults of store.h.
+ * Each commit is checked when its metadata record is committed. The checkers find a snapshot's files as a
+ * reader does, from its manifest list, and read each row's partition and offset from them.
+ *
+ * Mirrored topics have no tables, records have no schemas, and no run lasts for iceberg.retention.ms.
+ */
+#ifndef TESTS_SIM_TABLE_H
+#define TESTS_SIM_TABLE_H
+
+#include "broker/metadata/tables.h"
+#include "common/store.h"
+#include "tests/sim/client.h"
+
+struct table_row {
+    int32_t partition;
+    int64_t offset;
+};
+
+struct table_rows {
+    VEC(struct table_row) list;
+};
+
+struct named_object { /* One that a commit has named. */
+    char *key;
+    int64_t last_sequence; /* Of the last commit that needs it. */
+    struct table_rows rows;
+};
+
+struct checked_commit {
+    int64_t nonce;
+    int64_t oldest_sequence; /* Of the snapshots that it keeps. */
+};
+
+struct checked_table {
+    struct table_record record; /* The latest. A table that is gone stays as dropping. */
+    char prefix[STORE_KEY_MAX]; /* Of its keys, with a slash at the end. */
+    VEC(struct checked_commit) commits;
+    int64_t published_sequence; /* The highest that has had a metadata.json. */
+
+    struct arena arena;
+    const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */
+    VEC(struct named_object *) files; /* Of its current snapshot. */
+};
+
+struct table_truth {
+    struct world *world;
+    struct map tables;  /* Id -> struct checked_table. */
+    struct map objects; /* Key -> struct named_object. */
+    struct prng prng;   /* Of the admin client. */
+    struct timer change;
+};
+
+/* ---- table_truth.c; all do nothing in a seed without tables ---- */
+
+void table_truth_begin(struct world *world);
+void table_truth_end(struct world *world);
+
+/* The record is committed, and brokers_image() does not have it yet. */
+void table_on_metadata(struct world *world, const struct meta_record *record);
+/* A node's put or remove is about to take effect. `bytes` is NULL for a remove. */
+void table_on_object(struct world *world, const char *key, const struct buf *bytes, int machine);
+void table_check_restored(const struct world *world, const struct image *restored);
+
+bool tables_are_well(const struct world *world, struct buf *why); /* All have caught up, and are published. */
+int64_t tables_position_sum(const struct world *world);           /* A measure of progress. */
+
+/* ---- table_files.c ---- */
+
+typedef VEC(const char *) table_keys;
+
+/* Appends the keys that a manifest list or a manifest names. */
+void table_read_keys(const struct buf *avro, struct arena *arena, table_keys *keys);
+bool table_read_rows(const struct buf *parquet, struct table_rows *rows); /* false: the file is malformed. */
+
+/* ---- table_rows.c ---- */
+
+/* Both compare a commit with `table->state`, the one before it. */
+void table_check_appended(struct world *world, const struct checked_table *table,
+                          const struct table_state *next, const struct table_rows *added);
+void table_check_replaced(const struct world *world, const struct checked_table *table,
+                          struct table_rows *removed, struct table_rows *added);
+
+/* ---- table_admin.c ---- */
+
+void table_admin_begin(struct world *world);
+void table_admin_add_configs(const struct plan *plan, struct arena *arena,
+                             struct create_topics_request_topic *topic);
+bool table_awaits_nodes(const struct world *world, struct str error_message);
+
+#endif

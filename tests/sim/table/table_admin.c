@@ -1,0 +1,127 @@
+/* table_admin.c - the admin client switches tables on and off, and drops them; see table.h. */
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
+#include "tests/sim/replica/unclean.h"
+#include "tests/sim/table/table.h"
+
+enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, SWITCHED_ONE_IN = 4 };
+
+bool table_awaits_nodes(const struct world *world, struct str error_message)
+{
+    struct str begin = STR(TABLE_ENABLE ": Tables need cairn.version");
+    return world->truth->tables && error_message.size > begin.size &&
+           excused(str_eq((struct str){error_message.data, begin.size}, begin),
+                   "A1: a table needs all nodes to have registered");
+}
+
+void table_admin_add_configs(const struct plan *plan, struct arena *arena,
+                             struct create_topics_request_topic *topic)
+{
+    if (!plan->tables.at_creation)
+        return;
+
+    *state_add(arena, &topic->configs) =
+        (struct create_topics_request_config){STR(TABLE_ENABLE), STR("true")};
+    *state_add(arena, &topic->configs) = (struct create_topics_request_config){
+        STR(TABLE_SNAPSHOT_RETENTION), arena_printf(arena, "%d", plan->tables.snapshot_ms)};
+}
+
+/* ---- requests ---- */
+
+static void send_request(struct table_truth *self, const struct call *call, const void *request)
+{
+    struct client *client = client_admin(self->world);
+    const struct plan *plan = &self->world->plan;
+    int32_t node = plan->nodes - (int32_t)prng_below(&self->prng, (uint64_t)plan->brokers);
+
+    peer_call(client_peer(client, node), call, request);
+    process_wake(&client->process, 1);
+}
+
+static void on_switched(void *context, enum err err, void *body, struct arena *arena)
+{
+    const struct incremental_alter_configs_response *response = body;
+    (void)arena;
+    if (err || response->responses.items[0].error_code != KE_INVALID_CONFIG)
+        return;
+
+    struct str message = response->responses.items[0].error_message;
+    if (!table_awaits_nodes(context, message))
+        world_fail(context, "A1", "a table cannot be switched: %.*s", STR_ARG(message));
+}
+
+static void switch_table(struct table_truth *self, const char *topic, const char *value)
+{
+    struct arena arena = {0};
+    struct incremental_alter_configs_request_config configs[] = {
+        {STR(TABLE_ENABLE), CONFIG_SET, str_of(value)},
+        {STR(TABLE_SNAPSHOT_RETENTION), CONFIG_SET,
+         arena_printf(&arena, "%d", self->world->plan.tables.snapshot_ms)}};
+    struct incremental_alter_configs_request_resource resource = {.resource_type = RESOURCE_TOPIC,
+                                                                  .resource_name = str_of(topic),
+                                                                  .configs = {configs, countof(configs)}};
+
+    world_say(self->world, "admin: " TABLE_ENABLE "=%s for %s", value, topic);
+    send_request(self, &(struct call){on_switched, self->world, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS},
+                 &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+    arena_free(&arena);
+}
+
+/* The controller refuses to drop a table that is in use, so any error may have a cause. */
+static void on_dropped(void *context, enum err err, void *body, struct arena *arena)
+{
+    const struct drop_table_response *response = body;
+    (void)arena;
+    if (!err)
+        world_say(context, "admin: drop a table: %s", kafka_error_name(response->error_code));
+}
+
+static void drop_some(struct table_truth *self)
+{
+    const struct image *image = brokers_image(self->world);
+    struct table_record record;
+
+    for (size_t at = 0; image_next_table(image, &at, &record);)
+        if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
+            send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS},
+                         &(struct drop_table_request){table_name_of(image, &record), record.id});
+}
+
+/* ---- what to do next ---- */
+
+static void review_topic(struct table_truth *self, const char *topic, bool switches)
+{
+    const struct image *image = brokers_image(self->world);
+    if (!image_topic(image, str_of(topic)))
+        return;
+
+    if (!topic_wants_table(image, str_of(topic)))
+        switch_table(self, topic, "true");
+    else if (switches && prng_below(&self->prng, SWITCHED_ONE_IN) == 0)
+        switch_table(self, topic, "false");
+}
+
+/* After the faults every topic has its table. */
+static void on_change(struct timer *timer)
+{
+    struct table_truth *self = container_of(timer, struct table_truth, change);
+    struct world *world = self->world;
+    bool switches = world->plan.tables.switches && !world->mended;
+    timer_set(&world->events, timer, world->now_us + 1 + (int64_t)prng_below(&self->prng, CHANGE_US));
+    if (!client_admin(world))
+        return;
+
+    if (switches)
+        drop_some(self);
+    for (int i = 0; i < world->plan.topics; i++)
+        review_topic(self, plan_topic(i), switches);
+    review_topic(self, UNCLEAN_TOPIC, switches);
+}
+
+void table_admin_begin(struct world *world)
+{
+    struct table_truth *self = world->truth->tables;
+    self->prng.state = ~world->plan.tables.seed;
+    self->change.fire = on_change;
+    timer_set(&world->events, &self->change, 1 + (int64_t)prng_below(&self->prng, CHANGE_US));
+}

@@ -1,0 +1,26 @@
+/* table_plan.h - what a seed with Iceberg tables draws. */
+#ifndef TESTS_SIM_TABLE_PLAN_H
+#define TESTS_SIM_TABLE_PLAN_H
+
+#include "broker/table/format/upkeep.h"
+#include "common/prng.h"
+#include "tests/sim/tier/tier_plan.h"
+
+#define TABLE_STORE_URL "s3://tables/"
+
+struct plan;
+
+struct table_plan {
+    uint64_t seed; /* Of the random streams of the store and the admin client. 0: there are no tables. */
+    struct store_faults faults;
+    struct table_limits limits;
+    int interval_ms, snapshot_ms;
+    bool at_creation; /* The plan's topics are created with their tables. Otherwise they get them later. */
+    bool switches;    /* Tables are switched off and on, and dropped. */
+};
+
+void plan_add_tables(struct plan *plan, struct prng *prng);
+void table_plan_print(const struct table_plan *plan, struct buf *out);
+void table_plan_settings(const struct table_plan *plan, struct buf *out);
+
+#endif

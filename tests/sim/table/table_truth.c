@@ -1,0 +1,403 @@
+/*
+ * table_truth.c - follows the tables' records in the metadata, and their objects in the store; see table.h.
+ *
+ *   W2  a commit is that of the leader of partition 0, while the topic has iceberg.enable=true, and it has
+ *       the next sequence number
+ *   W3  every object that a kept snapshot names exists and is never changed, until its table is dropped; a
+ *       snapshot is kept until a published commit leaves it out
+ *   W4  every metadata.json is that of a commit
+ *   W5  a table belongs to one topic id and begins empty, and a restored cluster continues none
+ *
+ * P15 includes that each enabled table catches up and is published, and that a drop ends.
+ */
+#include "broker/metadata/deleted_topics.h"
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/table/table.h"
+#include "tests/sim/tier/store.h"
+
+#include <stdio.h>
+
+struct full_key {
+    char text[STORE_KEY_MAX];
+};
+
+void table_truth_begin(struct world *world)
+{
+    if (!world->plan.tables.seed)
+        return;
+
+    world->truth->tables = mem_zalloc(sizeof *world->truth->tables);
+    world->truth->tables->world = world;
+    table_store_begin(world);
+    table_admin_begin(world);
+}
+
+void table_truth_end(struct world *world)
+{
+    struct table_truth *self = world->truth->tables;
+    struct checked_table *table;
+    struct named_object *object;
+    if (!self)
+        return;
+
+    for (size_t at = 0; map_next(&self->tables, &at, (void *)&table);) {
+        vec_free(&table->commits);
+        mem_free((void *)table->files.items);
+        arena_free(&table->arena);
+        mem_free(table);
+    }
+    for (size_t at = 0; map_next(&self->objects, &at, (void *)&object);) {
+        vec_free(&object->rows.list);
+        mem_free(object->key);
+        mem_free(object);
+    }
+
+    map_free(&self->tables);
+    map_free(&self->objects);
+    table_store_end(world);
+    mem_free(self);
+}
+
+static struct checked_table *find_table(const struct world *world, struct uuid id)
+{
+    return map_get(&world->truth->tables->tables, &id, sizeof id);
+}
+
+static struct full_key key_of(const struct checked_table *table, struct object_name name)
+{
+    struct full_key key;
+    text_join(key.text, sizeof key.text, str_of(table->prefix), object_key_of(name).text);
+    return key;
+}
+
+/* ---- W3: what a commit needs ---- */
+
+static struct named_object *need(struct world *world, const struct checked_table *table, const char *key)
+{
+    struct map *objects = &world->truth->tables->objects;
+    struct named_object *object = map_get_str(objects, str_of(key));
+    if (!object && (!table_store_peek(world, key) || !strstr(key, table->prefix)))
+        world_fail(world, "W3", "commit %lld of %s names %s, which that table does not have",
+                   (long long)table->record.commit.sequence, table->prefix, key);
+
+    if (!object) {
+        object = mem_zalloc(sizeof *object);
+        object->key = mem_copy_str(str_of(key));
+        map_put_str(objects, str_of(key), object);
+    }
+    object->last_sequence = table->record.commit.sequence;
+    return object;
+}
+
+static const struct buf *need_bytes(struct world *world, const struct checked_table *table, const char *key)
+{
+    const struct buf *bytes = table_store_peek(world, need(world, table, key)->key);
+    if (!bytes)
+        world_fail(world, "W3", "a commit names %s, which has been removed", key);
+    return bytes;
+}
+
+static void list_files(struct world *world, const struct checked_table *table,
+                       const struct table_state *state, struct arena *arena, table_keys *files)
+{
+    const struct table_state_snapshot *current = &state->snapshots.items[state->snapshots.count - 1];
+    struct object_name list = {OBJECT_MANIFEST_LIST, current->sequence, current->id, 0};
+    table_keys manifests = {0};
+
+    table_read_keys(need_bytes(world, table, key_of(table, list).text), arena, &manifests);
+    for (size_t i = 0; i < manifests.count; i++)
+        table_read_keys(need_bytes(world, table, manifests.items[i]), arena, files);
+    mem_free((void *)manifests.items);
+
+    for (int32_t i = 0; i < state->manifests.count; i++)
+        need(world, table,
+             key_of(table, object_of_manifest(&state->manifests.items[i], OBJECT_FILE_LIST)).text);
+}
+
+/* ---- W1: which rows come and go ---- */
+
+static void add_rows(struct table_rows *all, const struct table_rows *more)
+{
+    for (size_t i = 0; i < more->list.count; i++)
+        vec_push(&all->list, more->list.items[i]);
+}
+
+static void take_files(struct world *world, struct checked_table *table, const table_keys *keys,
+                       struct table_rows *added, struct table_rows *removed)
+{
+    const struct map *objects = &world->truth->tables->objects;
+    int64_t sequence = table->record.commit.sequence, rows = 0;
+    size_t old_count = table->files.count;
+
+    for (size_t i = 0; i < keys->count; i++) {
+        const struct named_object *known = map_get_str(objects, str_of(keys->items[i]));
+        if (known && known->last_sequence != sequence - 1)
+            world_fail(world, "W1", "%s is listed twice, or has come back", known->key);
+
+        struct named_object *file = need(world, table, keys->items[i]);
+        if (!known && !table_read_rows(table_store_peek(world, file->key), &file->rows))
+            world_fail(world, "W1", "%s cannot be read", file->key);
+        if (!known)
+            add_rows(added, &file->rows);
+        rows += (int64_t)file->rows.list.count;
+        vec_push(&table->files, file);
+    }
+
+    for (size_t i = 0; i < old_count; i++)
+        if (table->files.items[i]->last_sequence != sequence)
+            add_rows(removed, &table->files.items[i]->rows);
+    for (size_t i = 0; i < keys->count; i++)
+        table->files.items[i] = table->files.items[old_count + i];
+    table->files.count = keys->count;
+
+    if (rows != table->record.commit.rows)
+        world_fail(world, "W1", "%s has %lld rows, and its record says %lld", table->prefix, (long long)rows,
+                   (long long)table->record.commit.rows);
+}
+
+static void check_rows(struct world *world, struct checked_table *table, const struct table_state *state)
+{
+    struct table_rows added = {0}, removed = {0};
+    struct arena arena = {0};
+    table_keys keys = {0};
+
+    list_files(world, table, state, &arena, &keys);
+    take_files(world, table, &keys, &added, &removed);
+    if (removed.list.count > 0) {
+        table_check_replaced(world, table, &removed, &added);
+        added.list.count = 0;
+    }
+    table_check_appended(world, table, state, &added);
+
+    vec_free(&added.list);
+    vec_free(&removed.list);
+    mem_free((void *)keys.items);
+    arena_free(&arena);
+}
+
+/* ---- W2 and W5: the records ---- */
+
+static void check_writer(const struct world *world, const struct checked_table *table, const char *state_key)
+{
+    const struct image *image = brokers_image(world);
+    const struct topic *topic = image_topic_by_id(image, table->record.topic_id);
+    int64_t sequence = table->record.commit.sequence;
+    int author = table_store_author(world, state_key);
+
+    if (sequence != (int64_t)table->commits.count + 1)
+        world_fail(world, "W2", "%s gets commit %lld after commit %zu", table->prefix, (long long)sequence,
+                   table->commits.count);
+    if (!topic || topic->is_deleted || !topic_wants_table(image, str_of(topic->name)) ||
+        table->record.role != TABLE_CURRENT)
+        world_fail(world, "W2", "%s gets a commit, and is not in use", table->prefix);
+    if (author && author != topic->partitions[0].leader)
+        world_fail(world, "W2", "n%d commits to %s, and n%d is its writer", author, table->prefix,
+                   topic->partitions[0].leader);
+}
+
+static void note_commit(struct world *world, struct checked_table *table)
+{
+    const struct table_commit *commit = &table->record.commit;
+    struct object_name name = {OBJECT_STATE, commit->sequence, commit->nonce, 0};
+    struct full_key key = key_of(table, name);
+    struct arena arena = {0};
+    world_say(world, "%s has commit %lld with %lld rows in %lld files, and %lld gaps", table->prefix,
+              (long long)commit->sequence, (long long)commit->rows, (long long)commit->files,
+              (long long)commit->gaps);
+    check_writer(world, table, key.text);
+
+    const struct buf *stored = need_bytes(world, table, key.text);
+    uint8_t *copy = memcpy(arena_alloc(&arena, stored->size), stored->data, stored->size);
+    const struct table_state *state = state_decode((struct bytes){copy, (int32_t)stored->size}, name, &arena);
+    if (!state || state->snapshots.count == 0 || (int64_t)stored->size != commit->state_size)
+        world_fail(world, "W3", "%s is not the state of its commit", key.text);
+
+    check_rows(world, table, state);
+    vec_push(&table->commits, ((struct checked_commit){commit->nonce, state->snapshots.items[0].sequence}));
+    arena_free(&table->arena);
+    table->arena = arena;
+    table->state = state;
+}
+
+static void note_table(struct world *world, const struct table_record *record)
+{
+    struct checked_table *table = mem_zalloc(sizeof *table);
+    char id[UUID_TEXT];
+    table->record = *record;
+    (void)snprintf(table->prefix, sizeof table->prefix, "%s/%s/", record->first_name,
+                   uuid_print(record->id, id));
+    map_put(&world->truth->tables->tables, &record->id, sizeof record->id, table);
+
+    struct table_record other;
+    if (record->commit.sequence != 0 || image_current_table(brokers_image(world), record->topic_id, &other))
+        world_fail(world, "W5", "%s begins with a commit, or beside another table of its topic",
+                   table->prefix);
+}
+
+static void note_record(struct world *world, const struct table_record *record)
+{
+    struct checked_table *table = find_table(world, record->id);
+    if (!table) {
+        note_table(world, record);
+        return;
+    }
+
+    if (!uuid_eq(table->record.topic_id, record->topic_id) || table->record.role == TABLE_DROPPING)
+        world_fail(world, "W5", "%s is continued by another topic, or after its drop", table->prefix);
+
+    bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
+    table->record = *record;
+    if (is_commit)
+        note_commit(world, table);
+}
+
+void table_on_metadata(struct world *world, const struct meta_record *record)
+{
+    if (!world->truth->tables || record->type != META_CONFIG || record->config.type != RESOURCE_TABLE)
+        return;
+
+    /* An image of this record alone parses it. It is empty if the record removes a table. */
+    struct image *image = image_new();
+    struct table_record parsed;
+    size_t at = 0;
+
+    image_apply(image, record);
+    if (image_next_table(image, &at, &parsed))
+        note_record(world, &parsed);
+    image_free(image);
+}
+
+void table_check_restored(const struct world *world, const struct image *restored)
+{
+    struct table_record record;
+    const struct topic *topic;
+    if (!world->truth->tables)
+        return;
+
+    for (size_t at = 0; image_next_table(restored, &at, &record);)
+        if (record.role != TABLE_INHERITED && (record.commit.sequence != 0 || find_table(world, record.id)))
+            world_fail(world, "W5", "a restored cluster writes or deletes the old table of %s",
+                       record.first_name);
+
+    for (size_t at = 0; map_next(&restored->topics, &at, (void *)&topic);)
+        if (topic_wants_table(restored, str_of(topic->name)) &&
+            !image_current_table(restored, topic->id, &record))
+            world_fail(world, "W5", "%s is restored without a new table", topic->name);
+}
+
+/* ---- W3 and W4: the store ---- */
+
+static struct checked_table *table_of_key(const struct world *world, const char *key,
+                                          struct object_name *name)
+{
+    struct checked_table *table;
+    for (size_t at = 0; map_next(&world->truth->tables->tables, &at, (void *)&table);) {
+        size_t size = strlen(table->prefix);
+        if (strncmp(key, table->prefix, size) == 0 && object_name_parse(key + size, name))
+            return table;
+    }
+    world_fail(world, "W5", "%s is the key of no table", key);
+}
+
+static bool is_committed(const struct checked_table *table, struct object_name name)
+{
+    return name.sequence <= (int64_t)table->commits.count &&
+           table->commits.items[name.sequence - 1].nonce == name.nonce;
+}
+
+static bool is_needed(const struct world *world, const struct checked_table *table, const char *key,
+                      struct object_name name)
+{
+    int64_t published = table->published_sequence;
+    if (name.kind == OBJECT_METADATA)
+        return name.sequence == published;
+
+    const struct named_object *object = map_get_str(&world->truth->tables->objects, str_of(key));
+    return object &&
+           (!published || object->last_sequence >= table->commits.items[published - 1].oldest_sequence);
+}
+
+void table_on_object(struct world *world, const char *key, const struct buf *bytes, int machine)
+{
+    struct object_name name;
+    struct checked_table *table = table_of_key(world, key, &name);
+    const struct buf *old = table_store_peek(world, key);
+
+    if (!bytes && old && table->record.role != TABLE_DROPPING && is_needed(world, table, key, name))
+        world_fail(world, "W3", "n%d removes %s, which a kept snapshot needs", machine, key);
+    if (bytes && old && (old->size != bytes->size || memcmp(old->data, bytes->data, old->size) != 0))
+        world_fail(world, "W3", "n%d changes %s", machine, key);
+    if (!bytes || name.kind != OBJECT_METADATA)
+        return;
+
+    if (!is_committed(table, name))
+        world_fail(world, "W4", "n%d publishes %s, which is not committed", machine, key);
+    if (name.sequence > table->published_sequence)
+        table->published_sequence = name.sequence;
+}
+
+/* ---- P15 ---- */
+
+static int64_t position_of(const struct checked_table *table, int32_t index)
+{
+    if (!table->state)
+        return -1;
+    return index < table->state->positions.count ? table->state->positions.items[index].offset : 0;
+}
+
+static bool has_caught_up(const struct world *world, const struct topic *topic, struct buf *why)
+{
+    struct table_record record;
+    if (!image_current_table(brokers_image(world), topic->id, &record)) {
+        buf_printf(why, "%s has no table", topic->name);
+        return false;
+    }
+
+    const struct checked_table *table = find_table(world, record.id);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        int64_t end = truth_end(world, (struct place){topic->id, i});
+        if (position_of(table, i) != end) {
+            buf_printf(why, "%s is at %lld of partition %d, which ends at %lld", table->prefix,
+                       (long long)position_of(table, i), i, (long long)end);
+            return false;
+        }
+    }
+
+    if (table->published_sequence != record.commit.sequence)
+        buf_printf(why, "the last commit of %s is not published", table->prefix);
+    return table->published_sequence == record.commit.sequence;
+}
+
+bool tables_are_well(const struct world *world, struct buf *why)
+{
+    const struct image *image = brokers_image(world);
+    const struct topic *topic;
+    struct table_record record;
+    if (!world->truth->tables)
+        return true;
+
+    for (size_t at = 0; image_next_table(image, &at, &record);)
+        if (record.role == TABLE_DROPPING) {
+            buf_printf(why, "%s is still being dropped", find_table(world, record.id)->prefix);
+            return false;
+        }
+
+    for (size_t at = 0; map_next(&image->topics, &at, (void *)&topic);) {
+        bool is_enabled = plan_has_topic(topic->name) || topic_wants_table(image, str_of(topic->name));
+        if (is_enabled && !topic->is_deleted && !has_caught_up(world, topic, why))
+            return false;
+    }
+    return true;
+}
+
+int64_t tables_position_sum(const struct world *world)
+{
+    const struct table_truth *self = world->truth->tables;
+    const struct checked_table *table;
+    int64_t sum = 0;
+
+    for (size_t at = 0; self && map_next(&self->tables, &at, (void *)&table);)
+        for (int32_t i = 0; table->state && i < table->state->positions.count; i++)
+            sum += position_of(table, i);
+    return sum;
+}
