@@ -2,19 +2,6 @@
 #include "storage/aborted_filter.h"
 
 #include "common/sort.h"
-#include "messages.h"
-
-aborted_list aborted_list_of(const struct fetch_response_partition *partition)
-{
-    aborted_list aborted = {0};
-
-    for (int32_t i = 0; i < partition->aborted_transactions.count; i++) {
-        struct aborted_txn *txn = vec_add(&aborted);
-        txn->producer_id = partition->aborted_transactions.items[i].producer_id;
-        txn->first_offset = partition->aborted_transactions.items[i].first_offset;
-    }
-    return aborted;
-}
 
 static int by_first_offset(const void *a, const void *b)
 {

@@ -6,15 +6,11 @@
 #include "protocol/record_batch.h"
 #include "storage/segment.h"
 
-struct fetch_response_partition;
-
 struct aborted_filter {
     const aborted_list *listed; /* By their first offsets. */
     size_t next;
     struct map open; /* The producers whose present transaction is aborted. */
 };
-
-aborted_list aborted_list_of(const struct fetch_response_partition *partition); /* To be freed. */
 
 struct aborted_filter aborted_filter_of(aborted_list *listed); /* It sorts the list. */
 void aborted_filter_free(struct aborted_filter *filter);

@@ -6,10 +6,10 @@
  */
 #include "broker/registry/parts.h"
 
+#include "broker/cluster/aborted_list.h"
 #include "broker/replica/tiered.h"
 #include "common/marks.h"
 #include "messages.h"
-#include "storage/aborted_filter.h"
 
 enum { READ_BYTES = 256 * 1024, FETCH_WAIT_MS = 2000, AFTER_DAMAGE_MS = 1000, COMPLAIN_MS = 60000 };
 enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, READ_COMMITTED = 1 };

@@ -1,9 +1,9 @@
 /* copy.c - see copy.h. */
 #include "broker/table/copy.h"
 
+#include "broker/cluster/aborted_list.h"
 #include "broker/schema/proto_message_name.h"
 #include "common/bugs.h"
-#include "storage/aborted_filter.h"
 
 enum {
     FILES_MAX = 32,

@@ -4,6 +4,7 @@
 
 #include "broker/metadata/meta_record.h"
 
+struct drop_table_response;
 struct request;
 
 /*
