@@ -12,14 +12,16 @@ enum { UNPACKED_MAX = 1 << 20 };
 
 /*
  * The corpus picks messages by number, so later ones come in later passes: Cairn's own APIs and the records
- * of Kafka's metadata log in the second, and its APIs from UpdateTier on in the third. NULL: this one is not
- * in this pass.
+ * of Kafka's metadata log in the second, and its APIs from UpdateTier on and a table's state in the third.
+ * NULL: this one is not in this pass.
  */
 static const struct wire_message *message_at(size_t i, size_t pass)
 {
     if (i >= (size_t)WIRE_API_COUNT * 2) {
         const struct wire_message *message = wire_data[i - (size_t)WIRE_API_COUNT * 2];
-        return (strncmp(message->name, "kafka_", strlen("kafka_")) == 0 ? 1U : 0U) == pass ? message : NULL;
+        bool is_kafkas = strncmp(message->name, "kafka_", strlen("kafka_")) == 0;
+        size_t own_pass = message == &table_state_message ? 2 : is_kafkas;
+        return own_pass == pass ? message : NULL;
     }
     const struct wire_api *api = &wire_apis[i / 2];
     size_t own_pass = i / 2 >= API_UPDATE_TIER ? 2 : i / 2 >= WIRE_KAFKA_API_COUNT;
