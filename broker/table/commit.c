@@ -41,18 +41,10 @@ static enum err add_full_manifest(struct next_commit *commit, const struct table
     return err;
 }
 
-/* The newest fifth stays, as it has the files that may still be merged. */
 static enum err split_newest_manifest(struct next_commit *commit)
 {
-    struct table_state *state = &commit->state;
-    if (state->files.count < commit->limits.manifest_files)
-        return OK;
-
-    int32_t count = state->files.count - state->files.count / 5;
-    const struct table_state oldest = {.files = {state->files.items, count}};
-    state->files.items += count;
-    state->files.count -= count;
-    return add_full_manifest(commit, &oldest);
+    const struct table_state moved = upkeep_split_files(&commit->state, &commit->arena, &commit->limits);
+    return moved.files.count > 0 ? add_full_manifest(commit, &moved) : OK;
 }
 
 static enum err drop_from_full_manifest(struct next_commit *commit, int32_t index)
@@ -141,12 +133,25 @@ enum err commit_append(struct next_commit *commit, struct table_copy *copy)
     return err ? err : put_state(commit);
 }
 
+/*
+ * A file may expire before every run, so a drop has to give way to a merge. It does so only for a small part
+ * of the retention, because the merge may fail every time.
+ */
+static bool can_drop_later(const struct table_state *state, const struct table_limits *limits,
+                           const struct table_ages *ages)
+{
+    struct table_ages overdue = *ages;
+    overdue.files_before_ms -= ages->retention_ms / limits->merged_files;
+    return !upkeep_has_expired_files(state, &overdue);
+}
+
 enum upkeep_kind commit_choose_upkeep(const struct table_state *state, const struct table_limits *limits,
                                       const struct table_ages *ages)
 {
+    bool can_merge = upkeep_plan_merge(state, limits, ages).count > 0;
     if (upkeep_has_expired_files(state, ages))
-        return UPKEEP_DROP_FILES;
-    if (upkeep_plan_merge(state, limits, ages).count > 0)
+        return can_merge && can_drop_later(state, limits, ages) ? UPKEEP_MERGE : UPKEEP_DROP_FILES;
+    if (can_merge)
         return UPKEEP_MERGE;
     return upkeep_has_only_expired_snapshots(state, ages) ? UPKEEP_EXPIRE_SNAPSHOTS : UPKEEP_NONE;
 }

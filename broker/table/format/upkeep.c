@@ -6,6 +6,9 @@
 /* A merged file spans at most this part of the retention, because it is dropped as a whole. */
 enum { SPANS_IN_RETENTION = 4 };
 
+/* At most this part of the newest manifest's files stays in it when it is split. */
+enum { KEPT_PART = 5 };
+
 /* ---- merging ---- */
 
 /* An earlier schema gets no more files, so all of its levels are merged at once. */
@@ -94,6 +97,34 @@ void upkeep_replace(struct table_state *state, struct arena *arena, const struct
 
     state->files.items = files;
     state->files.count = count;
+}
+
+/* ---- full manifests ---- */
+
+struct table_state upkeep_split_files(struct table_state *state, struct arena *arena,
+                                      const struct table_limits *limits)
+{
+    const struct table_state all = *state;
+    struct table_state moved = {0};
+    if (all.files.count < limits->manifest_files)
+        return moved;
+
+    int32_t small_left = 0;
+    for (int32_t i = 0; i < all.files.count; i++)
+        small_left += all.files.items[i].size < limits->file_size;
+
+    size_t size = (size_t)all.files.count * sizeof *all.files.items;
+    moved.files.items = arena_alloc(arena, size);
+    state->files.items = arena_alloc(arena, size);
+    state->files.count = 0;
+
+    for (int32_t i = 0; i < all.files.count; i++) {
+        bool is_small = all.files.items[i].size < limits->file_size;
+        struct table_state *target = is_small && small_left <= all.files.count / KEPT_PART ? state : &moved;
+        target->files.items[target->files.count++] = all.files.items[i];
+        small_left -= is_small;
+    }
+    return moved;
 }
 
 /* ---- retention ---- */

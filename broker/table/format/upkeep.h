@@ -39,6 +39,13 @@ struct table_state_file upkeep_merged_file(const struct table_state *state, cons
 void upkeep_replace(struct table_state *state, struct arena *arena, const struct merge_plan *plan,
                     const struct table_state_file *merged);
 
+/*
+ * Takes the files for a full manifest out of the state, and returns a state that has only them: none, unless
+ * the newest manifest has enough. The newest small files stay, because no others are ever merged.
+ */
+struct table_state upkeep_split_files(struct table_state *state, struct arena *arena,
+                                      const struct table_limits *limits);
+
 /* Returns the index of the first full manifest with an expired file, or -1. */
 int32_t upkeep_expired_manifest(const struct table_state *state, const struct table_ages *ages);
 bool upkeep_has_expired_files(const struct table_state *state, const struct table_ages *ages);
