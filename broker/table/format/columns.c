@@ -176,13 +176,25 @@ static bool has_record_columns(const struct table_state *state)
     return has_them;
 }
 
+/* No column is ever removed, so the ids go from the root's 0 to the last one without a gap. */
+static bool has_each_id_once(const struct table_state *state)
+{
+    bool is_taken[COLUMNS_MAX] = {0};
+    for (int32_t i = 0; i < state->columns.count; i++) {
+        int32_t id = state->columns.items[i].id;
+        if (id < 0 || id >= state->columns.count || is_taken[id])
+            return false;
+        is_taken[id] = true;
+    }
+    return state->last_column_id == state->columns.count - 1;
+}
+
 struct columns *columns_read(const struct table_state *state)
 {
     struct columns *columns = mem_zalloc(sizeof *columns);
-    bool is_valid = state->columns.count <= COLUMNS_MAX && state->last_column_id >= 0 &&
-                    state->last_column_id <= COLUMNS_MAX && state->schema_id < INT32_MAX &&
-                    has_record_columns(state) && read_column(columns, state, NULL, 0) &&
-                    columns->count == state->columns.count;
+    bool is_valid = state->columns.count <= COLUMNS_MAX && has_each_id_once(state) &&
+                    state->schema_id < INT32_MAX && has_record_columns(state) &&
+                    read_column(columns, state, NULL, 0) && columns->count == state->columns.count;
     if (!is_valid) {
         columns_free(columns);
         return NULL;

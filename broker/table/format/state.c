@@ -61,6 +61,48 @@ void state_encode(const struct table_state *state, struct buf *out)
     buf_put_u32(out, crc32c(0, out->data + start, out->size - start));
 }
 
+/* Sums and differences of these numbers cannot overflow, as a state has fewer than 2^20 files. */
+static bool is_amount(int64_t number)
+{
+    return number >= 0 && number < INT64_C(1) << 42;
+}
+
+static bool is_time(int64_t ms)
+{
+    return ms > INT64_MIN / 2 && ms < INT64_MAX / 2;
+}
+
+static bool is_valid_file(const struct table_state_file *file)
+{
+    return is_amount(file->rows) && is_amount(file->size) && is_amount(file->index_pos) &&
+           file->index_size >= 0 && file->index_pos + file->index_size <= file->size &&
+           file->level < INT32_MAX && is_time(file->newest_ms) && is_time(file->oldest_ms);
+}
+
+static bool has_valid_numbers(const struct table_state *state)
+{
+    bool is_valid = is_amount(state->sequence) && is_amount(state->gap_count) && is_time(state->time_ms) &&
+                    state->schema_id < INT32_MAX / 2 && state->files.count + state->manifests.count < 1 << 20;
+
+    for (int32_t i = 0; i < state->files.count; i++)
+        is_valid &= is_valid_file(&state->files.items[i]);
+    for (int32_t i = 0; i < state->snapshots.count; i++)
+        is_valid &= is_time(state->snapshots.items[i].time_ms);
+    for (int32_t i = 0; i < state->gaps.count; i++)
+        is_valid &= state->gaps.items[i].end_offset > INT64_MIN;
+
+    for (int32_t i = 0; i < state->manifests.count; i++) {
+        const struct table_state_manifest *manifest = &state->manifests.items[i];
+        is_valid &= is_amount(manifest->rows) && is_amount(manifest->bytes) && manifest->files >= 0;
+    }
+    for (int32_t i = 0; i < state->chunks.count; i++) {
+        const struct table_state_chunk *chunk = &state->chunks.items[i];
+        is_valid &=
+            is_amount(chunk->size) && is_amount(chunk->unpacked_size) && is_amount(chunk->value_count);
+    }
+    return is_valid;
+}
+
 struct table_state *state_decode(struct bytes bytes, struct object_name name, struct arena *arena)
 {
     if (bytes.size < VERSION_SIZE + CRC_SIZE || get_be16(bytes.data) != VERSION)
@@ -74,7 +116,8 @@ struct table_state *state_decode(struct bytes bytes, struct object_name name, st
         return NULL;
 
     struct table_state *state = decoded;
-    return state->sequence == name.sequence && state->nonce == name.nonce ? state : NULL;
+    bool is_named = state->sequence == name.sequence && state->nonce == name.nonce;
+    return is_named && has_valid_numbers(state) ? state : NULL;
 }
 
 void *state_grow(struct arena *arena, const void *items, int32_t count, size_t item_size)
