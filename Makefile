@@ -235,7 +235,7 @@ FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registr
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,curl.c file_cache.c url.c) \
 	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
-	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c \
+	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c tests/unit/table/file_reader.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
 	$(addprefix broker/cli/migrate/import_,batches.c log.c records.c review.c) \
 	broker/shell/tls_name.c broker/cli/text_file.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))

@@ -129,6 +129,11 @@ void fuzz_protobuf_text(const uint8_t *data, size_t size);
 void fuzz_protobuf_descriptor(const uint8_t *data, size_t size);
 void fuzz_protobuf_record(const uint8_t *data, size_t size);
 
+/* table.c */
+void fuzz_table_record(const uint8_t *data, size_t size);
+void fuzz_table_rows(const uint8_t *data, size_t size);
+void fuzz_table_state(const uint8_t *data, size_t size);
+
 /* Makes the checksum of a batch right, so that what stands behind it is looked at. */
 void fuzz_sign(uint8_t *batch, size_t size);
 /* A copy for the caller to free, with right checksums as far as there are batches. */

@@ -82,6 +82,11 @@ const struct fuzz_target fuzz_targets[] = {
     {"protobuf_text", fuzz_protobuf_text},
     {"protobuf_descriptor", fuzz_protobuf_descriptor},
     {"protobuf_record", fuzz_protobuf_record},
+
+    /* Iceberg tables. */
+    {"table_record", fuzz_table_record},
+    {"table_rows", fuzz_table_rows},
+    {"table_state", fuzz_table_state},
 };
 const size_t fuzz_target_count = countof(fuzz_targets);
 

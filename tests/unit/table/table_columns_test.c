@@ -1,0 +1,271 @@
+/* table_columns_test.c - how a table's columns follow the schemas of its records, and their limits. */
+#include "common/prng.h"
+#include "tests/unit/table/table_world.h"
+
+#include <criterion/criterion.h>
+
+#define FIELD(name, type) "{'name':'" name "','type':'" type "'}"
+#define DECIMAL(digits) "{'name':'d','type':{'type':'bytes','logicalType':'decimal'," digits "}}"
+
+TestSuite(table_columns, .init = table_world_begin, .fini = table_world_end);
+
+static void append_avro(const char *fields, const char *json)
+{
+    table_produce_json(table_register_fields(fields), json);
+    table_append();
+}
+
+static void append_protobuf(const char *fields, const char *json)
+{
+    table_produce_json(
+        table_register(SCHEMA_PROTOBUF, table_text("syntax = 'proto3'; message M { %s }", fields)), json);
+    table_append();
+}
+
+/* A record of `count` integers, all 0. */
+static void append_wide(const char *prefix, int count)
+{
+    static const char ZEROS[2 * COLUMNS_MAX];
+    struct buf fields = {0};
+    for (int i = 0; i < count; i++)
+        buf_printf(&fields, "%s{'name':'%s%d','type':'int'}", i ? "," : "", prefix, i);
+
+    table_produce_payload(table_register_fields(table_text_take(&fields)), (struct str){ZEROS, count});
+    table_append();
+}
+
+Test(table_columns, a_new_field_is_null_in_earlier_rows_and_a_removed_one_in_later_rows)
+{
+    append_avro(FIELD("a", "int"), "{'a':1}");
+    append_avro(FIELD("b", "string") "," FIELD("a", "int"), "{'a':2,'b':'x'}");
+    append_avro(FIELD("b", "string"), "{'b':'y'}");
+
+    cr_assert_str_eq(table_columns(), "a: int, b: string");
+    cr_assert_str_eq(table_values("a"), "1 2 -");
+    cr_assert_str_eq(table_values("b"), "- x y");
+    cr_assert_eq(table_world.loaded->state->schema_id, 2);
+}
+
+Test(table_columns, a_column_is_widened_and_never_narrowed)
+{
+    const char *narrow = FIELD("i", "int") "," FIELD("f", "float") "," DECIMAL("'precision':2,'scale':1");
+    append_avro(narrow, "{'i':-1,'f':0.5,'d':'-0.1'}");
+    int32_t last_id = table_world.loaded->state->last_column_id;
+
+    append_avro(FIELD("i", "long") "," FIELD("f", "double") "," DECIMAL("'precision':4,'scale':1"),
+                "{'i':5000000000,'f':1e300,'d':'25.6'}");
+    append_avro(narrow, "{'i':-3,'f':1.5,'d':'-0.2'}");
+
+    cr_assert_str_eq(table_columns(), "i: long, f: double, d: decimal(4, 1)");
+    cr_assert_eq(table_world.loaded->state->last_column_id, last_id);
+    cr_assert_str_eq(table_values("i"), "-1 5000000000 -3");
+    cr_assert_str_eq(table_values("f"), "0.5 1e+300 1.5");
+    cr_assert_str_eq(table_values("d"), "ff 0100 fffe");
+}
+
+Test(table_columns, another_type_gets_another_column_and_the_old_type_its_old_one)
+{
+    append_avro(FIELD("a", "int"), "{'a':1}");
+    append_avro(FIELD("a", "string"), "{'a':'x'}");
+    append_avro(FIELD("a", "double"), "{'a':2.5}");
+    append_avro(FIELD("a", "int"), "{'a':4}");
+
+    cr_assert_str_eq(table_columns(), "a: int, a_2: string, a_3: double");
+    cr_assert_str_eq(table_values("a"), "1 - - 4");
+    cr_assert_str_eq(table_values("a_2"), "- x - -");
+}
+
+Test(table_columns, a_decimal_with_another_scale_gets_another_column)
+{
+    append_avro(DECIMAL("'precision':4,'scale':1"), "{'d':'1.0'}");
+    append_avro(DECIMAL("'precision':4,'scale':2"), "{'d':'1.00'}");
+
+    cr_assert_str_eq(table_columns(), "d: decimal(4, 1), d_2: decimal(4, 2)");
+    cr_assert_str_eq(table_values("d_2"), "- 0064");
+}
+
+Test(table_columns, names_that_clash_get_a_suffix)
+{
+    append_avro(FIELD("id", "int") "," FIELD("ID", "int") "," FIELD("id_2", "int") "," FIELD(
+                    "_offset", "long") "," FIELD("_file", "int"),
+                "{'id':1,'ID':2,'id_2':3,'_offset':4,'_file':5}");
+
+    cr_assert_str_eq(table_columns(), "id: int, ID_2: int, id_2_2: int, _offset_2: long, _file_2: int");
+    cr_assert_str_eq(table_values("_offset"), "0");
+    cr_assert_str_eq(table_values("_offset_2"), "4");
+    cr_assert_str_eq(table_values("id_2_2"), "3");
+}
+
+Test(table_columns, punctuation_in_a_name_becomes_an_underscore)
+{
+    int32_t id = table_register(SCHEMA_JSON, "{'type':'object','properties':{'a.b':{'type':'boolean'},"
+                                             "'a b':{'type':'string'}}}");
+    table_produce_json(id, "{'a.b':true,'a b':'x'}");
+    table_append();
+
+    bool is_first = table_column("a_b")->kind == SHAPE_BOOLEAN;
+    cr_assert_str_eq(table_values(is_first ? "a_b" : "a_b_2"), "true");
+    cr_assert_str_eq(table_values(is_first ? "a_b_2" : "a_b"), "x");
+}
+
+Test(table_columns, an_alias_renames_a_column_once)
+{
+    append_avro(FIELD("old", "int"), "{'old':1}");
+    int32_t id = table_column("old")->id;
+    append_avro("{'name':'new','type':'int','aliases':['old']}", "{'new':2}");
+    append_avro(FIELD("old", "int"), "{'old':3}");
+
+    cr_assert_str_eq(table_columns(), "new: int");
+    cr_assert_eq(table_column("new")->id, id);
+    cr_assert_str_eq(table_values("new"), "1 2 3");
+}
+
+Test(table_columns, a_protobuf_field_is_followed_by_its_number)
+{
+    append_protobuf("int32 a = 1;", "{'a':1}");
+    append_protobuf("int32 b = 1; int32 a = 2;", "{'b':2,'a':20}");
+    append_protobuf("int32 a = 1;", "{'a':3}");
+
+    cr_assert_str_eq(table_columns(), "b: int, a: int");
+    cr_assert_str_eq(table_values("b"), "1 2 3");
+    cr_assert_str_eq(table_values("a"), "- 20 -");
+}
+
+Test(table_columns, structs_in_lists_and_maps_evolve)
+{
+    const char *form =
+        "{'name':'l','type':{'type':'array','items':{'type':'record','name':'I','fields':[%s]}}},"
+        "{'name':'m','type':{'type':'map','values':'I'}}";
+    append_avro(table_text(form, FIELD("x", "int")), "{'l':[{'x':1},{'x':2}],'m':{}}");
+    append_avro(table_text(form, FIELD("x", "long") "," FIELD("y", "string")),
+                "{'l':[],'m':{'k':{'x':3,'y':'z'}}}");
+    append_avro(table_text(form, FIELD("x", "int")), "{'l':[{'x':4},{'x':5}],'m':{}}");
+
+    cr_assert_str_eq(table_columns(),
+                     "l: list<struct<x: long, y: string>>, m: map<string, struct<x: long, y: string>>");
+    cr_assert_str_eq(table_values("l.element.x"), "1,2 -1 4,5");
+    cr_assert_str_eq(table_values("l.element.y"), "- -1 -3,-3");
+    cr_assert_str_eq(table_values("m.key"), "-1 k -1");
+    cr_assert_str_eq(table_values("m.value.y"), "- z -1");
+}
+
+Test(table_columns, what_is_nested_too_deeply_is_json_text)
+{
+    const char *type = "'int'", *json = "7", *path = "value";
+    for (int depth = 0; depth < SHAPE_DEPTH_MAX + 2; depth++) {
+        type = table_text("{'type':'array','items':%s}", type);
+        json = table_text("[%s]", json);
+    }
+    table_produce_json(table_register(SCHEMA_AVRO, type), json);
+    table_append();
+
+    for (int depth = 0; depth < SHAPE_DEPTH_MAX; depth++)
+        path = table_text("%s.element", path);
+    cr_assert_str_eq(table_values(path), "[[7]]");
+    cr_assert_str_eq(table_values("_error"), "-");
+}
+
+Test(table_columns, a_type_inside_of_itself_is_json_text)
+{
+    append_avro(FIELD("n", "int") ",{'name':'rest','type':{'type':'array','items':'R'}}",
+                "{'n':1,'rest':[{'n':2,'rest':[]}]}");
+
+    cr_assert_str_eq(table_columns(), "n: int, rest: list<string>");
+    cr_assert_str_eq(table_values("rest.element"), "{'n':2,'rest':[]}");
+}
+
+Test(table_columns, a_schema_that_would_make_too_many_columns_changes_none)
+{
+    table_append();
+    int room = COLUMNS_MAX - table_world.loaded->columns->count;
+    append_wide("a", room - 1);
+    append_wide("b", 2);
+    cr_assert_eq(table_world.loaded->columns->count, COLUMNS_MAX - 1);
+
+    append_wide("c", 1);
+    cr_assert_eq(table_world.loaded->columns->count, COLUMNS_MAX);
+    cr_assert_str_eq(table_values("c0"), "- - 0");
+    cr_assert_str_eq(table_values("_raw"), "- 00000000020000 -");
+    cr_assert_str_eq(table_values("_error"),
+                     "- With this schema the table would have more than 1000 columns. -");
+}
+
+Test(table_columns, a_schema_with_too_many_fields_gives_no_columns)
+{
+    append_wide("a", SHAPE_COUNT_MAX + 1);
+
+    cr_assert_str_eq(table_columns(), "");
+    cr_assert_str_eq(table_values("_error"), "The schema has more than 1000 fields, counting nested ones.");
+}
+
+/* ---- random schemas ---- */
+
+static const char *random_type(struct prng *prng, int depth);
+
+static const char *random_record(struct prng *prng, int depth)
+{
+    static const char *const NAMES[] = {"a", "A", "b", "a_2", "_key"};
+    struct buf fields = {0};
+
+    for (size_t i = 0; i < countof(NAMES); i++)
+        if (prng_below(prng, 2))
+            buf_printf(&fields, "%s{'name':'%s','aliases':['%s'],'type':%s}", fields.size ? "," : "",
+                       NAMES[i], NAMES[prng_below(prng, countof(NAMES))], random_type(prng, depth + 1));
+    return table_text("{'type':'record','name':'R%llx','fields':[%s]}", (unsigned long long)prng_next(prng),
+                      table_text_take(&fields));
+}
+
+static const char *random_type(struct prng *prng, int depth)
+{
+    static const char *const LEAVES[] = {"'int'",    "'long'",   "'float'",
+                                         "'double'", "'string'", "['int','bytes']"};
+    size_t choice = prng_below(prng, countof(LEAVES) + (depth < 3 ? 3 : 0));
+
+    switch (choice) {
+    case countof(LEAVES): return random_record(prng, depth);
+    case countof(LEAVES) + 1: return table_text("{'type':'array','items':%s}", random_type(prng, depth + 1));
+    case countof(LEAVES) + 2: return table_text("{'type':'map','values':%s}", random_type(prng, depth + 1));
+    default: return LEAVES[choice];
+    }
+}
+
+struct known_column {
+    bool is_known, is_present;
+    int32_t parent_id;
+    enum shape_kind kind;
+};
+
+static void check_children(const struct column *parent, struct known_column *known)
+{
+    for (const struct column *column = parent->first_child; column; column = column->next) {
+        struct known_column *was = &known[column->id];
+        bool is_wider = (was->kind == SHAPE_INT && column->kind == SHAPE_LONG) ||
+                        (was->kind == SHAPE_FLOAT && column->kind == SHAPE_DOUBLE);
+        cr_assert(!was->is_present, "two columns have the id %d", column->id);
+        cr_assert(!was->is_known ||
+                  (was->parent_id == parent->id && (was->kind == column->kind || is_wider)));
+        *was = (struct known_column){true, true, parent->id, column->kind};
+
+        for (const struct column *other = column->next; other; other = other->next)
+            cr_assert(strcasecmp(column->name.data, other->name.data) != 0, "%s", table_columns());
+        check_children(column, known);
+    }
+}
+
+Test(table_columns, a_field_id_keeps_its_place_and_its_type_for_ever)
+{
+    struct known_column known[COLUMNS_MAX + 1] = {0};
+    struct prng prng = {74};
+
+    for (int version = 0; version < 100; version++) {
+        table_produce_payload(table_register(SCHEMA_AVRO, random_record(&prng, 0)), STR(""));
+        table_append();
+        check_children(table_world.loaded->columns->root, known);
+
+        for (int32_t id = 1; id <= COLUMNS_MAX; id++) {
+            cr_assert_eq(known[id].is_present, id <= table_world.loaded->state->last_column_id);
+            known[id].is_present = false;
+        }
+    }
+    cr_assert_gt(table_world.loaded->columns->count, 100);
+}

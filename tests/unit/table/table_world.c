@@ -1,0 +1,398 @@
+/* table_world.c - see table_world.h. */
+#include "tests/unit/table/table_world.h"
+
+#include "common/sort.h"
+#include "tests/unit/table/file_reader.h"
+
+#include <criterion/criterion.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct table_world table_world;
+
+static struct table_world *const world = &table_world;
+static struct arena texts;
+static VEC(struct schema_source) sources;
+
+/* ---- texts ---- */
+
+static const char *copy_replacing(struct str text, char from, char to)
+{
+    char *copy = arena_zalloc(&texts, (size_t)text.size + 1);
+    for (int32_t i = 0; i < text.size; i++)
+        copy[i] = (char)(text.data[i] == from ? to : text.data[i]);
+    return copy;
+}
+
+static struct str with_quotes(const char *text)
+{
+    return str_of(copy_replacing(str_of(text), '\'', '"'));
+}
+
+static struct str text_of(const struct buf *buf)
+{
+    return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
+}
+
+const char *table_text_take(struct buf *buf)
+{
+    const char *text = copy_replacing(text_of(buf), '"', '\'');
+    buf_free(buf);
+    return text;
+}
+
+const char *table_text(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    size_t size = (size_t)vsnprintf(NULL, 0, format, arguments) + 1;
+    va_end(arguments);
+
+    char *text = arena_alloc(&texts, size);
+    va_start(arguments, format);
+    (void)vsnprintf(text, size, format, arguments);
+    va_end(arguments);
+    return text;
+}
+
+/* ---- the store ---- */
+
+static void free_object(struct buf *object)
+{
+    if (object)
+        buf_free(object);
+    mem_free(object);
+}
+
+static enum err put(struct store *store, const char *key, const struct store_body *body, struct buf *why)
+{
+    struct buf *object = mem_zalloc(sizeof *object);
+    (void)store;
+    (void)why;
+
+    buf_put(object, body->data, (size_t)body->size);
+    free_object(map_put_str(&world->objects, str_of(key), object));
+    return OK;
+}
+
+static enum err get(struct store *store, const char *key, int64_t pos, const struct iovec *parts, int count,
+                    struct buf *why)
+{
+    const struct buf *object = map_get_str(&world->objects, str_of(key));
+    (void)store;
+    (void)why;
+    if (!object)
+        return ERR_MISSING;
+
+    for (int i = 0; i < count; pos += (int64_t)parts[i++].iov_len) {
+        if ((size_t)pos + parts[i].iov_len > object->size)
+            return ERR_RANGE;
+        memcpy(parts[i].iov_base, object->data + pos, parts[i].iov_len);
+    }
+    return OK;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const struct store_object *)a)->key, ((const struct store_object *)b)->key);
+}
+
+static enum err list(struct store *store, const char *prefix, const char *after,
+                     bool (*each)(void *context, const struct store_object *object), void *context,
+                     struct buf *why)
+{
+    VEC(struct store_object) found = {0};
+    struct arena arena = {0};
+    const struct buf *object;
+    struct str key;
+    (void)store;
+    (void)why;
+
+    for (size_t at = 0; map_next_key(&world->objects, &at, &key, (void *)&object);) {
+        const char *text = arena_str(&arena, key).data;
+        if (strncmp(text, prefix, strlen(prefix)) == 0 && strcmp(text, after) > 0)
+            vec_push(&found, ((struct store_object){text, (int64_t)object->size}));
+    }
+
+    sort_array(&found, by_key);
+    for (size_t i = 0; i < found.count; i++)
+        if (!each(context, &found.items[i]))
+            break;
+
+    vec_free(&found);
+    arena_free(&arena);
+    return OK;
+}
+
+static enum err remove_keys(struct store *store, const char *const *keys, size_t count, struct buf *why)
+{
+    (void)store;
+    (void)why;
+    for (size_t i = 0; i < count; i++)
+        free_object(map_remove_str(&world->objects, str_of(keys[i])));
+    return OK;
+}
+
+struct buf *table_object(struct object_name name)
+{
+    struct buf key = {0};
+    table_put_path(&world->access.record, &key);
+    buf_printf(&key, "/%s", object_key_of(name).text);
+
+    struct buf *object = map_get_str(&world->objects, text_of(&key));
+    buf_free(&key);
+    return object;
+}
+
+void table_world_begin(void)
+{
+    static const struct store_ops OPS = {.put = put, .get = get, .list = list, .remove = remove_keys};
+    static struct store store = {&OPS, "memory://"};
+
+    *world = (struct table_world){.limits = TABLE_LIMITS,
+                                  .now_ms = 1800000000000,
+                                  .retention_ms = -1,
+                                  .snapshot_ms = 3600000,
+                                  .access = {.store = &store, .record.first_name = "orders"}};
+}
+
+void table_world_end(void)
+{
+    struct buf *object;
+    for (size_t at = 0; map_next(&world->objects, &at, (void *)&object);)
+        free_object(object);
+    map_free(&world->objects);
+
+    loaded_state_unref(world->loaded);
+    buf_free(&world->access.why);
+    buf_free(&world->log);
+    vec_free(&sources);
+    arena_free(&texts);
+}
+
+/* ---- the registry ---- */
+
+int32_t table_register(enum schema_type type, const char *text)
+{
+    vec_push(&sources, ((struct schema_source){.type = type, .text = with_quotes(text)}));
+    return (int32_t)sources.count;
+}
+
+int32_t table_register_fields(const char *fields)
+{
+    return table_register(SCHEMA_AVRO, table_text("{'type':'record','name':'R','fields':[%s]}", fields));
+}
+
+static void serve_schema(struct schema_cache *cache)
+{
+    const char *path = arena_str(&texts, schema_cache_wanted(cache)).data;
+    size_t index = strtoul(path + strlen("/schemas/ids/"), NULL, 10) - 1;
+    if (index >= sources.count) {
+        schema_cache_put(cache, 404, STR("{\"message\":\"Schema not found.\"}"));
+        return;
+    }
+
+    struct buf body = {0};
+    buf_printf(&body, "{\"schemaType\":\"%s\",\"schema\":", schema_type_name(sources.items[index].type));
+    buf_put_json(&body, sources.items[index].text);
+    buf_put_u8(&body, '}');
+    schema_cache_put(cache, 200, text_of(&body));
+    buf_free(&body);
+}
+
+/* ---- the log ---- */
+
+void table_produce(const struct record_data *record)
+{
+    struct batch_writer writer = {0};
+    struct batch_meta meta = BATCH_META_NONE;
+    meta.base_offset = world->end_offset++;
+
+    batch_add(&writer, record);
+    batch_finish(&writer, &meta, &world->log);
+    buf_free(&writer.records);
+}
+
+void table_produce_value(struct str value)
+{
+    table_produce(&(struct record_data){
+        .timestamp = world->now_ms, .key = {NULL, -1}, .value = {(const uint8_t *)value.data, value.size}});
+}
+
+void table_produce_payload(int32_t schema_id, struct str payload)
+{
+    struct buf value = {0};
+    buf_put_u8(&value, 0);
+    buf_put_u32(&value, (uint32_t)schema_id);
+    buf_put(&value, payload.data, (size_t)payload.size);
+
+    table_produce_value(text_of(&value));
+    buf_free(&value);
+}
+
+void table_produce_json(int32_t schema_id, const char *json)
+{
+    struct schema *schema = NULL;
+    struct buf payload = {0}, why = {0};
+    enum err err = schema_parse(&sources.items[schema_id - 1], SCHEMA_STORED, &schema, &why);
+    if (!err)
+        err = schema_encode(schema, &(struct schema_input){.json = with_quotes(json)}, &payload, &why);
+    cr_assert_eq(err, OK, "%s", table_text_take(&why));
+
+    table_produce_payload(schema_id, text_of(&payload));
+    schema_free(schema);
+    buf_free(&payload);
+}
+
+/* ---- commits ---- */
+
+static void begin_commit(struct next_commit *commit)
+{
+    *commit = (struct next_commit){.access = &world->access,
+                                   .limits = world->limits,
+                                   .ages = {world->retention_ms, world->now_ms - world->retention_ms,
+                                            world->now_ms - world->snapshot_ms},
+                                   .state.location = STR("memory://orders")};
+    if (world->loaded) {
+        commit->state = *world->loaded->state;
+        commit->columns = world->loaded->columns;
+    }
+
+    commit->state.sequence++;
+    commit->state.nonce = commit->state.sequence * 1000003;
+    commit->state.time_ms = world->now_ms;
+}
+
+static void accept_commit(const struct next_commit *commit)
+{
+    const struct table_state *state = commit->written->state;
+    loaded_state_unref(world->loaded);
+    world->loaded = loaded_state_ref(commit->written);
+
+    world->access.record.commit = (struct table_commit){.sequence = state->sequence, .nonce = state->nonce};
+    cr_assert_eq(objects_publish(&world->access, state, world->loaded->columns), OK);
+
+    for (int32_t i = 0; i < state->files.count; i++)
+        if (state->files.items[i].sequence == state->sequence)
+            file_reader_check(&state->files.items[i], table_object(object_of_file(&state->files.items[i])));
+}
+
+static enum copy_result append_some(const struct fetch_response_partition *fetched)
+{
+    struct next_commit commit;
+    begin_commit(&commit);
+    wire_array(&commit.arena, &commit.state.positions, table_state_position, 1);
+    commit.state.positions.items[0].offset =
+        world->loaded ? world->loaded->state->positions.items[0].offset : 0;
+
+    struct table_copy copy = {.state = &commit.state,
+                              .arena = &commit.arena,
+                              .columns =
+                                  world->loaded ? columns_clone(world->loaded->columns) : columns_new(),
+                              .topic = STR("orders"),
+                              .file_size = world->limits.file_size};
+    enum copy_result result;
+    while ((result = copy_fetched(&copy, fetched)) == COPY_WANTS_SCHEMA)
+        serve_schema(copy.cache);
+
+    cr_assert_neq(result, COPY_CORRUPT);
+    cr_assert_eq(commit_append(&commit, &copy), OK, "%s", table_text_take(&world->access.why));
+    accept_commit(&commit);
+
+    table_copy_free(&copy);
+    commit_free(&commit);
+    return result;
+}
+
+void table_append(void)
+{
+    const struct fetch_response_partition fetched = {.last_stable_offset = world->end_offset,
+                                                     .records = {world->log.data, (int32_t)world->log.size}};
+    while (append_some(&fetched) == COPY_FULL)
+        continue;
+
+    cr_assert_eq(world->loaded->state->positions.items[0].offset, world->end_offset);
+    world->log.size = 0;
+}
+
+enum upkeep_kind table_upkeep(enum err *err)
+{
+    struct next_commit commit;
+    begin_commit(&commit);
+    world->access.why.size = 0;
+
+    enum upkeep_kind kind = commit_choose_upkeep(&commit.state, &commit.limits, &commit.ages);
+    enum err result = kind ? commit_upkeep(&commit, kind) : OK;
+    if (err)
+        *err = result;
+    else
+        cr_assert_eq(result, OK, "%s", table_text_take(&world->access.why));
+    if (kind && !result)
+        accept_commit(&commit);
+    commit_free(&commit);
+
+    cr_assert_eq(objects_sweep(&world->access, &world->loaded->state->snapshots.items[0]), OK);
+    return kind;
+}
+
+/* ---- reading ---- */
+
+const char *table_columns(void)
+{
+    struct buf out = {0};
+    const struct column *column = world->loaded->columns->of_record[RECORD_COLUMNS - 1]->next;
+
+    for (; column; column = column->next) {
+        buf_printf(&out, "%s%.*s: ", out.size ? ", " : "", STR_ARG(column->name));
+        column_put_type(column, &out);
+    }
+    return table_text_take(&out);
+}
+
+const struct column *table_column(const char *path)
+{
+    const struct column *column = world->loaded->columns->root;
+    for (const char *rest = path; *rest; rest += *rest == '.') {
+        struct str name = {rest, (int32_t)strcspn(rest, ".")};
+        for (column = column->first_child; column && !str_eq(column->name, name);)
+            column = column->next;
+
+        cr_assert_not_null(column, "there is no %s in %s", path, table_columns());
+        rest += name.size;
+    }
+    return column;
+}
+
+static void print_files(const struct table_state *state, int32_t id, struct buf *out)
+{
+    for (int32_t i = 0; i < state->files.count; i++) {
+        const struct buf *bytes = table_object(object_of_file(&state->files.items[i]));
+        cr_assert_not_null(bytes);
+
+        buf_put(out, " ", out->size > 0);
+        file_reader_print(&state->files.items[i], bytes, id, out);
+    }
+}
+
+const char *table_values(const char *path)
+{
+    const struct table_state *state = world->loaded->state;
+    int32_t id = table_column(path)->id;
+    struct arena arena = {0};
+    struct buf out = {0};
+
+    for (int32_t i = 0; i < state->manifests.count; i++) {
+        const struct table_state_manifest *manifest = &state->manifests.items[i];
+        struct table_state *listed = NULL;
+        cr_assert_not_null(table_object(object_of_manifest(manifest, OBJECT_MANIFEST)));
+        cr_assert_eq(objects_get_state(&world->access, object_of_manifest(manifest, OBJECT_FILE_LIST),
+                                       (struct object_range){0, manifest->list_size}, &arena, &listed),
+                     OK);
+        print_files(listed, id, &out);
+    }
+
+    print_files(state, id, &out);
+    arena_free(&arena);
+    return table_text_take(&out);
+}
