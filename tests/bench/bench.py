@@ -17,6 +17,7 @@ and the report says where the time went.
     W=large     the metadata of 100 brokers with 100,000 and 1,000,000 partitions, without a network (large.py)
     W=backup    the CPU time, memory and room in the store that the backup takes, and the time of a restore (backup.py)
     W=undelete  the time of an undelete of 100 partitions, with some data and with ten times as much (undelete.py)
+    W=tables    the CPU time, memory and delay of Iceberg tables, and a producer's p99 beside one (iceberg.py)
     W=queues    back-off and delayed delivery with three clients: an outage, rates, lateness and failovers (queues.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
@@ -41,6 +42,7 @@ import backup  # noqa: E402
 import charts  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
+import iceberg  # noqa: E402
 import importing  # noqa: E402
 import large  # noqa: E402
 import latency  # noqa: E402
@@ -161,6 +163,7 @@ def main():
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
+    tables["tables"] = iceberg.main
     tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main, queues=queues.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()

@@ -103,7 +103,7 @@ static void copy_records(struct str input, const struct columns *columns)
     split(input, &parts);
 
     const struct fetch_response_partition fetched = {
-        .last_stable_offset = parts.record_count, .records = {parts.batch.data, (int32_t)parts.batch.size}};
+        .last_stable_offset = parts.record_count, .records = {.data = parts.batch.data, .size = (int32_t)parts.batch.size}};
     enum copy_result result;
     while ((result = copy_fetched(&copy, &fetched)) == COPY_WANTS_SCHEMA)
         serve_schema(&parts, copy.cache);
