@@ -19,11 +19,5 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t size)
 
 uint32_t crc32_legacy(uint32_t crc, const void *data, size_t size)
 {
-    crc = ~crc;
-    for (size_t i = 0; i < size; i++) { /* Bit by bit: it is asked of one message, and seldom. */
-        crc ^= ((const uint8_t *)data)[i];
-        for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? 0xedb88320 : 0);
-    }
-    return ~crc;
+    return crc32_gzip_refl(crc, data, size);
 }

@@ -8,6 +8,6 @@
 #include <stdint.h>
 
 uint32_t crc32c(uint32_t crc, const void *data, size_t size);       /* Start with 0. */
-uint32_t crc32_legacy(uint32_t crc, const void *data, size_t size); /* That of messages before Kafka 0.11. */
+uint32_t crc32_legacy(uint32_t crc, const void *data, size_t size); /* Of Parquet, and Kafka before 0.11. */
 
 #endif

@@ -264,6 +264,12 @@ static int constant_to_name(const void *constant, const void *name)
 const struct proto_field *proto_field_by_number(const struct proto_message *message, int64_t number)
 {
     const struct proto_fields *list = &message->by_number;
+
+    /* Most messages number their fields from 1, without gaps. Of equal numbers the first one counts. */
+    bool is_in_place =
+        number >= 1 && number <= (int64_t)list->count && list->items[number - 1]->number == number;
+    if (is_in_place && (number == 1 || list->items[number - 2]->number < number))
+        return list->items[number - 1];
     return search((const void *)list->items, list->count, &number, field_to_number);
 }
 

@@ -85,8 +85,13 @@ static struct proto_run sort_from(struct proto_scan *scan, size_t first)
     if (scan->err)
         scan->occurrences.count = first;
 
-    size_t count = scan->occurrences.count - first;
-    if (count)
+    /* Serializers write the fields in the order of their numbers. */
+    size_t count = scan->occurrences.count - first, sorted = 1;
+    while (sorted < count &&
+           scan->occurrences.items[first + sorted - 1] < scan->occurrences.items[first + sorted])
+        sorted++;
+
+    if (sorted < count)
         sort_items(scan->occurrences.items + first, (int64_t)count, sizeof(uint64_t), by_value);
     return (struct proto_run){first, first + count};
 }
