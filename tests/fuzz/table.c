@@ -73,7 +73,7 @@ static void serve_schema(const struct parts *parts, struct schema_cache *cache)
     buf_printf(&path, "%.*s%c", STR_ARG(schema_cache_wanted(cache)), 0);
     size_t index = strtoul((const char *)path.data + strlen("/schemas/ids/"), NULL, 10) - 1;
 
-    if (index < parts->schema_count) {
+    if (index < SCHEMAS_MAX && parts->schemas[index].data) {
         static const char FORMATS[] = {[SCHEMA_AVRO] = 'A', [SCHEMA_JSON] = 'J', [SCHEMA_PROTOBUF] = 'P', 0};
         struct str part = parts->schemas[index];
         enum schema_type type = (enum schema_type)(strchr(FORMATS, part.data[0]) - FORMATS);
@@ -103,7 +103,8 @@ static void copy_records(struct str input, const struct columns *columns)
     split(input, &parts);
 
     const struct fetch_response_partition fetched = {
-        .last_stable_offset = parts.record_count, .records = {.data = parts.batch.data, .size = (int32_t)parts.batch.size}};
+        .last_stable_offset = parts.record_count,
+        .records = {.data = parts.batch.data, .size = (int32_t)parts.batch.size}};
     enum copy_result result;
     while ((result = copy_fetched(&copy, &fetched)) == COPY_WANTS_SCHEMA)
         serve_schema(&parts, copy.cache);

@@ -307,8 +307,9 @@ static enum copy_result append_some(const struct fetch_response_partition *fetch
 
 void table_append(void)
 {
-    const struct fetch_response_partition fetched = {.last_stable_offset = world->end_offset,
-                                                     .records = {.data = world->log.data, .size = (int32_t)world->log.size}};
+    const struct fetch_response_partition fetched = {
+        .last_stable_offset = world->end_offset,
+        .records = {.data = world->log.data, .size = (int32_t)world->log.size}};
     while (append_some(&fetched) == COPY_FULL)
         continue;
 
