@@ -131,16 +131,16 @@ int cli_table_list(const struct args *args)
 
 /* ---- describing ---- */
 
-static struct str find_admin_url(struct session *session, const struct describe_tables_response *all)
+static struct table_catalog find_catalog(struct session *session, const struct describe_tables_response *all)
 {
     if (!all->has_catalog)
-        return STR_NULL;
+        return (struct table_catalog){STR_NULL, false};
 
     const struct describe_node_response *node =
         ask_briefly(session, ANY_BROKER, API_DESCRIBE_NODE, wire_new(&session->arena, describe_node_request));
     if (node && node->error_code)
-        return STR("http://BROKER:ADMIN_PORT");
-    return node ? node->console_url : STR_NULL;
+        return (struct table_catalog){STR("http://BROKER:ADMIN_PORT"), true};
+    return (struct table_catalog){node ? node->console_url : STR_NULL, node && node->requires_login};
 }
 
 static void put_json_details(struct table *out, const struct describe_tables_response_table *table)
@@ -210,7 +210,7 @@ static void print_lines(enum table_reader reader, struct str lines)
 }
 
 static void print_table(struct session *session, const struct describe_tables_response_table *table,
-                        struct str admin_url)
+                        struct table_catalog catalog)
 {
     bool is_json = arg_json(session->args);
     struct table out = table_of(
@@ -224,8 +224,7 @@ static void print_table(struct session *session, const struct describe_tables_re
         table_text(&out, table_metadata_url(table, &session->arena));
         put_json_details(&out, table);
         for (int reader = 0; reader < TABLE_READERS; reader++)
-            table_text(&out,
-                       table_reader_lines(table, (enum table_reader)reader, admin_url, &session->arena));
+            table_text(&out, table_reader_lines(table, (enum table_reader)reader, catalog, &session->arena));
     }
     table_print(&out);
     if (is_json)
@@ -234,7 +233,7 @@ static void print_table(struct session *session, const struct describe_tables_re
     print_details(session->args, table);
     for (int i = 0; i < TABLE_READERS; i++)
         print_lines((enum table_reader)i,
-                    table_reader_lines(table, (enum table_reader)i, admin_url, &session->arena));
+                    table_reader_lines(table, (enum table_reader)i, catalog, &session->arena));
 }
 
 /* Without --id it is the first by status, which is the topic's present table if there is one. */
@@ -262,7 +261,7 @@ int cli_table_describe(const struct args *args)
     const struct describe_tables_response *all = describe(&session, name);
     const struct describe_tables_response_table *table = choose(&session, name, all);
     if (table)
-        print_table(&session, table, find_admin_url(&session, all));
+        print_table(&session, table, find_catalog(&session, all));
     if (table && all->tables.count > 1 && uuid_is_zero(session.id))
         note(STR("Other tables have this name too; see cairn table list, and --id."));
     return close_session(&session, table ? 0 : 1);

@@ -1,6 +1,7 @@
 /* node_report.c - see node_report.h. */
 #include "broker/http/node_report.h"
 
+#include "broker/http/access.h"
 #include "broker/http/admin.h"
 #include "broker/http/consoles.h"
 #include "broker/http/failovers.h"
@@ -280,6 +281,7 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
     response->node_id = admin->runtime->id;
     response->version = STR(CAIRN_VERSION);
     response->console_url = consoles_describe(admin->consoles, arena);
+    response->requires_login = access_requires_login(admin);
     response->now_ms = env_wall(admin->runtime->env);
     response->has_store = admin->remote->store != NULL;
     describe_certificate(admin, response);

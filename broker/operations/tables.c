@@ -4,6 +4,8 @@
 #include "broker/table/format/state.h"
 #include "common/sort.h"
 
+#define TOKENS_PATH "/iceberg/v1/oauth/tokens"
+
 void tables_merge(struct describe_tables_response *all, const struct describe_tables_response *other)
 {
     struct map by_id = {0};
@@ -57,29 +59,58 @@ const char *table_reader_name(enum table_reader reader)
     return NAMES[reader];
 }
 
-static struct str catalog_lines(struct str name, enum table_reader reader, struct str url,
-                                struct arena *arena)
+static struct str duckdb_lines(struct str name, struct table_catalog catalog, struct arena *arena)
 {
-    if (reader == READER_DUCKDB)
-        return arena_printf(
-            arena,
-            "ATTACH '' AS cairn (TYPE iceberg, ENDPOINT '%.*s/iceberg', AUTHORIZATION_TYPE 'none');\n"
-            "SELECT * FROM cairn.topics.\"%.*s\" LIMIT 10;",
-            STR_ARG(url), STR_ARG(name));
-    if (reader == READER_PYICEBERG)
-        return arena_printf(
-            arena,
-            "from pyiceberg.catalog import load_catalog\n"
-            "table = load_catalog(\"cairn\", uri=\"%.*s/iceberg\").load_table((\"topics\", \"%.*s\"))\n"
-            "print(table.scan(limit=10).to_arrow())",
-            STR_ARG(url), STR_ARG(name));
+    struct str url = catalog.admin_url, login = STR("AUTHORIZATION_TYPE 'none'");
+    if (catalog.requires_login)
+        login = arena_printf(
+            arena, "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD',\n    OAUTH2_SERVER_URI '%.*s" TOKENS_PATH "'",
+            STR_ARG(url));
+
+    return arena_printf(arena,
+                        "ATTACH '' AS cairn (TYPE iceberg, ENDPOINT '%.*s/iceberg', %.*s);\n"
+                        "SELECT * FROM cairn.topics.\"%.*s\" LIMIT 10;",
+                        STR_ARG(url), STR_ARG(login), STR_ARG(name));
+}
+
+static struct str pyiceberg_lines(struct str name, struct table_catalog catalog, struct arena *arena)
+{
+    struct str url = catalog.admin_url;
+    struct str login = catalog.requires_login ? STR(", credential=\"USER:PASSWORD\"") : STR("");
+
+    return arena_printf(
+        arena,
+        "from pyiceberg.catalog import load_catalog\n"
+        "table = load_catalog(\"cairn\", uri=\"%.*s/iceberg\"%.*s).load_table((\"topics\", \"%.*s\"))\n"
+        "print(table.scan(limit=10).to_arrow())",
+        STR_ARG(url), STR_ARG(login), STR_ARG(name));
+}
+
+static struct str spark_lines(struct str name, struct table_catalog catalog, struct arena *arena)
+{
+    struct str url = catalog.admin_url, login = STR("");
+    if (catalog.requires_login)
+        login = arena_printf(arena,
+                             "SET spark.sql.catalog.cairn.credential=USER:PASSWORD;\n"
+                             "SET `spark.sql.catalog.cairn.oauth2-server-uri`=%.*s" TOKENS_PATH ";\n",
+                             STR_ARG(url));
 
     return arena_printf(arena,
                         "SET spark.sql.catalog.cairn=org.apache.iceberg.spark.SparkCatalog;\n"
                         "SET spark.sql.catalog.cairn.type=rest;\n"
-                        "SET spark.sql.catalog.cairn.uri=%.*s/iceberg;\n"
+                        "SET spark.sql.catalog.cairn.uri=%.*s/iceberg;\n%.*s"
                         "SELECT * FROM cairn.topics.`%.*s` LIMIT 10;",
-                        STR_ARG(url), STR_ARG(name));
+                        STR_ARG(url), STR_ARG(login), STR_ARG(name));
+}
+
+static struct str catalog_lines(struct str name, enum table_reader reader, struct table_catalog catalog,
+                                struct arena *arena)
+{
+    switch (reader) {
+    case READER_DUCKDB: return duckdb_lines(name, catalog, arena);
+    case READER_PYICEBERG: return pyiceberg_lines(name, catalog, arena);
+    default: return spark_lines(name, catalog, arena);
+    }
 }
 
 /* SQL doubles a quote, and Python and Scala put a backslash before it. */
@@ -99,12 +130,12 @@ static struct str quoted(struct str text, char quote, struct arena *arena)
 }
 
 struct str table_reader_lines(const struct describe_tables_response_table *table, enum table_reader reader,
-                              struct str admin_url, struct arena *arena)
+                              struct table_catalog catalog, struct arena *arena)
 {
-    if (admin_url.size > 0 && admin_url.data[admin_url.size - 1] == '/')
-        admin_url.size--;
-    if (admin_url.size > 0 && (table->status == TABLE_ACTIVE || table->status == TABLE_DISABLED))
-        return catalog_lines(table->name, reader, admin_url, arena);
+    if (catalog.admin_url.size > 0 && catalog.admin_url.data[catalog.admin_url.size - 1] == '/')
+        catalog.admin_url.size--;
+    if (catalog.admin_url.size > 0 && (table->status == TABLE_ACTIVE || table->status == TABLE_DISABLED))
+        return catalog_lines(table->name, reader, catalog, arena);
 
     struct str url = table_metadata_url(table, arena);
     if (url.size < 0 || table->status == TABLE_BEING_DROPPED)

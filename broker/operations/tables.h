@@ -19,11 +19,16 @@ enum table_reader { READER_DUCKDB, READER_PYICEBERG, READER_SPARK, TABLE_READERS
 
 const char *table_reader_name(enum table_reader reader);
 
+struct table_catalog {
+    struct str admin_url; /* Null: there is no catalog. */
+    bool requires_login;
+};
+
 /*
- * The lines that make a reader query the table, or null if it has no commit. It reads through the catalog of
- * the admin listener at `admin_url`, or by the path if that is null or the catalog lacks the table.
+ * The lines that make a reader query the table, or null if it has no commit. It reads through the catalog,
+ * or by the path if there is none or it lacks the table. A login has the placeholders USER and PASSWORD.
  */
 struct str table_reader_lines(const struct describe_tables_response_table *table, enum table_reader reader,
-                              struct str admin_url, struct arena *arena);
+                              struct table_catalog catalog, struct arena *arena);
 
 #endif

@@ -1,4 +1,5 @@
 /* rest_tables.c - /v1/tables: Iceberg tables as their writers describe them. */
+#include "broker/http/access.h"
 #include "broker/http/consoles.h"
 #include "broker/http/routes/rest_cluster.h"
 #include "broker/http/routes/rest_routes.h"
@@ -35,10 +36,11 @@ static void put_details(struct rest_call *call, const struct describe_tables_res
     }
     json_out_end(out);
 
-    struct str url = consoles_describe(call->admin->consoles, &call->arena);
+    const struct table_catalog catalog = {consoles_describe(call->admin->consoles, &call->arena),
+                                          access_requires_login(call->admin)};
     json_out_array(out, "readers");
     for (int i = 0; i < TABLE_READERS; i++) {
-        struct str lines = table_reader_lines(table, (enum table_reader)i, url, &call->arena);
+        struct str lines = table_reader_lines(table, (enum table_reader)i, catalog, &call->arena);
         if (lines.size < 0)
             continue;
 
