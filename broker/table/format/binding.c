@@ -46,10 +46,15 @@ static void put_safe_name(struct buf *out, struct str name)
         buf_put_u8(out, '_');
 }
 
+/* Some letters, such as the Kelvin sign and K, have only their lower case in common. */
 static void fold_case(struct buf *folded, struct str name)
 {
+    struct buf lower = {0};
+    (void)letter_case_put_lower(&lower, name);
+
     folded->size = 0;
-    letter_case_put_upper(folded, name);
+    letter_case_put_upper(folded, text_of(&lower));
+    buf_free(&lower);
 }
 
 /* Readers compare names without their case. Spark has columns of its own with the reserved names. */
