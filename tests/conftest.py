@@ -1,4 +1,5 @@
 """Fixtures for every suite that starts real processes."""
+import contextlib
 import os
 import pathlib
 import sys
@@ -11,6 +12,7 @@ pytest.register_assert_rewrite("support")
 from support.cluster import Cluster  # noqa: E402
 from support.real_stores import SERVERS, RealStore, running  # noqa: E402
 from support.s3_mock import S3Mock, isolated  # noqa: E402
+from support.table_readers import READERS, Readers  # noqa: E402
 
 # Without this, a machine with two cores would test a single loop. Node.launch() applies it.
 os.environ["LOOPS"] = os.environ.get("LOOPS") or "4"
@@ -120,3 +122,15 @@ def real_store(store_server, tmp_path):
     """An unused prefix on SeaweedFS, then on Azurite; see real_stores.py. Name it before `clusters`, so that it ends later."""
     with RealStore(store_server, tmp_path) as store:
         yield store
+
+
+@pytest.fixture(scope="session")
+def table_readers(tmp_path_factory):
+    with contextlib.closing(Readers(tmp_path_factory.mktemp("readers"))) as readers:
+        yield readers
+
+
+@pytest.fixture(params=READERS)
+def table_reader(request, table_readers):
+    """Each reader of Iceberg tables in turn; see table_readers.py."""
+    return table_readers[request.param]

@@ -123,6 +123,12 @@ $(I)/tables/long/done: $(S)/tables/requirements_long.txt
 	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
 	@touch $@
 
+# PyIceberg's client of Azure, for `make test-s3`.
+$(I)/tables/azure/done: $(S)/tables/requirements_azure.txt
+	@rm -rf $(@D)
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --no-compile --target $(@D) -r $<
+	@touch $@
+
 $(I)/tables/spark/done: $(S)/tables/pom.xml | $(I)/jars/done
 	@rm -rf $(@D) && mkdir -p $(@D)
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
