@@ -265,11 +265,11 @@ enum bug {
     BUG_LOOP_SAVES_VOTES,   /* E4: the control loop writes quorum-state itself. */
     BUG_TRUNCATION_PASSED,  /* K9: a follower appends before its log's files are truncated. */
 
-    BUG_DELETED_SHOWN,      /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
-    BUG_WAIT_SKIPPED,       /* Z2 with only,undelete: a deleted topic expires at once. */
-    BUG_RENAME_LOSES_START, /* Z3 with only,scripted-faults: a renamed replica forgets its start offset. */
-    BUG_OFFSETS_NOT_MOVED,  /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
-    BUG_NAMESAKE_UNMARKED,  /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
+    BUG_DELETED_SHOWN,     /* Z1 with only,scripted-faults: Fetch serves a deleted topic by its id. */
+    BUG_WAIT_SKIPPED,      /* Z2 with only,undelete: a deleted topic expires at once. */
+    BUG_RENAMED_UNREAD,    /* Z3 with only,scripted-faults: a renamed replica serves none of its records. */
+    BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
+    BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
 
     BUG_BACKOFF_FORGOTTEN, /* Q7 with only,share-waits,aimed-faults: a new leader delivers retries at once. */
     BUG_DELAY_BY_FIRST,    /* Q7 with only,share-waits: a batch is due with its first record. */

@@ -72,7 +72,7 @@ static bool keeps_writable(const struct command *command, const struct topic *to
                            int32_t factor)
 {
     int64_t min_isr = 0;
-    for (int32_t i = 0; i < topic->partition_count; i++) {
+    for (int32_t i = 0; i < topic->partition_count && !topic->is_deleted; i++) {
         const struct meta_partition *state = &topic->partitions[i];
         bool grows = ids_has(&state->replicas, broker_id) || state->replicas.count < factor;
         if (!grows || state->isr.count < state->replicas.count || state->leader < 0)

@@ -13,9 +13,10 @@ static const struct cause {
          "Add or start a broker, or lower the replication factor with `cairn topic set-replication`.", false},
     [STALL_NO_DISK_SPACE] = {"no_disk_space", "no other broker has room below balancer.disk.max.load",
                              "Add a broker or disk space, or shorten retention.", false},
-    [STALL_NO_LEADER] = {"no_leader", "there is no leader to copy from",
-                         "Start a broker that `cairn topic describe` lists as eligible, or delete the topic.",
-                         false},
+    [STALL_NO_LEADER] =
+        {"no_leader", "there is no leader to copy from",
+         "Start a broker that `cairn topic describe` lists as eligible, or delete the topic permanently.",
+         false},
     [STALL_TOO_MANY_DOWN] = {"too_many_down", "more than 40% of the brokers are down",
                              "Start them, or remove those that are lost with `cairn broker remove`.", false},
     [STALL_MANUAL_REASSIGNMENT] =

@@ -37,7 +37,8 @@ void decommission_unregister(struct controller *controller, const struct unregis
         response->error_message =
             arena_printf(arena,
                          "Broker %d has the only replica of %lld partitions. Start it and run `cairn broker "
-                         "remove %d`. If its disk is lost, delete those topics, or start it with an "
+                         "remove %d`. If its disk is lost, delete those topics with --permanent, also "
+                         "deleted ones, or start it with an "
                          "empty one.",
                          id, (long long)stranded, id);
         return;

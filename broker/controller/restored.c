@@ -107,7 +107,7 @@ bool restored_rejects(struct controller *controller, const struct broker_registr
     if (partition && is_new_reason(controller, id, partition->topic_id))
         log_event(controller->logger, LOG_WARN, "controller",
                   "rejected a broker registration: the broker was not restored, and has a partition's last "
-                  "replica; run `cairn restore` on it, or delete the topic",
+                  "replica; run `cairn restore` on it, or delete the topic with --permanent",
                   "broker=%d topic=%s partition=%d", id, topic_of(image, partition), partition->index);
     return partition != NULL;
 }

@@ -2,6 +2,7 @@
 #include "broker/http/node_backup.h"
 
 #include "broker/http/node_health.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/encryption.h"
 #include "broker/metadata/remote_deletions.h"
 #include "broker/remote/stuck.h"
@@ -79,6 +80,34 @@ static void add_lost_records(const struct admin *admin, struct arena *arena,
     }
 }
 
+static void add_kept_topics(const struct admin *admin, struct arena *arena,
+                            struct describe_node_response *response)
+{
+    const struct image *image = admin->view->image;
+    const struct topic *topic;
+    char id[UUID_TEXT];
+    int listed = 0;
+
+    for (size_t at = 0; listed < LISTED_MAX && map_next(&image->deleted, &at, (void *)&topic);) {
+        if (!image_is_tiered(image, str_of(topic->name)) && !image_is_backed_up(image, str_of(topic->name)))
+            continue;
+
+        listed++;
+        uuid_print(topic->id, id);
+        node_health_add_finding(
+            arena, response,
+            arena_printf(
+                arena,
+                "the deleted topic with id %s keeps its objects, and the remote store takes no checkpoint",
+                id),
+            STR("It can still be undeleted. A full store stays full."),
+            arena_printf(arena,
+                         "if the store is full: cairn topic delete NAME --permanent --id %s; `cairn topic "
+                         "list --deleted` has the name",
+                         id));
+    }
+}
+
 /* A deletion waits for a checkpoint, which a full store does not take. */
 static void add_held_deletions(const struct admin *admin, struct arena *arena,
                                struct describe_node_response *response)
@@ -90,6 +119,7 @@ static void add_held_deletions(const struct admin *admin, struct arena *arena,
     struct str id;
     int listed = 0;
 
+    add_kept_topics(admin, arena, response);
     for (size_t at = 0; set && listed < LISTED_MAX && map_next_key(&set->values, &at, &id, &text);) {
         if (!uuid_parse(id, &topic_id))
             continue;

@@ -89,6 +89,8 @@ static int16_t check_history(const struct partition *partition, const struct rea
                              struct read_result *result)
 {
     const struct plog *log = partition->log;
+    if (has_bug(BUG_RENAMED_UNREAD) && want->replica_id < 0 && partition->number != partition->first_number)
+        return KE_OFFSET_OUT_OF_RANGE;
     if (has_skipped_ahead(partition, want)) {
         result->start_offset = log->end_offset;
         return KE_OFFSET_OUT_OF_RANGE;

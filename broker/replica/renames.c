@@ -3,7 +3,6 @@
 
 #include "broker/replica/aside.h"
 #include "broker/replica/ownership.h"
-#include "common/bugs.h"
 #include "common/marks.h"
 #include "storage/plog_changes.h"
 #include "storage/plog_rename.h"
@@ -322,8 +321,6 @@ static void rename_replica(struct partition *partition, struct rename_entry *ent
         path_follow_rename(&replicas->garbage.items[i].path, partition->log->dir, path);
     plog_rename(partition->log, path);
     move_old_offsets(partition->dir, from.text, to.text);
-    if (has_bug(BUG_RENAME_LOSES_START))
-        partition->log->start_offset = 0;
 
     char *new_home = entry->other_home;
     partition->other_home = entry->other_home = mem_copy_str(str_of(partition->home));

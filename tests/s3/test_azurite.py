@@ -47,7 +47,7 @@ def test_all_is_read_back_after_killed_leaders_and_a_faulty_store(store, cluster
     check_complete(cluster, "t", writer)
     assert not store.proxy.planned
 
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", "--permanent")
     wait_for(lambda: not any(key.endswith((".log", ".index")) for key in store.objects()), "the objects to go")
 
 

@@ -141,7 +141,7 @@ def test_all_is_read_back_after_killed_leaders_and_a_faulty_store(seaweed, clust
         print(f"\nwrote {load.written * RECORD // MB} MiB; the bucket has {remote // MB} MiB, the nodes {local} MiB; "
               f"requests {dict(proxy.requests)}; faults {dict(proxy.injected)}")
 
-        cluster.cairn("topic", "delete", "t")
+        cluster.cairn("topic", "delete", "t", "--permanent")
         wait_for(lambda: not any(key.endswith((".log", ".index")) for key in seaweed.client().list(PREFIX)), "the objects to go")
 
 

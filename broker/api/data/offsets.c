@@ -383,7 +383,9 @@ void handle_list_offsets(struct fetch_api *api, struct request *request)
                                                                                : KE_NONE,
                                                          .offset = -1,
                                                          .timestamp = -1,
-                                                         .leader_epoch = -1};
+                                                         .leader_epoch = -1,
+                                                         .next_due_ms = -1,
+                                                         .lag_offset = -1};
         }
     }
     map_free(&places.topics);

@@ -121,4 +121,6 @@ def test_doctor_names_the_objects_of_a_deleted_topic_while_no_checkpoint_is_writ
 
     wait_for(block, "a file in the place of the checkpoints")
     single.cairn("topic", "delete", "large")
+    wait_for(lambda: f"--permanent --id {large}" in single.run("doctor").stdout, "the finding on the kept topic")
+    single.cairn("topic", "delete", "large", "--permanent", "--id", large)
     wait_for(lambda: f"delete all objects under file://{folder.parent}/{large}/" in single.run("doctor").stdout, "the finding")

@@ -151,7 +151,7 @@ def test_a_drill_leaves_the_original_alone(single, clusters, tmp_path):
     wait_for(lambda: checkpoints(tmp_path, "metadata", first["generation"]), "the drill's checkpoint")
     own = "%s/*/%s/*/0/*.log" % (tmp_path, first["generation"])
     wait_for(lambda: glob.glob(own), "the drill's upload")
-    drill.cairn("topic", "delete", "events")
+    drill.cairn("topic", "delete", "events", "--permanent")
     wait_for(lambda: not glob.glob(own), "the drill's segments to be deleted")
     assert segments and all(map(os.path.exists, segments))
     drill.close(keep=True)

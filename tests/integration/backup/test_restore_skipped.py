@@ -70,7 +70,7 @@ def test_deleting_the_topic_lets_the_broker_register(clusters, tmp_path):
     start_restored(cluster, 1, 2)
     assert outcome(start(cluster.nodes[3])) == REJECTED
 
-    cluster.cairn("topic", "delete", "events")
+    cluster.cairn("topic", "delete", "events", "--permanent")
     wait_for(lambda: SERVING in cluster.nodes[3].log(), "the broker to serve")
 
 

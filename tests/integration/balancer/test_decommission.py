@@ -62,6 +62,8 @@ def test_the_last_replica_keeps_its_broker_registered(clusters):
     refused = unregister(cluster, 2)
     assert refused.returncode == 1 and "only replica of 1 partitions" in refused.stdout + refused.stderr
     cluster.cairn("topic", "delete", "t")
+    assert unregister(cluster, 2).returncode == 1
+    cluster.cairn("topic", "delete", "t", "--permanent")
     assert unregister(cluster, 2).returncode == 0
 
 

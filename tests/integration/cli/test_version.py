@@ -67,7 +67,7 @@ def test_the_man_page_has_every_command_of_the_help():
     for escape, plain in ("\\&", ""), ("\\fB", ""), ("\\fR", ""), ("\\-", "-"), ("\\(aq", "'"), ("\\(ga", "`"):
         page = page.replace(escape, plain)
     lines = re.findall(r"^  +(\S.*?) *$", run("help", "all").stdout, re.MULTILINE)
-    assert "kafka-topics" in lines and "topic list" in lines
+    assert "kafka-topics" in lines and "topic list [--deleted]" in lines
     assert [line for line in lines if line not in page] == []
 
 

@@ -173,7 +173,7 @@ def test_what_was_deleted_or_reassigned_while_a_broker_was_down_frees_its_disk(c
         cluster.cairn("produce", topic, text="one\n")
     assert node.stop() == 0
     for topic in "deleted", "again":
-        cluster.cairn("topic", "delete", topic)
+        cluster.cairn("topic", "delete", topic, "--permanent")
     cluster.place("again", "2:1")
     cluster.move("moved", 2)
     wait_for(lambda: cluster.partition("moved")["replicas"] == [2], "the reassignment")
@@ -199,7 +199,7 @@ def test_a_topic_that_a_snapshot_lacks_is_deleted_only_by_a_running_broker(clust
     else:
         assert node.stop() == 0
     wait_for(lambda: cluster.partition("t")["isr"] == [2], "the broker to be fenced")
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", "--permanent")
     for filler in "ab":
         before = snapshots()
         cluster.place(filler, ",".join("2" * 100))

@@ -264,7 +264,7 @@ def test_they_outlive_a_reassignment_and_are_deleted_with_their_topic(clusters, 
 
     if not is_running:
         assert first.stop() == 0
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", "--permanent")
     if not is_running:
         first.start()
     wait_for(lambda: not os.path.exists(entry["path"]), "the directory to be deleted")

@@ -232,7 +232,7 @@ def test_a_disk_that_removes_nothing_holds_up_no_other(clusters, layer):
     good, bad = cluster.nodes[1].disks
     cluster.create("t", partitions=40)  # More than there are helpers.
     break_disk(bad, "remove")
-    cluster.cairn("topic", "delete", "t")
+    cluster.cairn("topic", "delete", "t", "--permanent")
     wait_for(lambda: os.path.exists(bad + ".fault.waits") and not glob.glob(good + "/t-*"), "the good one to be empty")
     mend_disk(bad)
 

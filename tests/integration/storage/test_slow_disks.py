@@ -141,7 +141,7 @@ def test_files_that_take_long_to_go_halt_nobody(apart, what):
 
     break_disk(disk, "remove")
     if what == "topic":
-        cluster.cairn("topic", "delete", "old")
+        cluster.cairn("topic", "delete", "old", "--permanent")
     else:
         assert all(delete_records(node, "old", -1, partition) == (0, 1) for partition in range(partitions))
     wait_for(lambda: os.path.exists(disk + ".fault.waits"), "a removal to begin")

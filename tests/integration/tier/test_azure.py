@@ -47,7 +47,7 @@ def test_records_survive_each_fault_and_are_deleted_with_the_topic(azure, start_
         check_complete(node.cluster, "t", write_tiered(node.cluster))
         assert all(name.startswith("a b&c+é/") for name in list(azure.objects))
 
-        node.cluster.cairn("topic", "delete", "t")
+        node.cluster.cairn("topic", "delete", "t", "--permanent")
         wait_for(lambda: not any(name.endswith((".log", ".index")) for name in list(azure.objects)), "the objects to be deleted")
         assert not proxy.planned
 

@@ -44,7 +44,7 @@ def test_records_survive_each_fault_and_are_deleted_with_the_topic(start_isolate
         first = min(key for key in list(s3.objects) if key.endswith(".log"))
         assert delete_records(node, "t", 1000)[0] == 0
         wait_for(lambda: first not in s3.objects, "the oldest segment to be deleted")
-        node.cluster.cairn("topic", "delete", "t")
+        node.cluster.cairn("topic", "delete", "t", "--permanent")
         wait_for(lambda: not any(key.endswith((".log", ".index")) for key in list(s3.objects)), "the objects to be deleted")
 
 

@@ -198,7 +198,7 @@ def test_deleting_a_topic_deletes_its_objects(cluster):
     cluster.wait_uploaded("doomed")
     topic_id = cluster.topic_id("doomed")
     assert cluster.objects_of_id(topic_id, "*")
-    cluster.cairn("topic", "delete", "doomed")
+    cluster.cairn("topic", "delete", "doomed", "--permanent")
     wait_for(lambda: not cluster.objects_of_id(topic_id, "*"), "the objects to go")
 
 

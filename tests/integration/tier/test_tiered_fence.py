@@ -111,7 +111,7 @@ def test_a_backup_that_replaces_its_cluster_takes_a_new_generation(clusters, ori
     assert "continues in a new generation" in copy.nodes[1].log()
 
     topic_id = copy.topic_id("kept")
-    copy.cairn("topic", "delete", "kept")
+    copy.cairn("topic", "delete", "kept", "--permanent")
     wait_for(lambda: copy.objects_of_id(topic_id, "*") == before, "only the new generation's objects to go")
     assert offsets(original.start(), "kept") == list(range(600))
 
