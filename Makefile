@@ -276,7 +276,8 @@ $(B)/store_contract: $(B)/tests/unit/tier/store_contract_test.o $(filter $(B)/br
 
 test-s3: ## Test the stores against SeaweedFS and Azurite behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)
 	@deploy/deps.sh stores
-	@deploy/progress.sh $(MAKE) all $(B)/store_contract build/interop/classes/done
+	@deploy/progress.sh $(MAKE) all $(B)/store_contract build/interop/classes/done \
+		build/interop/tables/python/done build/interop/tables/azure/done $(if $(LONG),build/interop/tables/long/done)
 	@CAIRN=build/cairn STORE_CONTRACT=$(B)/store_contract /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
 
 test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)

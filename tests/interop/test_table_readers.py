@@ -68,7 +68,7 @@ def filled_table(cluster, name):
 
     table = Table(cluster, name)
     wait_for(lambda: table.describe().get("rows") == len(VALUES), "the rows")
-    wait_for(lambda: os.path.exists(table.describe()["metadata"].removeprefix("file://")), "the metadata file")
+    wait_for(lambda: table.has_object(table.describe()["metadata"]), "the metadata file")
     return table
 
 

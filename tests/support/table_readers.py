@@ -99,6 +99,9 @@ class Table:
         self.node = cluster.nodes[1]
         self.catalog = f"http://{self.node.host}:{ADMIN_PORT}/iceberg"
 
+    def has_object(self, url):
+        return os.path.exists(url.removeprefix("file://"))
+
     def describe(self):
         """Empty while no broker can tell."""
         done = self.cluster.run("table", "describe", self.name, "-o", "json")
@@ -218,7 +221,12 @@ class Spark(Reader):
 
 class ClickHouse(Reader):
     def query(self, table, condition):
-        location = table.load()["metadata"]["location"]
+        """It takes the newest metadata file, which is written after the commit."""
+        def newest_file():
+            url = table.load()["metadata-location"]
+            return table.has_object(url) and url
+
+        location = wait_for(newest_file, "the metadata file").rpartition("/metadata/")[0]
         return self.ask({"location": location, "filter": condition, "s3": table.s3, "azure": table.azure})
 
     def view(self, table, rows):
