@@ -1,6 +1,8 @@
 /* columns.c - see columns.h. */
 #include "broker/table/format/columns.h"
 
+#include "common/utf8.h"
+
 /* Spark refuses a column named _partition, because Iceberg has a metadata column of that name. */
 static const struct {
     const char *name;
@@ -123,7 +125,7 @@ void columns_write(const struct columns *columns, struct arena *arena, struct ta
 
 static bool is_well_formed(const struct table_state_column *stored)
 {
-    if (stored->sources.count > COLUMN_SOURCES_MAX)
+    if (stored->sources.count > COLUMN_SOURCES_MAX || utf8_valid_size(stored->name) != stored->name.size)
         return false;
 
     switch (stored->kind) {
