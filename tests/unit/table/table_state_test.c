@@ -96,7 +96,7 @@ Test(table_state, one_that_would_give_a_field_id_twice_is_refused)
 Test(table_state, one_with_a_name_that_is_not_utf8_is_refused)
 {
     state.columns.items[1].name = STR("\xff");
-    cr_assert(!can_be_loaded());
+    cr_assert_null(columns_read(&state));
 }
 
 Test(table_state, only_the_latest_gaps_are_listed_but_all_are_counted)
