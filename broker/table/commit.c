@@ -2,6 +2,7 @@
 #include "broker/table/commit.h"
 
 #include "common/bugs.h"
+#include "common/marks.h"
 
 static enum err put_and_clear(struct next_commit *commit, enum object_kind kind, int32_t number,
                               struct buf *bytes)
@@ -44,6 +45,7 @@ static enum err add_full_manifest(struct next_commit *commit, const struct table
 static enum err split_newest_manifest(struct next_commit *commit)
 {
     const struct table_state moved = upkeep_split_files(&commit->state, &commit->arena, &commit->limits);
+    mark_if(moved.files.count > 0, "tables", "files of a table move to a full manifest");
     return moved.files.count > 0 ? add_full_manifest(commit, &moved) : OK;
 }
 
@@ -58,6 +60,7 @@ static enum err drop_from_full_manifest(struct next_commit *commit, int32_t inde
     if (err || listed->schema_id != old.number)
         return err ? err : objects_report_damage(commit->access, name);
 
+    mark_reached("tables", "files of a full manifest expire");
     state->manifests.items =
         state_grow(&commit->arena, state->manifests.items, state->manifests.count, sizeof old);
     vec_remove(&state->manifests, index);

@@ -2,6 +2,7 @@
 #include "broker/table/objects.h"
 
 #include "common/crc32c.h"
+#include "common/marks.h"
 
 #include <stdio.h>
 
@@ -313,6 +314,7 @@ enum err objects_sweep(struct table_access *access, const struct table_state_sna
     if (!err && is_published)
         err = remove_garbage(&sweeping);
 
+    mark_if(!err && sweeping.garbage.count > 0, "tables", "a sweep deletes objects of a table");
     sweeping_free(&sweeping);
     return err;
 }

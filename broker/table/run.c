@@ -486,6 +486,7 @@ static void load(struct job *job)
         return;
 
     run->err = objects_load(&run->access, &run->loaded);
+    mark_if(!run->err && !is_published, "tables", "a writer finds the last commit of a table unpublished");
     if (!run->err && !is_published)
         run->err = objects_publish(&run->access, run->loaded->state, run->loaded->columns);
 }
@@ -539,6 +540,7 @@ static void on_deleted(struct job *job)
               is_foreign ? "dropped a table, and left its files to another copy of the cluster"
                          : "deleted the files of a dropped table",
               "topic=%.*s", STR_ARG(topic_of(run)));
+    mark_reached("tables", "the files of a dropped table are deleted");
     ask_controller(run, &(struct update_table_request){.is_dropped = true});
 }
 

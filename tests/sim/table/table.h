@@ -1,18 +1,18 @@
 /*
  * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W5).
  *
- * The plan's topics and the topic of unclean.h have tables, in a second store with the faults of store.h.
+ * The plan's topics, mirrored ones and that of unclean.h have tables, in a second store like that of store.h.
  * Each commit is checked when its metadata record is committed. The checkers find a snapshot's files as a
  * reader does, from its manifest list, and read each row's partition and offset from them.
  *
- * Mirrored topics have no tables, records have no schemas, and no run lasts for iceberg.retention.ms.
+ * Records have no schemas. iceberg.retention.ms is at least an hour, so the nodes take it for microseconds.
  */
 #ifndef TESTS_SIM_TABLE_H
 #define TESTS_SIM_TABLE_H
 
 #include "broker/metadata/tables.h"
 #include "common/store.h"
-#include "tests/sim/client.h"
+#include "tests/sim/mirror/mirror.h"
 
 struct table_row {
     int32_t partition;
@@ -21,11 +21,12 @@ struct table_row {
 
 struct table_rows {
     VEC(struct table_row) list;
+    int64_t newest_ms; /* The retention counts from this time. */
 };
 
 struct named_object { /* One that a commit has named. */
     char *key;
-    int64_t last_sequence; /* Of the last commit that needs it. */
+    int64_t first_sequence, last_sequence; /* Of the commits that need it. */
     struct table_rows rows;
 };
 
@@ -77,11 +78,19 @@ bool table_read_rows(const struct buf *parquet, struct table_rows *rows); /* fal
 
 /* ---- table_rows.c ---- */
 
-/* Both compare a commit with `table->state`, the one before it. */
+/* These compare a commit with `table->state`, the one before it. */
 void table_check_appended(struct world *world, const struct checked_table *table,
                           const struct table_state *next, const struct table_rows *added);
 void table_check_replaced(const struct world *world, const struct checked_table *table,
                           struct table_rows *removed, struct table_rows *added);
+void table_check_expired(const struct world *world, const struct checked_table *table,
+                         const struct table_rows *removed);
+
+/* ---- table_mirrored.c ---- */
+
+bool table_mirrored_allows(const struct source_partition *source, int64_t offset, bool has_row);
+/* Returns the first offset from this one on at which any history has a batch, or INT64_MAX. */
+int64_t table_mirrored_next(const struct source_partition *source, int64_t offset);
 
 /* ---- table_admin.c ---- */
 

@@ -1,10 +1,27 @@
 /* table_admin.c - the admin client switches tables on and off, and drops them; see table.h. */
+#include "broker/metadata/settings.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/table/table.h"
 
-enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, SWITCHED_ONE_IN = 4 };
+enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, SWITCHED_ONE_IN = 4, US_PER_MS = 1000 };
+
+int64_t real_setting(const struct settings *settings, struct str topic,
+                     const char *name) __asm__("__real_topic_setting_int");
+int64_t wrapped_setting(const struct settings *settings, struct str topic,
+                        const char *name) __asm__("__wrap_topic_setting_int");
+
+int64_t wrapped_setting(const struct settings *settings, struct str topic, const char *name)
+{
+    int64_t value = real_setting(settings, topic, name);
+    return value > 0 && strcmp(name, TABLE_RETENTION) == 0 ? value / US_PER_MS : value;
+}
+
+static struct str retention_of(const struct table_plan *plan, struct arena *arena)
+{
+    return arena_printf(arena, "%d", plan->retention_ms < 0 ? -1 : plan->retention_ms * US_PER_MS);
+}
 
 bool table_awaits_nodes(const struct world *world, struct str error_message)
 {
@@ -24,6 +41,8 @@ void table_admin_add_configs(const struct plan *plan, struct arena *arena,
         (struct create_topics_request_config){STR(TABLE_ENABLE), STR("true")};
     *state_add(arena, &topic->configs) = (struct create_topics_request_config){
         STR(TABLE_SNAPSHOT_RETENTION), arena_printf(arena, "%d", plan->tables.snapshot_ms)};
+    *state_add(arena, &topic->configs) =
+        (struct create_topics_request_config){STR(TABLE_RETENTION), retention_of(&plan->tables, arena)};
 }
 
 /* ---- requests ---- */
@@ -55,6 +74,7 @@ static void switch_table(struct table_truth *self, const char *topic, const char
     struct arena arena = {0};
     struct incremental_alter_configs_request_config configs[] = {
         {STR(TABLE_ENABLE), CONFIG_SET, str_of(value)},
+        {STR(TABLE_RETENTION), CONFIG_SET, retention_of(&self->world->plan.tables, &arena)},
         {STR(TABLE_SNAPSHOT_RETENTION), CONFIG_SET,
          arena_printf(&arena, "%d", self->world->plan.tables.snapshot_ms)}};
     struct incremental_alter_configs_request_resource resource = {.resource_type = RESOURCE_TOPIC,
@@ -115,6 +135,8 @@ static void on_change(struct timer *timer)
         drop_some(self);
     for (int i = 0; i < world->plan.topics; i++)
         review_topic(self, plan_topic(i), switches);
+    for (int i = 0; world->source && i < world->source->topic_count; i++)
+        review_topic(self, world->source->topics[i].name, switches);
     review_topic(self, UNCLEAN_TOPIC, switches);
 }
 

@@ -3,7 +3,7 @@
 #include "common/cursor.h"
 #include "tests/sim/table/table.h"
 
-enum { LENGTH_SIZE = 2, MAGIC_SIZE = 4, PAGE_SIZE_MAX = 1 << 28 };
+enum { LENGTH_SIZE = 2, MAGIC_SIZE = 4, PAGE_SIZE_MAX = 1 << 28, US_PER_MS = 1000 };
 
 /* ---- Avro ---- */
 
@@ -77,29 +77,33 @@ static bool read_page(struct cursor *in, struct page *page)
     return start + page->width * (size_t)page->count == page->bytes.size;
 }
 
-/* The pages of _partition come first, and those of _offset follow. Their widths tell them apart. */
+static int64_t value_at(const struct page *page, int64_t index)
+{
+    return (int64_t)little_endian(page->values + (size_t)index * page->width, page->width);
+}
+
+/* The pages of _partition are followed by those of _offset and _timestamp, whose values are wider. */
 bool table_read_rows(const struct buf *parquet, struct table_rows *rows)
 {
     struct cursor in = cursor_of(parquet->data, parquet->size);
     struct page page = {0};
-    size_t offsets = 0;
+    size_t wide_count = 0;
     (void)cursor_take(&in, MAGIC_SIZE);
 
-    while ((offsets == 0 || offsets < rows->list.count) && read_page(&in, &page)) {
-        bool has_partitions = offsets == 0 && page.width == sizeof(int32_t);
-        bool has_offsets = page.width == sizeof(int64_t) && offsets + (size_t)page.count <= rows->list.count;
-        if (!has_partitions && !has_offsets)
-            break;
+    bool is_good = read_page(&in, &page);
+    for (; is_good && page.width == sizeof(int32_t); is_good = read_page(&in, &page))
+        for (int64_t i = 0; i < page.count; i++)
+            vec_push(&rows->list, ((struct table_row){(int32_t)value_at(&page, i), -1}));
 
-        for (size_t i = 0; i < (size_t)page.count; i++) {
-            uint64_t value = little_endian(page.values + i * page.width, page.width);
-            if (has_partitions)
-                vec_push(&rows->list, ((struct table_row){(int32_t)value, -1}));
-            else
-                rows->list.items[offsets++].offset = (int64_t)value;
-        }
+    while (is_good && page.width == sizeof(int64_t)) {
+        for (int64_t i = 0; i < page.count; i++, wide_count++)
+            if (wide_count < rows->list.count)
+                rows->list.items[wide_count].offset = value_at(&page, i);
+            else if (value_at(&page, i) / US_PER_MS > rows->newest_ms)
+                rows->newest_ms = value_at(&page, i) / US_PER_MS;
+        is_good = wide_count < 2 * rows->list.count && read_page(&in, &page);
     }
 
     buf_free(&page.bytes);
-    return offsets > 0 && offsets == rows->list.count;
+    return wide_count > 0 && wide_count == 2 * rows->list.count;
 }

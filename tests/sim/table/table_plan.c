@@ -34,6 +34,7 @@ void plan_add_tables(struct plan *plan, struct prng *prng)
     tables->snapshot_ms = PICK(1000, 3000, 20000);
     tables->at_creation = PICK(0, 1);
     tables->switches = PICK(0, 0, 1);
+    tables->retention_ms = PICK(-1, -1, 4000, 15000);
 }
 
 void table_plan_print(const struct table_plan *plan, struct buf *out)
@@ -42,10 +43,11 @@ void table_plan_print(const struct table_plan *plan, struct buf *out)
         return;
 
     buf_printf(out,
-               "; tables%s%s: interval=%d snapshots=%d file=%lld merged=%d manifest=%d; their store has ",
+               "; tables%s%s: interval=%d snapshots=%d retention=%d file=%lld merged=%d manifest=%d; their "
+               "store has ",
                plan->at_creation ? "" : " later", plan->switches ? ", on and off" : "", plan->interval_ms,
-               plan->snapshot_ms, (long long)plan->limits.file_size, plan->limits.merged_files,
-               plan->limits.manifest_files);
+               plan->snapshot_ms, plan->retention_ms, (long long)plan->limits.file_size,
+               plan->limits.merged_files, plan->limits.manifest_files);
     store_faults_print(&plan->faults, out);
 }
 

@@ -15,6 +15,7 @@ struct table_plan {
     struct store_faults faults;
     struct table_limits limits;
     int interval_ms, snapshot_ms;
+    int retention_ms; /* -1: rows are kept. */
     bool at_creation; /* The plan's topics are created with their tables. Otherwise they get them later. */
     bool switches;    /* Tables are switched off and on, and dropped. */
 };

@@ -4,7 +4,7 @@
  *   W1  a commit adds one row for each committed record that its positions pass, and none for a marker or
  *       for an open or aborted transaction. It may begin at the log start offset, and leave out what
  *       compaction has removed. It records all other missing or lost records as gaps, and each gap has a
- *       cause. A merge changes no row
+ *       cause. A merge changes no row, and only iceberg.retention.ms removes any
  */
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
@@ -18,7 +18,8 @@ struct walk { /* Through one partition, from its last position to its next. */
     struct world *world;
     const struct checked_table *table;
     struct place place;
-    const struct history *history; /* NULL: none was seen, or the partition is that of unclean.h. */
+    const struct history *history;         /* NULL: none was seen, or the partition is that of unclean.h. */
+    const struct source_partition *source; /* NULL: it was never mirrored. */
     const struct table_rows *added;
     size_t row;      /* The first one in `added` that has not been matched. */
     int64_t offset;  /* The next one to be compared. */
@@ -48,6 +49,8 @@ static bool is_deleted_below(const struct walk *walk, int64_t end)
     const struct unclean *unclean = walk->world->truth->unclean;
     if (is_unclean(walk))
         return end <= unclean->highest_start;
+    if (walk->source && end <= walk->source->highest_start)
+        return true;
 
     return end <= deletions_start(walk->world, walk->place) ||
            excused(may_be_unseen(walk), "W1: a leader may have deleted records unseen");
@@ -64,6 +67,26 @@ static const struct table_row *next_row(struct walk *walk)
 
 /* ---- single offsets ---- */
 
+/* Returns where the records begin that were produced in this cluster. */
+static int64_t own_start(const struct walk *walk)
+{
+    return walk->source ? mirror_extent(walk->world, walk->source).own_start : 0;
+}
+
+/* A source can leave out billions of offsets. */
+static int64_t next_to_compare(struct walk *walk, int64_t end)
+{
+    const struct table_row *row = next_row(walk);
+    int64_t next = own_start(walk) < end ? own_start(walk) : end;
+    if (walk->offset >= next)
+        return walk->offset;
+
+    if (row && row->offset >= walk->offset && row->offset < next)
+        next = row->offset;
+    int64_t of_source = table_mirrored_next(walk->source, walk->offset);
+    return of_source < next ? of_source : next;
+}
+
 /* Every offset of that topic has a record in some history. */
 static void check_unclean_offset(const struct walk *walk, bool has_row)
 {
@@ -72,11 +95,27 @@ static void check_unclean_offset(const struct walk *walk, bool has_row)
         fail_at(walk, "lacks the record", walk->offset);
 }
 
+/* The source's batches are followed by the markers of the promotion. */
+static void check_mirrored_offset(const struct walk *walk, bool has_row)
+{
+    bool is_marker = walk->offset >= mirror_extent(walk->world, walk->source).copied_end;
+    if (is_marker ? !has_row : table_mirrored_allows(walk->source, walk->offset, has_row))
+        return;
+
+    fail_at(walk, has_row ? "has a row for no committed record of the source" : "lacks the record",
+            walk->offset);
+}
+
 static void check_offset(const struct walk *walk, bool has_row)
 {
     int64_t offset = walk->offset;
     if (!has_row && walk->is_leading && is_deleted_below(walk, offset + 1))
         return;
+
+    if (offset < own_start(walk)) {
+        check_mirrored_offset(walk, has_row);
+        return;
+    }
 
     const struct committed *batch = truth_batch(walk->world, walk->place, offset);
     if (!batch || batch->base > offset || batch->fate == FATE_OPEN) {
@@ -97,7 +136,7 @@ static void walk_to(struct walk *walk, int64_t end)
     if (end < walk->offset)
         fail_at(walk, "goes back without a gap", end);
 
-    for (; walk->offset < end; walk->offset++) {
+    for (; (walk->offset = next_to_compare(walk, end)) < end; walk->offset++) {
         const struct table_row *row = next_row(walk);
         bool has_row = row && row->offset == walk->offset;
         if (is_unclean(walk))
@@ -117,8 +156,9 @@ static void pass_gap(struct walk *walk, const struct table_state_gap *gap)
     bool goes_back = gap->reason == GAP_TRUNCATED;
     walk_to(walk, goes_back ? gap->end_offset : gap->first_offset);
 
-    if (goes_back && !is_unclean(walk))
-        fail_at(walk, "reports a truncation without an unclean election", gap->first_offset);
+    bool may_lose = is_unclean(walk) || (walk->source && mirror_extent(walk->world, walk->source).was_cut);
+    if (goes_back && !may_lose)
+        fail_at(walk, "reports a truncation that its topic has not had", gap->first_offset);
     if (!goes_back && (gap->reason != GAP_DELETED || !is_deleted_below(walk, gap->end_offset)))
         fail_at(walk, "skips records that the topic has, up to the one", gap->end_offset - 1);
 
@@ -183,10 +223,12 @@ void table_check_appended(struct world *world, const struct checked_table *table
         if (added->list.items[i].partition < 0 || added->list.items[i].partition >= next->positions.count)
             world_fail(world, "W1", "%s has a row of a partition without a position", table->prefix);
 
+    const struct source_topic *source = source_topic(world, str_of(table->record.first_name));
     for (int32_t i = 0; i < next->positions.count; i++) {
         struct walk walk = {
             .world = world, .table = table, .place = {table->record.topic_id, i}, .added = added};
         walk.history = map_get(&world->truth->partitions, &walk.place, sizeof walk.place);
+        walk.source = source ? &source->partitions[i] : NULL;
         check_partition(&walk, next);
     }
 
@@ -216,4 +258,20 @@ void table_check_replaced(const struct world *world, const struct checked_table 
             world_fail(world, "W1", "a merge in %s changes the row at offset %lld of partition %d",
                        table->prefix, (long long)removed->list.items[i].offset,
                        removed->list.items[i].partition);
+}
+
+void table_check_expired(const struct world *world, const struct checked_table *table,
+                         const struct table_rows *removed)
+{
+    int64_t retention_ms = world->plan.tables.retention_ms, latest_ms = 0;
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        int64_t wall_ms = world_wall_ms(world) + world->machines[i].skew_ms;
+        latest_ms = wall_ms > latest_ms ? wall_ms : latest_ms;
+    }
+
+    bool is_early = latest_ms - removed->newest_ms < retention_ms;
+    if (retention_ms < 0 ||
+        (is_early && !excused(world->plan.faults[FAULT_CLOCK], "W1: a clock may have gone back")))
+        world_fail(world, "W1", "%s drops rows that are %lld ms old", table->prefix,
+                   (long long)(latest_ms - removed->newest_ms));
 }

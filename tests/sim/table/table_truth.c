@@ -83,6 +83,7 @@ static struct named_object *need(struct world *world, const struct checked_table
     if (!object) {
         object = mem_zalloc(sizeof *object);
         object->key = mem_copy_str(str_of(key));
+        object->first_sequence = table->record.commit.sequence;
         map_put_str(objects, str_of(key), object);
     }
     object->last_sequence = table->record.commit.sequence;
@@ -120,6 +121,8 @@ static void add_rows(struct table_rows *all, const struct table_rows *more)
 {
     for (size_t i = 0; i < more->list.count; i++)
         vec_push(&all->list, more->list.items[i]);
+    if (more->newest_ms > all->newest_ms)
+        all->newest_ms = more->newest_ms;
 }
 
 static void take_files(struct world *world, struct checked_table *table, const table_keys *keys,
@@ -155,6 +158,16 @@ static void take_files(struct world *world, struct checked_table *table, const t
                    (long long)table->record.commit.rows);
 }
 
+/* A timestamp in the future counts as the time of the commit that has added its row. */
+static void date_new_files(struct checked_table *table, int64_t latest_ms)
+{
+    for (size_t i = 0; i < table->files.count; i++) {
+        struct named_object *file = table->files.items[i];
+        if (file->first_sequence == table->record.commit.sequence && file->rows.newest_ms > latest_ms)
+            file->rows.newest_ms = latest_ms;
+    }
+}
+
 static void check_rows(struct world *world, struct checked_table *table, const struct table_state *state)
 {
     struct table_rows added = {0}, removed = {0};
@@ -163,9 +176,14 @@ static void check_rows(struct world *world, struct checked_table *table, const s
 
     list_files(world, table, state, &arena, &keys);
     take_files(world, table, &keys, &added, &removed);
-    if (removed.list.count > 0) {
+    bool is_merge = removed.list.count > 0 && added.list.count > 0;
+    date_new_files(table, is_merge ? removed.newest_ms : state->time_ms);
+
+    if (is_merge) {
         table_check_replaced(world, table, &removed, &added);
         added.list.count = 0;
+    } else if (removed.list.count > 0) {
+        table_check_expired(world, table, &removed);
     }
     table_check_appended(world, table, state, &added);
 
