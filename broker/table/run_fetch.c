@@ -290,6 +290,26 @@ static void copy_response(struct table_run *run)
     run_submit(run, copy_partitions, on_copied);
 }
 
+/*
+ * `common` is where the leader's log ends the last epoch up to that of the position. If that is an earlier
+ * epoch, the leader has another record before the position, unless compaction has removed the whole epoch. A
+ * table knows only its last epoch, so the two may differ from an earlier offset on than the gap says.
+ */
+static void on_diverged(struct table_run *run, int32_t index, struct table_state_position common)
+{
+    struct table_state_position *position = position_of(run, index);
+    const struct settings *settings = &run->tables->view->settings;
+    bool is_replaced = common.epoch < position->epoch && position->offset > 0 &&
+                       !topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact");
+
+    if (common.offset >= position->offset) {
+        mark_if(is_replaced, "tables,unclean-elections",
+                "a longer log has replaced the last epoch of a table");
+        common.offset = is_replaced ? position->offset - 1 : position->offset;
+    }
+    add_gap(run, index, GAP_TRUNCATED, common);
+}
+
 /* false: it has nothing to copy. */
 static bool take_partition(struct table_run *run, const struct fetch_response_partition *fetched)
 {
@@ -312,12 +332,10 @@ static bool take_partition(struct table_run *run, const struct fetch_response_pa
         source->need = NEEDS_START;
     else if (fetched->error_code)
         leave_behind(run, index, explain(fetched->error_code));
-    else if (fetched->diverging_epoch.end_offset < position_of(run, index)->offset)
-        add_gap(run, index, GAP_TRUNCATED,
-                (struct table_state_position){fetched->diverging_epoch.end_offset,
-                                              fetched->diverging_epoch.epoch});
     else
-        position_of(run, index)->epoch = fetched->diverging_epoch.epoch;
+        on_diverged(run, index,
+                    (struct table_state_position){fetched->diverging_epoch.end_offset,
+                                                  fetched->diverging_epoch.epoch});
     return false;
 }
 

@@ -174,13 +174,16 @@ static const struct branch *branch_before(const struct walk *walk, struct table_
     return branch_at(unclean_epoch(walk->world->truth->unclean, position.epoch)->tip, position.offset - 1);
 }
 
+/* A table knows only its last epoch, so its gap may begin after the offset at which the histories part. */
 static void check_one_history(const struct walk *walk, struct table_state_position last,
                               struct table_state_position next)
 {
     const struct branch *old = branch_before(walk, last);
     const struct branch *same = branch_at(branch_before(walk, next), last.offset - 1);
 
-    if (old && same && old != same)
+    if (old && same && old != same &&
+        !excused(walk->world->plan.compact,
+                 "W1: a lost epoch of a compacted topic looks like one that was cleaned"))
         fail_at(walk, "goes on in another history without a gap", last.offset);
 }
 
