@@ -363,6 +363,9 @@ enum err store_config_locate_tables(const struct config *config, struct store_lo
         return ERR_MISSING;
 
     enum err err = take_url(TABLE_URL, url, location, why);
+    if (!err &&
+        (strstr(location->dir, "//") || strstr(location->dir, "/./") || strstr(location->dir, "/../")))
+        return invalid(TABLE_URL, "write the directory without //, /./ and /../", why);
     if (!err && overlaps_remote_store(config, location))
         return invalid(TABLE_URL,
                        "must neither contain " STORE_URL

@@ -276,8 +276,10 @@ int cli_table_drop(const struct args *args)
     char id[UUID_TEXT];
     int at = 0;
 
-    const struct drop_table_request request = {str_of(arg_operand(args, &at)), session.id};
-    if (!confirm_on_terminal(
+    const struct drop_table_request request = {str_of(arg_operand(args, &at)), session.id,
+                                               arg_flag(args, "--keep-files")};
+    if (!request.keeps_files &&
+        !confirm_on_terminal(
             args, STR("this deletes the table's files for good, also rows that its topic no longer has")))
         return close_session(&session, 1);
 

@@ -139,22 +139,38 @@ static bool has_left_nothing(struct str former, const char *home)
     return false;
 }
 
-/* A store that was beside the nodes has moved with them. A copy of a cluster must not use the original's. */
-static void find_store(const char *dir, const struct config *config, struct str former, struct buf *setting)
+struct moved_stores { /* Each is "KEY=URL", or empty. */
+    struct buf remote, tables;
+};
+
+static bool was_beside(const char *given, struct str former, const char *folder)
 {
     char url[LOCAL_PATH];
-    const char *given = config_given(config, "remote.log.storage.url");
     int32_t size = former.size - STR("/N/").size;
-    snprintf(url, sizeof url, "file://%.*s/store", size > 0 ? size : 0, former.data);
-    if (size > 0 && given && strcmp(given, url) == 0) {
+    snprintf(url, sizeof url, "file://%.*s/%s", size > 0 ? size : 0, former.data, folder);
+    return size > 0 && given && strcmp(given, url) == 0;
+}
+
+/* A store that was beside the nodes has moved with them. A copy of a cluster must not use the original's. */
+static void find_stores(const char *dir, const struct config *config, struct str former,
+                        struct moved_stores *stores)
+{
+    char url[LOCAL_PATH];
+    if (was_beside(config_given(config, "remote.log.storage.url"), former, "store")) {
         local_store_url(dir, url);
-        buf_printf(setting, "remote.log.storage.url=%s", url);
+        buf_printf(&stores->remote, "remote.log.storage.url=%s", url);
     }
-    buf_put_u8(setting, 0);
+    if (was_beside(config_given(config, "iceberg.url"), former, "tables")) {
+        local_make_table_store(dir, url);
+        buf_printf(&stores->tables, "iceberg.url=%s", url);
+    }
+
+    buf_put_u8(&stores->remote, 0);
+    buf_put_u8(&stores->tables, 0);
 }
 
 /* "log.dirs=..." for where the node is now, or nothing if the file is to decide. false: stderr says why. */
-static bool find_data(const char *dir, int id, struct buf *setting, struct buf *store)
+static bool find_data(const char *dir, int id, struct buf *setting, struct moved_stores *stores)
 {
     char path[LOCAL_PATH], home[LOCAL_PATH];
     struct config config = {0};
@@ -170,14 +186,14 @@ static bool find_data(const char *dir, int id, struct buf *setting, struct buf *
                    item.size - skip, item.data + skip);
     }
     buf_put_u8(setting, 0);
-    find_store(dir, &config, former, store);
+    find_stores(dir, &config, former, stores);
     bool good = !former.size || has_left_nothing(former, home);
     buf_free(&why);
     config_free(&config);
     return good;
 }
 
-enum { OVERRIDES = 4 };
+enum { OVERRIDES = 5 };
 
 /* An empty override is left out. */
 static _Noreturn void become_node(const char *dir, int id, const char *const overrides[OVERRIDES])
@@ -210,15 +226,19 @@ static _Noreturn void become_node(const char *dir, int id, const char *const ove
 
 static pid_t start_with(const char *dir, int id, const char *override)
 {
-    struct buf setting = {0}, store = {0};
+    struct buf setting = {0};
+    struct moved_stores stores = {0};
     const char *registry = dev_registry_override(dir, id);
     pid_t child = 0;
-    if (find_data(dir, id, &setting, &store) && (child = fork()) == 0)
-        become_node(dir, id, (const char *[]){(char *)setting.data, (char *)store.data, registry, override});
+    if (find_data(dir, id, &setting, &stores) && (child = fork()) == 0)
+        become_node(dir, id,
+                    (const char *[]){(char *)setting.data, (char *)stores.remote.data,
+                                     (char *)stores.tables.data, registry, override});
     if (child < 0)
         fprintf(stderr, "cairn: cannot start node %d: %s\n", id, strerror(errno));
     buf_free(&setting);
-    buf_free(&store);
+    buf_free(&stores.remote);
+    buf_free(&stores.tables);
     return child > 0 ? child : 0;
 }
 

@@ -121,7 +121,8 @@ int16_t controller_update_table(struct controller *controller, const struct upda
                                          .files = request->files,
                                          .bytes = request->bytes,
                                          .gaps = request->gaps,
-                                         .gap_ms = request->gap_ms};
+                                         .gap_ms = request->gap_ms,
+                                         .url_crc = request->url_crc};
     set_record(controller, table.id, &table);
     return KE_NONE;
 }
@@ -149,12 +150,14 @@ static int16_t find_table(const struct controller *controller, const struct drop
 }
 
 /* The table may be the only copy of its older rows, and may belong to a cluster that still runs. */
-static const char *why_not_dropped(const struct controller *controller, const struct table_record *table)
+static const char *why_not_dropped(const struct controller *controller, const struct table_record *table,
+                                   bool keeps_files)
 {
     const struct topic *topic = image_topic_by_id(controller->image, table->topic_id);
     if (image_is_drill(controller->image))
         return "A cluster from cairn restore --drill deletes nothing.";
-    if (table->role == TABLE_INHERITED && !broker_setting_bool(&controller->settings, DELETE_RESTORED))
+    if (table->role == TABLE_INHERITED && !keeps_files &&
+        !broker_setting_bool(&controller->settings, DELETE_RESTORED))
         return "The table belongs to the cluster that this one was restored from. If that cluster is gone "
                "for good, "
                "set " DELETE_RESTORED "=true for all brokers.";
@@ -178,7 +181,7 @@ void controller_drop_table(struct controller *controller, const struct drop_tabl
     response->error_code = controller_may(controller, ACL_DELETE, ACL_TOPIC, request->name)
                                ? find_table(controller, request, &table, &reason)
                                : KE_TOPIC_AUTHORIZATION_FAILED;
-    if (!response->error_code && (reason = why_not_dropped(controller, &table)))
+    if (!response->error_code && (reason = why_not_dropped(controller, &table, request->keeps_files)))
         response->error_code = KE_POLICY_VIOLATION;
     if (response->error_code) {
         response->error_message = arena_str(arena, str_of(reason));
@@ -186,6 +189,12 @@ void controller_drop_table(struct controller *controller, const struct drop_tabl
     }
 
     response->table_id = table.id;
+    if (request->keeps_files) {
+        set_record(controller, table.id, NULL);
+        log_event(controller->logger, LOG_INFO, "table", "dropped a table, and kept its files",
+                  "topic=%.*s table=%s", STR_ARG(request->name), uuid_print(table.id, id));
+        return;
+    }
     if (table.role == TABLE_DROPPING)
         return;
 

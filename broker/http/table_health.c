@@ -26,7 +26,8 @@ static struct finding find_delay(const struct admin *admin, const struct written
     if (is_failing && (trouble == &table->upkeep_trouble || table->record.role == TABLE_DROPPING))
         return (struct finding){arena_printf(arena, "the files of table %.*s cannot be merged or deleted: %s",
                                              STR_ARG(name), trouble->why),
-                                STR("They take more room, and queries get slower."),
+                                STR("They take more room, and queries get slower. A query that needs a "
+                                    "missing or damaged file fails."),
                                 STR("remove the cause; the broker keeps trying")};
     if (is_failing)
         return (struct finding){
@@ -66,6 +67,10 @@ void table_health_describe(const struct admin *admin, struct arena *arena,
 {
     const struct written_table *table;
     int count = 0;
+    if (admin->tables && admin->tables->has_wrong_url)
+        node_health_add_finding(
+            arena, response, arena_printf(arena, "broker %d " TABLE_WRONG_URL, admin->runtime->id),
+            STR("It writes no tables, and its catalog cannot serve them."), STR(TABLE_WRONG_URL_CURE));
 
     for (size_t at = 0; admin->tables && map_next(&admin->tables->by_id, &at, (void *)&table);) {
         const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena)};

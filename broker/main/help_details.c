@@ -290,7 +290,9 @@ static const struct help_details details[] = {
     {"table describe", NULL, "--id ID\tThe table's id, if several have the name\n",
      "cairn table describe orders\n"},
     {"table drop", NULL,
-     "--id ID\tThe table's id, if several have the name\n--yes\tDo not ask on a terminal\n",
+     "--id ID\tThe table's id, if several have the name\n"
+     "--keep-files\tOnly forget the table, and leave its files in the store\n"
+     "--yes\tDo not ask on a terminal\n",
      "cairn table drop orders\n"},
     {"backup status", NULL, "", "cairn backup status\n"},
     {"backup verify", NULL,

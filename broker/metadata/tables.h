@@ -30,6 +30,7 @@ struct table_commit { /* All zero: there has been none. */
     int64_t time_ms;
     int64_t rows, files, bytes;
     int64_t gaps, gap_ms; /* How many there have been, and when the last one was found. */
+    int64_t url_crc;      /* The CRC-32C of the writer's iceberg.url. */
 };
 
 struct table_record {

@@ -27,8 +27,8 @@ void shape_close(struct shape_builder *builder)
     builder->depth--;
 }
 
-const struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
-                                 struct buf *why)
+struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
+                           struct buf *why)
 {
     struct shape_builder builder = {.arena = arena};
     struct shape *shape = arena_zalloc(arena, sizeof *shape);

@@ -41,6 +41,8 @@ struct shape {
     int32_t precision, scale; /* Of a decimal. */
     bool is_union;            /* Of a struct: its members are the branches of an Avro union. */
 
+    int32_t schema_id; /* Of the root, if its user sets it. */
+
     /* Of a member of a struct. */
     int32_t key; /* As the visitor gets it. The keys of a struct's members ascend. */
     struct str name;
@@ -58,8 +60,8 @@ struct shape {
  * The shape of a payload, which matters only for Protobuf's message indexes. It lives in `arena`, and does
  * not point into the schema. NULL: `why` has the reason.
  */
-const struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
-                                 struct buf *why);
+struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
+                           struct buf *why);
 
 /* ---- for the three formats ---- */
 

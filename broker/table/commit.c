@@ -114,13 +114,25 @@ static enum err put_state(struct next_commit *commit)
 
 /* ---- the kinds of commits ---- */
 
-enum err commit_append(struct next_commit *commit, struct table_copy *copy)
+/* The last commit was published. If it no longer is, the next run finds out what else is missing. */
+static enum err check_last_commit(struct table_access *access)
 {
     bool is_published = false;
+    enum err err = objects_examine(access, &is_published);
+    if (err || is_published || access->record.commit.sequence == 0)
+        return err;
+
+    buf_printf(&access->why, "the metadata.json of the table's last commit has disappeared from %s",
+               access->store->url);
+    return ERR_MISSING;
+}
+
+enum err commit_append(struct next_commit *commit, struct table_copy *copy)
+{
     copy_end_file(copy);
     commit->columns = copy->columns;
 
-    enum err err = objects_examine(commit->access, &is_published);
+    enum err err = check_last_commit(commit->access);
     if (!err)
         err = split_newest_manifest(commit);
 

@@ -88,7 +88,9 @@ static struct bound_schema bind_schema(struct table_copy *copy, const struct row
     struct bound_schema bound = {0};
     copy->why.size = 0;
 
-    const struct shape *shape = schema_shape(row->schema, row->payload, &copy->binding_arena, &copy->why);
+    struct shape *shape = schema_shape(row->schema, row->payload, &copy->binding_arena, &copy->why);
+    if (shape && !copy->last_id.is_guid)
+        shape->schema_id = copy->last_id.id;
     if (shape && !evolve(copy, shape))
         buf_printf(&copy->why, "With this schema the table would have more than %d columns.", COLUMNS_MAX);
     if (copy->why.size) {

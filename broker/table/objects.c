@@ -178,8 +178,6 @@ enum err objects_examine(struct table_access *access, bool *is_published)
     struct full_key folder = key_of(access, "metadata/");
     struct examining examining = {&access->record.commit, folder.prefix_size, false, false};
 
-    if (access->record.commit.sequence > 0 && store->ops->expect_used)
-        store->ops->expect_used(store);
     *strchr(first.text, '-') = '\0';
     enum err err = store->ops->list(store, folder.text, key_of(access, first.text).text, examine_object,
                                     &examining, &access->why);

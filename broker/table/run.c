@@ -339,6 +339,7 @@ static void on_written(struct job *job)
                        .files = totals.files,
                        .bytes = totals.bytes,
                        .gaps = state->gap_count,
+                       .url_crc = run->tables->url_crc,
                        .gap_ms = state->gaps.count ? state->gaps.items[state->gaps.count - 1].time_ms : 0});
 }
 
@@ -491,22 +492,11 @@ static void load(struct job *job)
         run->err = objects_publish(&run->access, run->loaded->state, run->loaded->columns);
 }
 
-/* Iceberg's files name each other by their whole URLs. */
 static void on_loaded(struct job *job)
 {
     struct table_run *run = run_of(job);
     if (ends_after_job(run))
         return;
-
-    struct str location = location_of(run, &run->commit.arena);
-    if (run->loaded && !str_eq(run->loaded->state->location, location)) {
-        buf_printf(&run->access.why,
-                   "the table was written at %.*s, but this broker's " TABLE_URL
-                   " puts it at %.*s. A table cannot be moved",
-                   STR_ARG(run->loaded->state->location), STR_ARG(location));
-        fail(run);
-        return;
-    }
 
     keep_loaded(run);
     begin_fetch(run);
@@ -544,6 +534,32 @@ static void on_deleted(struct job *job)
     ask_controller(run, &(struct update_table_request){.is_dropped = true});
 }
 
+/* Iceberg's files name each other by their whole URLs, so a table cannot be moved. false: `why` has the
+ * reason. */
+static bool choose_store(struct table_run *run)
+{
+    const struct tables *tables = run->tables;
+    const struct table_record *record = &run->access.record;
+    struct store *store = run->access.store;
+    bool is_new = record->commit.sequence == 0;
+
+    if (!store) {
+        buf_printf(&run->access.why, "broker %d has no " TABLE_URL "; set it on all nodes",
+                   tables->runtime->id);
+        return false;
+    }
+    if (is_new ? tables->has_wrong_url && record->role == TABLE_CURRENT
+               : record->commit.url_crc != tables->url_crc) {
+        buf_printf(&run->access.why, "broker %d " TABLE_WRONG_URL ". " TABLE_WRONG_URL_CURE,
+                   tables->runtime->id);
+        return false;
+    }
+
+    if (tables->is_store_used && store->ops->expect_used)
+        store->ops->expect_used(store);
+    return true;
+}
+
 void run_start(struct tables *tables, struct written_table *table, int slot)
 {
     struct table_run *run = mem_alloc(sizeof *run);
@@ -557,9 +573,7 @@ void run_start(struct tables *tables, struct written_table *table, int slot)
     table->has_run = true;
 
     const struct table_state *known = table->loaded ? table->loaded->state : NULL;
-    if (!run->access.store) {
-        buf_printf(&run->access.why, "broker %d has no " TABLE_URL "; set it on all nodes",
-                   tables->runtime->id);
+    if (!choose_store(run)) {
         fail(run);
     } else if (table->record.role == TABLE_DROPPING) {
         run->step = RUN_DELETING;

@@ -2,6 +2,7 @@
 #include "broker/table/run.h"
 
 #include "broker/metadata/drill.h"
+#include "common/crc32c.h"
 #include "common/store_config.h"
 
 static int64_t now_of(const struct tables *tables)
@@ -77,6 +78,16 @@ static void adopt(struct tables *tables, const struct table_record *record)
                                            table_name_of(tables->view->image, record), TABLE_INTERVAL);
 }
 
+static void note_store(struct tables *tables, const struct table_record *record)
+{
+    if (record->commit.sequence == 0)
+        return;
+
+    bool is_here = record->commit.url_crc == tables->url_crc;
+    tables->is_store_used |= is_here && record->role != TABLE_INHERITED;
+    tables->has_wrong_url |= !is_here && record->role == TABLE_CURRENT;
+}
+
 static void review(struct tables *tables)
 {
     const struct image *image = tables->view->image;
@@ -84,10 +95,13 @@ static void review(struct tables *tables)
     struct table_record record;
     tables->needs_review = false;
     tables->review++;
+    tables->is_store_used = tables->has_wrong_url = false;
 
-    for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);)
+    for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);) {
+        note_store(tables, &record);
         if (table_writer_of(image, &record) == tables->runtime->id)
             adopt(tables, &record);
+    }
 
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
         if (table->review != tables->review)
@@ -100,7 +114,9 @@ static void review(struct tables *tables)
 
 void tables_refresh(struct tables *tables)
 {
-    if (!tables->runtime->roles.broker || (!tables->by_id.count && !image_table_count(tables->view->image)))
+    bool is_concerned =
+        tables->by_id.count || tables->has_wrong_url || image_table_count(tables->view->image);
+    if (!tables->runtime->roles.broker || !is_concerned)
         return;
 
     tables->needs_review = true;
@@ -180,6 +196,7 @@ struct tables *tables_new(const struct tables *wired)
 
     if (!store_config_locate_tables(tables->runtime->config, &location, &ignored))
         store_location_put_url(&location, &tables->url);
+    tables->url_crc = crc32c(0, tables->url.data, tables->url.size);
     buf_free(&ignored);
     return tables;
 }

@@ -15,6 +15,9 @@
  * Nothing is buffered between two runs, and at most TABLE_RUNS_MAX go on at once. That bounds the memory,
  * however many tables there are. A broker without tables sets no timer.
  *
+ * A cluster has one store. A broker writes and deletes nothing at another URL than that of a table's commits,
+ * and begins no table while its URL differs from that of the others.
+ *
  * OWNER: struct node. THREAD: the control loop.
  */
 #ifndef BROKER_TABLE_TABLES_H
@@ -27,6 +30,10 @@ struct quorum;
 struct registry;
 struct replicas;
 struct table_run;
+
+#define TABLE_WRONG_URL "has another iceberg.url than the one that tables were written with"
+#define TABLE_WRONG_URL_CURE \
+    "Correct it. To move to another store, first drop each table there with cairn table drop --keep-files"
 
 enum { TABLE_RUNS_MAX = 2 };
 
@@ -61,9 +68,12 @@ struct tables {
     struct registry *registry;
 
     struct table_limits limits;
-    struct buf url;   /* Of the store, for readers. It ends with a slash, or is empty. */
-    struct map by_id; /* struct written_table */
-    struct map links; /* Broker id -> struct peer. */
+    struct buf url; /* Of the store, for readers. It ends with a slash, or is empty. */
+    int64_t url_crc;
+    bool is_store_used; /* The cluster has committed to it. */
+    bool has_wrong_url; /* A topic's table was written with another iceberg.url than this broker's. */
+    struct map by_id;   /* struct written_table */
+    struct map links;   /* Broker id -> struct peer. */
     struct timer timer;
     bool needs_review;
     uint64_t review;

@@ -15,6 +15,7 @@ enum match { BY_IDENTITY, BY_LATEST_NAME, BY_ANY_NAME, MATCHES };
 struct binder {
     struct columns *columns;
     struct arena *arena;
+    int32_t schema_id;
     bool has_changed;
 };
 
@@ -117,17 +118,35 @@ static bool add_source(struct binder *binder, struct column *column, struct str 
     return true;
 }
 
-/* A name that the column has had before renames nothing, so that old and new records can alternate. */
+static void rename_column(struct binder *binder, struct column *column, struct str name)
+{
+    for (int32_t i = 1; i < column->source_count; i++)
+        if (is_source(column, i, name)) {
+            struct str latest = column->sources[i];
+            column->sources[i] = column->sources[0];
+            column->sources[0] = latest;
+            column->name = unique_name(binder, column->parent, column, name);
+            binder->has_changed = true;
+            return;
+        }
+}
+
+/*
+ * The schema with the highest id names the column, in whichever order the records come. Among schemas without
+ * an id, only a name that the column has not had renames it, so that old and new records can alternate.
+ */
 static void note_sources(struct binder *binder, struct column *column, const struct shape *field)
 {
-    if (add_source(binder, column, field->name) && column->source_count > 1) {
-        struct str latest = column->sources[column->source_count - 1];
-        column->sources[column->source_count - 1] = column->sources[0];
-        column->sources[0] = latest;
-        column->name = unique_name(binder, column->parent, column, field->name);
+    bool is_new_name = add_source(binder, column, field->name);
+    if (binder->schema_id > column->named_by || (binder->schema_id == column->named_by && is_new_name)) {
+        rename_column(binder, column, field->name);
+        column->named_by = binder->schema_id;
     }
+
     if (!str_empty(field->identity))
         add_source(binder, column, field->identity);
+    for (int32_t i = 0; i < field->alias_count && column->source_count < COLUMN_SOURCES_MAX / 2; i++)
+        add_source(binder, column, field->aliases[i]);
 }
 
 /* ---- matching ---- */
@@ -275,7 +294,7 @@ _Static_assert(SHAPE_LONG > SHAPE_INT && SHAPE_DOUBLE > SHAPE_FLOAT, "the wider 
 enum binding_result binding_make(struct columns *columns, const struct shape *shape, struct arena *arena,
                                  const struct binding **binding)
 {
-    struct binder binder = {columns, arena, false};
+    struct binder binder = {columns, arena, shape->schema_id, false};
     struct binding *root = arena_zalloc(arena, sizeof *root);
     root->shape = shape;
 

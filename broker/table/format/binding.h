@@ -5,6 +5,8 @@
  * Protobuf identity, then for its name as a column's latest, then for its name or an alias as any source. A
  * field that finds none gets a new column, whose name has a suffix if that is needed to make it unique.
  *
+ * The newest schema, by the `schema_id` of its shape, gives a column its name.
+ *
  * Columns are only added, renamed and widened: int to long, float to double, and a decimal's precision. PURE.
  */
 #ifndef BROKER_TABLE_FORMAT_BINDING_H

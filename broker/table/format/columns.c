@@ -103,6 +103,7 @@ static void write_column(const struct column *column, struct arena *arena, struc
     stored->kind = (int8_t)column->kind;
     stored->precision = (int8_t)column->precision;
     stored->scale = (int8_t)column->scale;
+    stored->named_by = column->named_by;
 
     stored->sources.count = column->source_count;
     stored->sources.items = arena_alloc(arena, (size_t)(column->source_count + 1) * sizeof(struct str));
@@ -152,6 +153,7 @@ static bool read_column(struct columns *columns, const struct table_state *state
     column->id = stored->id;
     column->precision = (uint8_t)stored->precision;
     column->scale = (uint8_t)stored->scale;
+    column->named_by = stored->named_by;
     for (int32_t i = 0; i < stored->sources.count; i++)
         column->sources[column->source_count++] = arena_str(&columns->arena, stored->sources.items[i]);
 

@@ -39,6 +39,7 @@ struct column {
     int32_t precision, scale;
     struct str sources[COLUMN_SOURCES_MAX];
     int32_t source_count;
+    int32_t named_by; /* The highest id of a schema that has this field, or 0. */
     struct column *parent, *first_child, *next;
 
     /* columns_lay_out() sets the rest. */

@@ -15,6 +15,29 @@ from support.registry_tools import Registry
 pytestmark = pytest.mark.usefixtures("dev_loops")
 
 
+def test_a_copy_of_a_directory_leaves_the_tables_of_the_original_alone(tmp_path, host):
+    def cairn(*words):
+        done = run(*words, "--bootstrap-server", host + ":9092")
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def table():
+        return json.loads(cairn("table", "list", "-o", "json"))[0]
+
+    assert run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", tmp_path / "d").returncode == 0
+    cairn("topic", "create", "t", "--config", "iceberg.enable=true")
+    wait_for(lambda: list(tmp_path.glob("d/tables/t/*/metadata/*.json")), "the first commit")
+    run("dev", "--stop", "--dir", tmp_path / "d")
+    shutil.copytree(tmp_path / "d", tmp_path / "copy")
+
+    assert run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", tmp_path / "copy").returncode == 0
+    cairn("config", "set", "--topic", "t", "iceberg.enable=false")
+    cairn("table", "drop", "t")
+    wait_for(lambda: "another iceberg.url" in (table()["problem"] or ""), "the refusal")
+    run("dev", "--stop", "--dir", tmp_path / "copy")
+    assert list(tmp_path.glob("d/tables/t/*/metadata/*.json"))
+
+
 def test_a_directory_works_from_anywhere_and_wherever_it_is_put(tmp_path, host):
     elsewhere = tmp_path / "else"
     elsewhere.mkdir()

@@ -1,4 +1,5 @@
 """A topic's Iceberg table through failures and an operator's commands. tests/interop reads the rows with real readers."""
+import json
 import shutil
 import subprocess
 
@@ -61,20 +62,31 @@ def test_each_new_leader_goes_on_with_the_table(clusters, tmp_path):
         cluster.wait_in_sync("t")
 
 
-def test_the_fields_of_a_schema_are_columns(clusters, tmp_path):
+def avro(*fields):
+    return json.dumps({"type": "record", "name": "T", "fields": fields})
+
+
+RENAMES = {"t.avsc": [avro({"name": "old", "type": "int"}), avro({"name": "new", "type": "long", "aliases": ["old"]})],
+           "t.proto": [f'syntax = "proto3"; message T {{ {field} = 1; }}' for field in ("int32 old", "int64 new")]}
+
+
+@pytest.mark.parametrize("versions", [(1, 2, 1), (2, 1, 2)], ids=str)
+@pytest.mark.parametrize("file", RENAMES)
+def test_the_newest_schema_names_a_column_in_any_order_of_records(clusters, tmp_path, file, versions):
     cluster = clusters(1, start=False, **table_settings(tmp_path))
     cluster.nodes[1].start(schema_registry_listeners=f"http://{cluster.nodes[1].host}:8081")
     cluster.wait_ready()
     cluster.create("t", **ENABLED)
+    for text in RENAMES[file]:
+        (tmp_path / file).write_text(text)
+        wait_for(lambda: cluster.run("schema", "register", "t-value", tmp_path / file).returncode == 0, "the registry")
 
-    for rows, fields in enumerate(['{"name": "n", "type": "int"}', '{"name": "n", "type": "long"}, {"name": "N", "type": "int", "default": 0}'], 1):
-        schema = tmp_path / "t.avsc"
-        schema.write_text(f'{{"type": "record", "name": "T", "fields": [{fields}]}}')
-        wait_for(lambda: cluster.run("schema", "register", "t-value", schema).returncode == 0, "the registry")
-        cluster.cairn("produce", "t", "--value-subject", "t-value", text='{"n": 1}\n')
+    for rows, version in enumerate(versions, 1):
+        value = json.dumps({"old" if version == 1 else "new": 7})
+        cluster.cairn("produce", "t", "--value-subject", "t-value", "--value-version", version, text=value)
         table = wait_for_rows(cluster, "t", rows)
 
-    assert table["columns"][-2:] == [{"name": "n", "type": "long"}, {"name": "N_2", "type": "int"}]
+    assert table["columns"][-2:] == [{"name": "_error", "type": "string"}, {"name": "new", "type": "long"}]
 
 
 def test_small_files_are_merged_and_then_deleted(single):
@@ -129,6 +141,53 @@ def test_a_damaged_state_stops_the_table_until_it_is_back(single):
     wait_for_problem(single, "t", "is damaged")
     state.write_bytes(intact)
     assert published_rows(wait_for_rows(single, "t", 4)) == 4
+
+
+def test_a_table_whose_files_were_removed_is_not_continued(single):
+    shutil.rmtree(path_of(start_table(single)["location"]))
+    write(single, "t", ["more"])
+    wait_for_problem(single, "t", "lacks the object")
+    assert tables(single)[0]["rows"] == 3
+
+
+@pytest.mark.parametrize("mistake", ["typo", "unmounted"])
+def test_a_broker_with_the_wrong_store_begins_and_drops_no_table(single, tmp_path, mistake):
+    old = start_table(single)
+    switch(single, "t", "false")
+    single.nodes[1].stop()
+    store, wrong = tmp_path / "tables", tmp_path / ("tabels" if mistake == "typo" else "tables")
+    store.rename(tmp_path / "away")
+    wrong.mkdir()
+    single.nodes[1].start(iceberg_url=f"file://{wrong}")
+    single.wait_ready()
+
+    single.create("new", **ENABLED)
+    wait_for(lambda: "table new is not written" in single.run("doctor").stdout, "the finding")
+    assert ("broker 1 has another iceberg.url" in single.run("doctor").stdout) == (mistake == "typo")
+    single.cairn("config", "set", "--topic", "new", "iceberg.enable=false")
+    single.cairn("table", "drop", "t")
+    wait_for(lambda: tables(single, "t")[0]["problem"] not in (None, "the broker that writes it has not reported"), "the drop to fail")
+    assert not list(wrong.iterdir())
+
+    single.nodes[1].stop()
+    wrong.rmdir()
+    (tmp_path / "away").rename(store)
+    single.start()
+    wait_for(lambda: not tables(single, "t"), "the drop")
+    assert not list(path_of(old["location"]).rglob("*.parquet"))
+
+
+def test_a_cluster_moves_to_another_store_by_forgetting_its_tables(single, tmp_path):
+    old = start_table(single)
+    single.nodes[1].stop()
+    single.nodes[1].start(iceberg_url=f"file://{tmp_path}/other")
+    single.wait_ready()
+    wait_for_problem(single, "t", "--keep-files")
+
+    switch(single, "t", "false")
+    single.cairn("table", "drop", "t", "--keep-files")
+    switch(single, "t", "true")
+    assert "/other/" in wait_for_rows(single, "t", 3)["location"] and published_rows(old) == 3
 
 
 def test_a_table_outlasts_its_topic_and_returns_with_it(single):

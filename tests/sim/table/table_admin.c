@@ -103,8 +103,9 @@ static void drop_some(struct table_truth *self)
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
         if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
-            send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS},
-                         &(struct drop_table_request){table_name_of(image, &record), record.id});
+            send_request(
+                self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS},
+                &(struct drop_table_request){.name = table_name_of(image, &record), .table_id = record.id});
 }
 
 /* ---- what to do next ---- */
