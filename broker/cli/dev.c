@@ -71,8 +71,6 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     fprintf(file, "schema.registry.listeners=http://%s:%d\n", dev->host,
             dev_registry_choose_port(dev->host, dev->port + id - 1));
     fprintf(file, "log.dirs=%s\n", data);
-    local_make_table_store(dev->dir, data);
-    fprintf(file, "iceberg.url=%s\n", data);
     struct buf replication = {0};
     dev_replication_lines(dev_replication_nodes(&voters), &replication);
     fprintf(file, "%sgroup.initial.rebalance.delay.ms=0\n", (char *)replication.data);

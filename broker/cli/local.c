@@ -40,7 +40,7 @@ void local_store_url(const char *dir, char url[LOCAL_PATH])
 }
 
 /* A node that had to create the directory would sync the whole file system. */
-void local_make_table_store(const char *dir, char url[LOCAL_PATH])
+static void make_table_store(const char *dir, char url[LOCAL_PATH])
 {
     char full[PATH_MAX];
     if (!realpath(dir, full) || snprintf(url, LOCAL_PATH, "file://%s/tables", full) >= LOCAL_PATH)
@@ -143,25 +143,28 @@ struct moved_stores { /* Each is "KEY=URL", or empty. */
     struct buf remote, tables;
 };
 
-static bool was_beside(const char *given, struct str former, const char *folder)
+static bool was_beside(const char *given, struct str former)
 {
     char url[LOCAL_PATH];
     int32_t size = former.size - STR("/N/").size;
-    snprintf(url, sizeof url, "file://%.*s/%s", size > 0 ? size : 0, former.data, folder);
+    snprintf(url, sizeof url, "file://%.*s/store", size > 0 ? size : 0, former.data);
     return size > 0 && given && strcmp(given, url) == 0;
 }
 
-/* A store that was beside the nodes has moved with them. A copy of a cluster must not use the original's. */
+/*
+ * A store that was beside the nodes has moved with them. A copy of a cluster must not use the original's.
+ * Tables are beside the nodes unless the file names a store for them.
+ */
 static void find_stores(const char *dir, const struct config *config, struct str former,
                         struct moved_stores *stores)
 {
     char url[LOCAL_PATH];
-    if (was_beside(config_given(config, "remote.log.storage.url"), former, "store")) {
+    if (was_beside(config_given(config, "remote.log.storage.url"), former)) {
         local_store_url(dir, url);
         buf_printf(&stores->remote, "remote.log.storage.url=%s", url);
     }
-    if (was_beside(config_given(config, "iceberg.url"), former, "tables")) {
-        local_make_table_store(dir, url);
+    if (!config_given(config, "iceberg.url")) {
+        make_table_store(dir, url);
         buf_printf(&stores->tables, "iceberg.url=%s", url);
     }
 

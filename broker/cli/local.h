@@ -20,7 +20,6 @@ void local_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]
 /* The same from the root, if DIR is there. */
 void local_full_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]);
 void local_store_url(const char *dir, char url[LOCAL_PATH]); /* Of DIR/store, for `cairn dev --tiered`. */
-void local_make_table_store(const char *dir, char url[LOCAL_PATH]);
 bool local_is_tiered(const char *dir, int id);
 bool local_is_plaintext(const char *dir, int id); /* The listener of local_address() has no TLS or SASL. */
 pid_t local_pid(const char *dir, int id);         /* 0: it does not run. */
