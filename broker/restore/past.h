@@ -38,6 +38,7 @@ struct restore_past {
 
     struct loaded_checkpoint schemas;       /* The last before the time; all zero: there is none. */
     struct loaded_checkpoint later_schemas; /* The next, unless the first was still current at the time. */
+    const struct tier_checkpoint *final_schemas; /* Of a shutdown, if those two may lack ids; or NULL. */
 };
 
 static inline const struct image *past_image_of(const struct topic_backup *backup)

@@ -72,7 +72,7 @@ static bool was_current_at_time(const struct restore_past *past)
     return false;
 }
 
-static bool check_schemas(struct restore_past *past)
+static bool check_schemas(struct restore_past *past, struct uuid topic_id)
 {
     char at[TIME_TEXT];
     if (was_current_at_time(past)) {
@@ -80,9 +80,13 @@ static bool check_schemas(struct restore_past *past)
         return true;
     }
 
-    bool is_final = past->backups.items[0].cut.is_shut_down &&
-                    (is_loaded(&past->schemas) || is_loaded(&past->later_schemas));
-    if (is_final || is_complete(past, &past->later_schemas.content.stamp))
+    if (is_complete(past, &past->later_schemas.content.stamp))
+        return true;
+
+    /* After a shutdown, only the last checkpoint of a broker in sync is certain to have all ids. */
+    past->final_schemas =
+        restore_schemas_find_final(&past->loaded.set, &past->backups.items[0].cut, topic_id);
+    if (past->final_schemas)
         return true;
 
     findings_refuse(past->restore->findings,
@@ -108,7 +112,7 @@ bool past_schemas_find(struct restore_past *past)
     enum err err = checkpoint_each_schemas(restore->store, prefix,
                                            (struct schemas_visitor){take_schemas, &search}, &why);
 
-    bool good = err ? restore_store_failed(restore, err, &why) : check_schemas(past);
+    bool good = err ? restore_store_failed(restore, err, &why) : check_schemas(past, topic->id);
     buf_free(&why);
     return good;
 }
@@ -174,6 +178,8 @@ void past_schemas_load(const struct restore_past *past, struct registry_state *s
 
     add_all(&self, is_loaded(&past->schemas) ? past->schemas.content.schemas : later->schemas);
     int64_t added = add_new_versions(&self, later->schemas);
+    if (past->final_schemas)
+        added += add_new_versions(&self, past->final_schemas->schemas);
     for (size_t i = 0; i < set->checkpoints.count; i++)
         if (is_loaded(&set->checkpoints.items[i]))
             add_highest_ids(&self, set->checkpoints.items[i].content.schemas);
@@ -181,7 +187,7 @@ void past_schemas_load(const struct restore_past *past, struct registry_state *s
     findings_differ(findings,
                     "the schema registry has %lld versions. New schema ids continue above all later ones",
                     (long long)registry_state_counts(state).versions);
-    restore_time_print(later->stamp.written_ms, time);
+    restore_time_print((past->final_schemas ? past->final_schemas : later)->stamp.written_ms, time);
     if (added)
         findings_differ(findings, "%lld of them may be later than the time, and were registered by %s",
                         (long long)added, time);

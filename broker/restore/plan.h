@@ -206,6 +206,9 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
 /* ---- restore_schemas.c ---- */
 /* Adds _schemas to the source's metadata if it may have been created after that, and then returns true. */
 bool restore_schemas_add_topic(const struct restore *restore, struct restore_source *source);
+/* The schemas that the last state of a broker in sync names, if the whole cluster was shut down; or NULL. */
+const struct tier_checkpoint *restore_schemas_find_final(const struct checkpoint_set *set,
+                                                         const struct cut *cut, struct uuid topic_id);
 void restore_schemas_choose(struct restore_draft *draft); /* After the cut. Sets plan.schemas. */
 
 /* ---- restore_tables.c ---- */

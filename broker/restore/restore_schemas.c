@@ -77,20 +77,19 @@ static const struct tier_checkpoint *find_newest(const struct restore_source *so
     return newest;
 }
 
-/* The schemas that the last state of a broker in sync names, if the whole cluster was shut down; or NULL. */
-static const struct tier_checkpoint *find_final(const struct restore_draft *draft, struct uuid topic_id)
+const struct tier_checkpoint *restore_schemas_find_final(const struct checkpoint_set *set,
+                                                         const struct cut *cut, struct uuid topic_id)
 {
-    const struct checkpoint_set *set = &draft->source->set;
-    if (!draft->cut.is_shut_down)
+    if (!cut->is_shut_down)
         return NULL;
 
     const struct meta_partition *state =
-        topic_partition(image_topic_by_id(cut_last_leaders(&draft->cut), topic_id), 0);
+        topic_partition(image_topic_by_id(cut_last_leaders(cut), topic_id), 0);
 
     for (size_t i = 0; state && i < set->checkpoints.count; i++) {
         const struct loaded_checkpoint *loaded = &set->checkpoints.items[i];
         int32_t broker_id = loaded->name.broker_id;
-        const struct tier_checkpoint *closing = cut_closing_of(&draft->cut, broker_id);
+        const struct tier_checkpoint *closing = cut_closing_of(cut, broker_id);
         bool has_all = ids_has(&state->isr, broker_id) || ids_has(&state->eligible, broker_id);
 
         if (loaded->name.kind == CHECKPOINT_SCHEMAS && uuid_eq(loaded->content.schemas_topic, topic_id) &&
@@ -142,7 +141,7 @@ static void describe(struct restore_draft *draft, const struct tier_checkpoint *
         &draft->findings,
         "the schema registry has %lld versions, as of %s. New schema ids continue at least %d higher",
         (long long)registry_state_counts(state).versions, time, gap);
-    if (checkpoint == find_final(draft, checkpoint->schemas_topic))
+    if (checkpoint == restore_schemas_find_final(&draft->source->set, &draft->cut, checkpoint->schemas_topic))
         return;
 
     if (checkpoint->stamp.confirmed_ms < draft->plan.cut_ms)
@@ -175,7 +174,8 @@ void restore_schemas_choose(struct restore_draft *draft)
         return;
     }
 
-    const struct tier_checkpoint *final = find_final(draft, topic->id);
+    const struct tier_checkpoint *final =
+        restore_schemas_find_final(&draft->source->set, &draft->cut, topic->id);
     const struct tier_checkpoint *newest = final ? final : find_newest(draft->source, topic->id);
     struct registry_state *state = registry_state_new();
     int32_t copies = draft->source->other_copies < COPIES_MAX ? draft->source->other_copies : COPIES_MAX;
