@@ -173,8 +173,13 @@ void table_world_end(void)
 
 /* ---- the registry ---- */
 
+/* As in the registry, a schema that is known keeps its id. */
 int32_t table_register(enum schema_type type, const char *text)
 {
+    for (size_t i = 0; i < sources.count; i++)
+        if (sources.items[i].type == type && str_eq(sources.items[i].text, with_quotes(text)))
+            return (int32_t)i + 1;
+
     vec_push(&sources, ((struct schema_source){.type = type, .text = with_quotes(text)}));
     return (int32_t)sources.count;
 }
