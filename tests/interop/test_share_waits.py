@@ -15,7 +15,7 @@ def write(cluster, values, ahead_ms):
     """One compressed batch."""
     writer = Writer(cluster, "t", linger_ms=10_000, compression_type="zstd")
     writer.producer.list_topics("t")
-    for value, ms in zip(values, ahead_ms):
+    for value, ms in zip(values, ahead_ms, strict=True):
         writer.write(value * 100, timestamp=int(time.time() * 1000) + ms, partition=0)
     writer.finish()
 

@@ -33,7 +33,7 @@ bool export_awaits_rename(const struct export *export, const char *path)
     const char *name = strrchr(path, '/') + 1;
     const char *dash = strrchr(name, '-');
     struct str home = {name, dash ? (int32_t)(dash - name) : 0};
-    return topic && !str_is(home, topic->name) &&
+    return topic && topic->name && !str_is(home, topic->name) &&
            (topic_name_is_reserved(home) ||
             image_config_set(image, RESOURCE_DELETED_TOPIC, str_of(topic->name)));
 }

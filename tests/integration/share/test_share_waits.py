@@ -205,7 +205,7 @@ def test_a_due_record_is_reported_as_overdue_without_members(start):
 def test_a_reset_drops_the_waits(start):
     cluster, consumer = start(share_retry_backoff_ms=HOUR_MS)
     write(cluster, [0, 0])
-    consumer.acknowledge(dict(zip(consumer.acquire(2), (RELEASE, ACCEPT))))
+    consumer.acknowledge(dict(zip(consumer.acquire(2), (RELEASE, ACCEPT), strict=True)))
     consumer.leave()
 
     cluster.cairn("group", "reset-offsets", "g", "--topic", "t", "--to", "earliest", "--execute")

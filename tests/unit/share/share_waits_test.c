@@ -101,7 +101,7 @@ static bool fetch(struct trial *trial)
     size_t count = 0, count_max = 1 + (size_t)draw(trial, 6);
     for (int64_t first = want.from / BATCH * BATCH; first < RECORDS && count < count_max; first += BATCH)
         found[count++] = (struct share_found){first, first + BATCH - 1, false};
-    for (int64_t offset = want.from; offset <= found[count - 1].last; offset++)
+    for (int64_t offset = want.from; count > 0 && offset <= found[count - 1].last; offset++)
         if (is_delayed(trial, &trial->entries[offset], 0))
             delayed[want.delayed_count++] =
                 (struct share_delayed){offset, offset, trial->entries[offset].timestamp};
