@@ -222,8 +222,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
         return refuse_metadata(now, level, how, arena);
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
-              "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or deleted "
-              "topics or tables are kept, which need the present level.";
+              "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
+              "tables or deleted topics are kept, which need the present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

@@ -50,7 +50,7 @@ static inline bool doc_is(const struct doc *value, enum doc_kind kind)
 /* Null unless `value` is a string. */
 static inline struct str doc_string(const struct doc *value)
 {
-    return doc_is(value, DOC_STRING) ? value->text : STR_NULL;
+    return value && value->kind == DOC_STRING ? value->text : STR_NULL;
 }
 
 /* false: `value` is NULL, no number, has a fraction or an exponent, or does not fit. */

@@ -69,10 +69,8 @@ static bool is_string_enum(const struct doc *values)
 static struct str type_of(struct json_subschema at)
 {
     const struct doc *type = json_subschema_get(at, KW_TYPE);
-    if (type) {
-        const struct doc *only = doc_is(type, DOC_ARRAY) ? only_item(type, is_null_type) : type;
-        return only ? doc_string(only) : STR_NULL;
-    }
+    if (type)
+        return doc_string(doc_is(type, DOC_ARRAY) ? only_item(type, is_null_type) : type);
     if (json_subschema_get(at, KW_PROPERTIES))
         return STR("object");
     return is_string_enum(json_subschema_get(at, KW_ENUM)) ? STR("string") : STR_NULL;

@@ -279,4 +279,4 @@ def test_the_store_must_lie_outside_of_the_remote_one(clusters, tmp_path):
 def test_the_level_stays_while_there_is_a_table(single):
     start_table(single)
     refused = single.run("kafka-features", "downgrade", "--feature", "cairn.version=7")
-    assert refused.returncode == 1 and "tables are kept" in refused.stdout
+    assert refused.returncode == 1 and "tables or deleted topics are kept" in refused.stdout
