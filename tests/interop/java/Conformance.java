@@ -207,6 +207,8 @@ public class Conformance {
             String[] words = line.split(" ");
             if (words[0].startsWith("mirror_mark_"))
                 continue; // Cairn's own record in __consumer_offsets, which Kafka skips.
+            if (words[0].equals("table_state"))
+                continue; // The state of an Iceberg table, which Kafka does not have.
             Class<?> message = classOf(words[0]);
             int min = Integer.parseInt(words[1]), max = Integer.parseInt(words[2]);
             int lowest = message.getField("LOWEST_SUPPORTED_VERSION").getShort(null), highest = message.getField("HIGHEST_SUPPORTED_VERSION").getShort(null);
