@@ -163,10 +163,14 @@ static void read_and_choose(struct committer *self, int32_t node)
     if (world->truth->mixed_commits && peer_asked_ms(client_peer(&self->client, node)) == INT64_MAX)
         mixed_commits_read(&self->client, node);
 
-    if (world->quiet)
+    if (world->quiet) {
         go_on(self, STEP_IDLE, QUIET_MS);
-    else
-        go_on(self, steps[world_draw(world, countof(steps))], pause_ms(world));
+        return;
+    }
+
+    /* Compilers differ in the order in which they evaluate arguments. */
+    int64_t wait_ms = pause_ms(world);
+    go_on(self, steps[world_draw(world, countof(steps))], wait_ms);
 }
 
 static void on_next(struct timer *timer)
