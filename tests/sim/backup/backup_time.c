@@ -29,6 +29,11 @@ void backup_restore_earlier(struct world *world, const struct restore *latest, c
 {
     int64_t start_ms = cut->set->newest_ms - world->plan.backup.delete_delay_ms;
     int64_t end_ms = cut->is_shut_down ? cut->closed_ms - 1 : cut->cut_ms;
+
+    /*
+     * A restore to a time goes by timestamps where upload times do not decide. With a delay, producers set
+     * theirs before or after the time of writing (share/waits.c), so the expected records are not known.
+     */
     if (end_ms < start_ms ||
         excused(world->plan.waits.has_delay, "V16: timestamps are not the time of writing"))
         return;
