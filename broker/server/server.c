@@ -382,6 +382,7 @@ static void run(struct process *process)
                 process->status = 1;
                 return;
             }
+            loader_tables_release();
         }
         /* The last words, to the voters, still have to get out. */
         if (node->runtime.state == NODE_STOPPED && end_ms == INT64_MAX)

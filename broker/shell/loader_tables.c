@@ -4,6 +4,7 @@
 
 #include <link.h>
 #include <stdbool.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -24,27 +25,34 @@ static bool has_text_relocations(const dynamic_entry *entry)
     return false;
 }
 
+/* A page at either end may be shared with a segment that is written. */
+static void release_segment(const struct dl_phdr_info *library, const program_header *segment)
+{
+    size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
+    size_t skipped = (page_size - segment->p_vaddr % page_size) % page_size;
+
+    if (segment->p_filesz > skipped)
+        (void)madvise((char *)address_of(library, segment) + skipped,
+                      (segment->p_filesz - skipped) / page_size * page_size, MADV_DONTNEED);
+}
+
 static int release_library(struct dl_phdr_info *library, size_t size, void *context)
 {
-    const program_header *tables = NULL;
+    const program_header *segments = library->dlpi_phdr;
     (void)size;
     (void)context;
 
-    /* The program itself has no name. If it was packed, its pages have no file behind them. */
-    if (!library->dlpi_name || !library->dlpi_name[0])
+    /* The kernel's library and the program itself have no path. A packed program's pages have no file. */
+    if (!library->dlpi_name || !strchr(library->dlpi_name, '/'))
         return 0;
 
-    for (int i = 0; i < library->dlpi_phnum; i++) {
-        const program_header *segment = &library->dlpi_phdr[i];
-        if (segment->p_type == PT_DYNAMIC && has_text_relocations(address_of(library, segment)))
+    for (int i = 0; i < library->dlpi_phnum; i++)
+        if (segments[i].p_type == PT_DYNAMIC && has_text_relocations(address_of(library, &segments[i])))
             return 0;
-        if (segment->p_type == PT_LOAD && segment->p_offset == 0 && segment->p_flags == PF_R)
-            tables = segment;
-    }
 
-    size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
-    if (tables)
-        (void)madvise(address_of(library, tables), tables->p_filesz / page_size * page_size, MADV_DONTNEED);
+    for (int i = 0; i < library->dlpi_phnum; i++)
+        if (segments[i].p_type == PT_LOAD && !(segments[i].p_flags & PF_W))
+            release_segment(library, &segments[i]);
     return 0;
 }
 
