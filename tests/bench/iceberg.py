@@ -286,11 +286,11 @@ def measure_p99() -> None:
         store.responses = dict.fromkeys(("put", "get", "list"), (503, error_body("ServiceUnavailable")))
 
         runs: dict[str, list[float]] = {label: [] for label in clusters}
-        for pair in range(pairs(9)):
+        for pair in range(pairs(31)):
             for label in list(clusters)[::1 if pair % 2 else -1]:
                 runs[label].append(p99_ms(clusters[label], count, rate))
 
-        wait_copied(written, "t", pairs(9) * (count + 1))
+        wait_copied(written, "t", pairs(31) * (count + 1))
         wait_for_problem(blocked, "t", "503")
 
     without = runs.pop("no table")
