@@ -337,27 +337,30 @@ void store_location_put_url(const struct store_location *location, struct buf *o
         out->size--;
 }
 
-static bool overlaps_remote_store(const struct config *config, const struct store_location *tables)
+enum err store_config_check_apart(const struct store_location *remote, const struct store_location *tables,
+                                  struct buf *why)
 {
-    struct store_location remote;
     struct buf a = {0}, b = {0};
-    bool overlaps = false;
+    store_location_put_url(remote, &a);
+    store_location_put_url(tables, &b);
+    bool overlaps = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size) == 0;
 
-    if (!store_config_locate(config, &remote, &a)) {
-        a.size = 0;
-        store_location_put_url(&remote, &a);
-        store_location_put_url(tables, &b);
-        overlaps = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size) == 0;
-    }
     buf_free(&a);
     buf_free(&b);
-    return overlaps;
+    if (!overlaps)
+        return OK;
+    return invalid(TABLE_URL,
+                   "must neither contain " STORE_URL " nor lie in it, because the readers of tables must not "
+                   "see the credentials in its checkpoints. Choose another directory or prefix",
+                   why);
 }
 
 enum err store_config_locate_tables(const struct config *config, struct store_location *location,
                                     struct buf *why)
 {
     const char *url = config_text(config, TABLE_URL);
+    struct store_location remote;
+    struct buf ignored = {0};
     *location = (struct store_location){0};
     if (!url)
         return ERR_MISSING;
@@ -366,12 +369,12 @@ enum err store_config_locate_tables(const struct config *config, struct store_lo
     if (!err &&
         (strstr(location->dir, "//") || strstr(location->dir, "/./") || strstr(location->dir, "/../")))
         return invalid(TABLE_URL, "write the directory without //, /./ and /../", why);
-    if (!err && overlaps_remote_store(config, location))
-        return invalid(TABLE_URL,
-                       "must neither contain " STORE_URL
-                       " nor lie in it, because the readers of tables must not "
-                       "see the credentials in its checkpoints. Choose another directory or prefix",
-                       why);
+    if (!err && strpbrk(location->dir, "#?"))
+        return invalid(TABLE_URL, "choose a directory without # and ?, at which readers end a path", why);
+
+    if (!err && !store_config_locate(config, &remote, &ignored))
+        err = store_config_check_apart(&remote, location, why);
+    buf_free(&ignored);
     return err;
 }
 

@@ -35,6 +35,9 @@ NODISCARD enum err store_config_locate(const struct config *config, struct store
 /* The same for the store of Iceberg tables. With ERR_MISSING, `why` stays as it is. */
 NODISCARD enum err store_config_locate_tables(const struct config *config, struct store_location *location,
                                               struct buf *why);
+/* ERR_INVALID: one lies in the other. */
+NODISCARD enum err store_config_check_apart(const struct store_location *remote,
+                                            const struct store_location *tables, struct buf *why);
 void store_location_put_url(const struct store_location *location,
                             struct buf *out); /* For readers; it ends with '/'. */
 

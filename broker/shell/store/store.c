@@ -4,8 +4,10 @@
 
 #include "common/crc32c.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <sched.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 
 enum { PIECE_ALIGNMENT = 4096, UPLOAD_NICENESS = 5 };
@@ -105,6 +107,36 @@ enum err shell_store_for_node(const struct config *config, struct store **store,
     return err;
 }
 
+/* Follows the symbolic links in as much of the directory's path as exists. */
+static void resolve_links(struct store_location *location)
+{
+    char known[STORE_DIR_MAX], resolved[PATH_MAX];
+
+    for (size_t size = strlen(location->dir); size > 0; size--) {
+        text_join(known, sizeof known, (struct str){location->dir, (int32_t)size}, "");
+        if ((location->dir[size] && location->dir[size] != '/') || !realpath(known, resolved))
+            continue;
+
+        text_join(known, sizeof known, str_of(resolved), location->dir + size);
+        text_join(location->dir, sizeof location->dir, str_of(known), "");
+        return;
+    }
+}
+
+static enum err check_real_paths(const struct config *config, struct store_location tables, struct buf *why)
+{
+    struct store_location remote;
+    struct buf ignored = {0};
+    bool has_remote = !store_config_locate(config, &remote, &ignored);
+    buf_free(&ignored);
+    if (!has_remote)
+        return OK;
+
+    resolve_links(&remote);
+    resolve_links(&tables);
+    return store_config_check_apart(&remote, &tables, why);
+}
+
 enum err shell_store_for_tables(const struct config *config, struct store **store, struct buf *why)
 {
     struct store_location location;
@@ -113,6 +145,8 @@ enum err shell_store_for_tables(const struct config *config, struct store **stor
         return OK;
 
     enum err err = store_config_locate_tables(config, &location, why);
+    if (!err)
+        err = check_real_paths(config, location, why);
     return err ? err : open_location(&(struct store_opening){config, &location, true}, store, why);
 }
 
