@@ -282,6 +282,8 @@ enum bug {
     BUG_TABLE_COMMIT_UNFENCED,  /* W2 with only,tables: the controller takes any broker's commit. */
     BUG_TABLE_SWEEPS_NEWEST,    /* W3 with only,tables: files are deleted that an earlier snapshot needs. */
     BUG_TABLE_PUBLISHED_EARLY,  /* W4 with only,tables: metadata.json is written before the commit. */
+    BUG_TABLE_CLAIM_UNCHECKED,  /* W6 with only,tables: a broker that lags makes the cluster give up its
+                                   tables. */
     BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
 };
 

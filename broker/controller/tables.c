@@ -4,6 +4,7 @@
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/table_claim.h"
 #include "common/bugs.h"
 #include "common/store_config.h"
 
@@ -13,11 +14,33 @@
 
 enum { RETENTION_MS_MIN = 3600000 };
 
+static void set_claim(struct controller *controller, const struct table_claim *claim)
+{
+    char text[TABLE_CLAIM_TEXT];
+    controller_set_config(controller, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), STR(TABLE_CLAIM_NAME),
+                          claim ? str_of(table_claim_print(claim, text)) : STR_NULL);
+}
+
 static void set_record(struct controller *controller, struct uuid id, const struct table_record *table)
 {
     char key[UUID_TEXT], text[TABLE_RECORD_TEXT];
     controller_set_config(controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(id, key)),
                           table ? str_of(table_record_print(table, text)) : STR_NULL);
+
+    if (image_table_count(controller->image) == 0 && image_table_claim(controller->image).number)
+        set_claim(controller, NULL);
+}
+
+static void add_table(struct controller *controller, struct uuid topic_id, struct str name)
+{
+    struct table_record table = {
+        .id = controller_new_id(controller), .topic_id = topic_id, .role = TABLE_CURRENT};
+    char id[UUID_TEXT];
+
+    text_join(table.first_name, sizeof table.first_name, name, "");
+    set_record(controller, table.id, &table);
+    log_event(controller->logger, LOG_INFO, "table", "created a table", "topic=%s table=%s", table.first_name,
+              uuid_print(table.id, id));
 }
 
 /* ---- configs ---- */
@@ -76,17 +99,71 @@ void controller_review_table(struct controller *controller, struct str topic)
 {
     const struct topic *found = image_topic(controller->image, topic);
     struct table_record table;
-    char id[UUID_TEXT];
-    if (!found || !topic_wants_table(controller->image, topic) || image_is_drill(controller->image) ||
-        image_current_table(controller->image, found->id, &table))
-        return;
+    if (found && topic_wants_table(controller->image, topic) && !image_is_drill(controller->image) &&
+        !image_current_table(controller->image, found->id, &table))
+        add_table(controller, found->id, topic);
+}
 
-    table = (struct table_record){
-        .id = controller_new_id(controller), .topic_id = found->id, .role = TABLE_CURRENT};
-    text_join(table.first_name, sizeof table.first_name, topic, "");
-    set_record(controller, table.id, &table);
-    log_event(controller->logger, LOG_INFO, "table", "created a table", "topic=%.*s table=%s", STR_ARG(topic),
-              uuid_print(table.id, id));
+/* ---- the claim ---- */
+
+static int64_t draw_nonce(struct controller *controller)
+{
+    return (int64_t)(prng_next(&controller->prng) >> 1 | 1);
+}
+
+/* No other copy of the cluster can have the first claim of a generation, so it confirms itself. */
+static void make_claim(struct controller *controller, const struct table_claim *last, int64_t period_ms)
+{
+    int64_t offset = controller->image->next_offset;
+    struct table_claim claim = {.generation = last->number ? last->generation : draw_nonce(controller),
+                                .number = last->number + 1,
+                                .period_ms = period_ms,
+                                .made_offset = offset,
+                                .confirmed_offset = last->number ? last->made_offset : offset};
+
+    claim.nonce = draw_nonce(controller);
+    set_claim(controller, &claim);
+}
+
+static void give_up_tables(struct controller *controller)
+{
+    const struct image *image = controller->image;
+    VEC(struct table_record) tables = {0};
+    struct table_record table;
+    log_event(controller->logger, LOG_WARN, "table",
+              "another copy of the cluster has claimed the tables, or this one was started from old disks; "
+              "leaving their files alone, and beginning new tables",
+              "tables=%zu", image_table_count(image));
+
+    set_claim(controller, NULL);
+    for (size_t at = 0; image_next_table(image, &at, &table);)
+        vec_push(&tables, table);
+
+    for (size_t i = 0; i < tables.count; i++) {
+        table = tables.items[i];
+        const struct topic *topic = image_topic_by_id(image, table.topic_id);
+        bool goes_on = table.role == TABLE_CURRENT && topic && topic_wants_table(image, str_of(topic->name));
+
+        table.role = TABLE_INHERITED;
+        set_record(controller, table.id, &table);
+        if (goes_on)
+            add_table(controller, table.topic_id, table_name_of(image, &table));
+    }
+    vec_free(&tables);
+}
+
+/* A broker whose metadata lags takes the cluster's own claim for another copy's. */
+static int16_t update_claim(struct controller *controller, const struct update_table_request *request)
+{
+    struct table_claim claim = image_table_claim(controller->image);
+    if (request->claim_nonce != claim.nonce && !has_bug(BUG_TABLE_CLAIM_UNCHECKED))
+        return KE_INVALID_UPDATE_VERSION;
+
+    if (request->is_claim_lost)
+        give_up_tables(controller);
+    else
+        make_claim(controller, &claim, request->claim_period_ms);
+    return KE_NONE;
 }
 
 /* ---- UpdateTable ---- */
@@ -97,6 +174,11 @@ int16_t controller_update_table(struct controller *controller, const struct upda
     struct table_record table;
     if (!broker || broker->epoch != request->broker_epoch)
         return KE_STALE_BROKER_EPOCH;
+    if (!is_table_claim_period(request->claim_period_ms))
+        return KE_INVALID_REQUEST;
+    if (request->claim_nonce)
+        return update_claim(controller, request);
+
     if (!image_table(controller->image, request->table_id, &table) ||
         request->is_dropped != (table.role == TABLE_DROPPING))
         return KE_RESOURCE_NOT_FOUND;
@@ -123,6 +205,8 @@ int16_t controller_update_table(struct controller *controller, const struct upda
                                          .gaps = request->gaps,
                                          .gap_ms = request->gap_ms,
                                          .url_crc = request->url_crc};
+    if (!image_table_claim(controller->image).number)
+        make_claim(controller, &(struct table_claim){0}, request->claim_period_ms);
     set_record(controller, table.id, &table);
     return KE_NONE;
 }
@@ -158,9 +242,9 @@ static const char *why_not_dropped(const struct controller *controller, const st
         return "A cluster from cairn restore --drill deletes nothing.";
     if (table->role == TABLE_INHERITED && !keeps_files &&
         !broker_setting_bool(&controller->settings, DELETE_RESTORED))
-        return "The table belongs to the cluster that this one was restored from. If that cluster is gone "
-               "for good, "
-               "set " DELETE_RESTORED "=true for all brokers.";
+        return "The table belongs to the cluster that this one was restored from, or whose disks it has a "
+               "copy "
+               "of. If that cluster is gone for good, set " DELETE_RESTORED "=true for all brokers.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 

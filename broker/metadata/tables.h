@@ -5,8 +5,8 @@
  * its topic. The record names the last commit, whose state is in the table store. It needs CAIRN_NODE_CHECKS.
  *
  * A topic has one CURRENT table, which the controller adds when the topic gets iceberg.enable=true. A restore
- * makes all tables INHERITED, as it may give their offsets to other records. A table is DROPPING until its
- * files are deleted.
+ * makes all tables INHERITED, as it may give their offsets to other records; so does a lost claim. A table is
+ * DROPPING until its files are deleted.
  *
  * PURE.
  */

@@ -5,6 +5,7 @@
  */
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/restored_brokers.h"
+#include "broker/metadata/table_claim.h"
 #include "broker/metadata/tables.h"
 #include "broker/restore/plan.h"
 #include "common/bugs.h"
@@ -37,6 +38,7 @@ void restore_tables_renew(const struct restore *restore, struct restore_draft *d
     if (has_bug(BUG_TABLE_OUTLIVES_RESTORE))
         return;
 
+    restore_image_set(draft->image, RESOURCE_TABLE, TABLE_CLAIM_NAME, TABLE_CLAIM_NAME, NULL);
     for (size_t at = 0; image_next_table(draft->source->set.metadata->image, &at, &table);) {
         table.role = TABLE_INHERITED;
         set_record(draft->image, &table);

@@ -223,7 +223,7 @@ static enum copy_result copy_batch(struct table_copy *copy, int32_t partition,
 
         result = copy_record(copy, partition, &record);
         if (!result)
-            *position = (struct table_state_position){record.offset + 1, batch->leader_epoch};
+            position_advance(position, copy->arena, record.offset + 1, batch->leader_epoch);
     }
 
     /* Its checksum is right, so every replica has these bytes, and no consumer can read them either. */
@@ -264,7 +264,7 @@ static enum copy_result copy_batches(struct table_copy *copy, const struct fetch
         enum copy_result result = is_shown ? copy_batch(copy, fetched->partition_index, &batch) : COPY_DONE;
         if (result)
             return result;
-        *position = (struct table_state_position){batch_next_offset(&batch), batch.leader_epoch};
+        position_advance(position, copy->arena, batch_next_offset(&batch), batch.leader_epoch);
     }
     return COPY_DONE;
 }

@@ -6,7 +6,7 @@
  * written only after the controller has the commit.
  *
  * ANOTHER COPY. A copy of the cluster's disks has the same tables. So a published commit that the metadata
- * does not know stops all writing and deleting.
+ * does not know stops all writing and deleting. claim.h finds a copy that has not committed.
  *
  * THE SWEEP. An object is used from the commit that wrote it, until one drops it, and never again. So one
  * whose sequence number is at most that of the oldest kept snapshot is garbage unless that snapshot's state

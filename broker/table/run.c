@@ -88,8 +88,9 @@ static void note_trouble(struct table_run *run, struct table_trouble *trouble, c
     trouble->retry_ms = now_of(run) + trouble->backoff_ms;
     if (trouble->backoff_ms == LOGGED_AT_MS)
         log_event(&run->tables->runtime->logger, LOG_WARN, "table",
-                  run->is_upkeep ? "cannot merge or delete the files of a table; retrying"
-                                 : "cannot write a table; retrying",
+                  run->is_upkeep || run->access.record.role == TABLE_DROPPING
+                      ? "cannot merge or delete the files of a table; retrying"
+                      : "cannot write a table; retrying",
                   "topic=%.*s error=\"%s\"", STR_ARG(topic_of(run)), trouble->why);
 }
 
@@ -308,6 +309,7 @@ static void ask_controller(struct table_run *run, struct update_table_request *r
     request->broker_id = run->tables->runtime->id;
     request->broker_epoch = run->tables->replicas->broker_epoch;
     request->table_id = run->access.record.id;
+    request->claim_period_ms = claim_period_ms(run->tables);
 
     run->step = RUN_COMMITTING;
     channel_call(run->tables->quorum, &(struct call){on_commit_response, run, API_UPDATE_TABLE, 0, COMMIT_MS},
@@ -441,7 +443,8 @@ static void begin_sweep(struct table_run *run)
 
     bool has_garbage =
         state->snapshots.count > 0 && state->snapshots.items[0].sequence > table->swept_sequence;
-    if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
+    bool is_early = table->swept_sequence && now_of(run) - table->swept_ms < pause_ms;
+    if (!has_garbage || is_early || !claim_allows_deleting(run->tables, &table->record, NULL)) {
         clear_trouble(&table->upkeep_trouble);
         end(run);
         return;
@@ -555,7 +558,7 @@ static bool choose_store(struct table_run *run)
         return false;
     }
 
-    if (tables->is_store_used && store->ops->expect_used)
+    if ((tables->is_store_used || (!is_new && record->was_inherited)) && store->ops->expect_used)
         store->ops->expect_used(store);
     return true;
 }
@@ -573,9 +576,10 @@ void run_start(struct tables *tables, struct written_table *table, int slot)
     table->has_run = true;
 
     const struct table_state *known = table->loaded ? table->loaded->state : NULL;
-    if (!choose_store(run)) {
+    bool is_drop = table->record.role == TABLE_DROPPING;
+    if (!choose_store(run) || (is_drop && !claim_allows_deleting(tables, &table->record, &run->access.why))) {
         fail(run);
-    } else if (table->record.role == TABLE_DROPPING) {
+    } else if (is_drop) {
         run->step = RUN_DELETING;
         run_submit(run, delete_objects, on_deleted);
     } else if (known && known->sequence == table->record.commit.sequence &&

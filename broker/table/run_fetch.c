@@ -41,20 +41,21 @@ static void leave_behind(struct table_run *run, int32_t partition, const char *r
         buf_printf(&run->problem, "cannot read partition %d: %s", partition, reason);
 }
 
-static void add_gap(struct table_run *run, int32_t partition, enum gap_reason reason,
-                    struct table_state_position next)
+/* The position moves to `offset`. `epoch` is as for position_rewind(). */
+static void add_gap(struct table_run *run, int32_t partition, enum gap_reason reason, int64_t offset,
+                    int32_t epoch)
 {
     struct table_state_position *position = position_of(run, partition);
-    bool goes_back = next.offset < position->offset;
+    bool goes_back = offset < position->offset;
     const struct table_state_gap gap = {.partition = partition,
-                                        .first_offset = goes_back ? next.offset : position->offset,
-                                        .end_offset = goes_back ? position->offset : next.offset,
+                                        .first_offset = goes_back ? offset : position->offset,
+                                        .end_offset = goes_back ? position->offset : offset,
                                         .reason = (int8_t)reason,
                                         .time_ms = run->commit.state.time_ms};
 
-    if (position->offset >= 0 && next.offset != position->offset && !has_bug(BUG_TABLE_GAP_UNNOTED))
+    if (position->offset >= 0 && offset != position->offset && !has_bug(BUG_TABLE_GAP_UNNOTED))
         state_add_gap(&run->commit.state, &run->commit.arena, &gap);
-    *position = next;
+    position_rewind(position, offset, epoch);
 }
 
 /* ---- who is asked ---- */
@@ -142,8 +143,7 @@ static void take_offset(struct table_run *run, int32_t partition, int64_t offset
     mark_if(source->need == NEEDS_START && position >= 0, "tables",
             "records are deleted before a table has them");
     if (source->need == NEEDS_START || offset < position)
-        add_gap(run, partition, source->need == NEEDS_START ? GAP_DELETED : GAP_TRUNCATED,
-                (struct table_state_position){offset, -1});
+        add_gap(run, partition, source->need == NEEDS_START ? GAP_DELETED : GAP_TRUNCATED, offset, -1);
 
     /* An offset within the log is out of range only for an epoch that the leader no longer knows. */
     position_of(run, partition)->epoch = -1;
@@ -291,23 +291,21 @@ static void copy_response(struct table_run *run)
 }
 
 /*
- * `common` is where the leader's log ends the last epoch up to that of the position. If that is an earlier
- * epoch, the leader has another record before the position, unless compaction has removed the whole epoch. A
- * table knows only its last epoch, so the two may differ from an earlier offset on than the gap says.
+ * The leader's log ends `epoch`, its last one up to that of the position, at `end_offset`. The two differ
+ * from there on, and also from where the table has a later epoch, unless compaction has removed all of that.
  */
-static void on_diverged(struct table_run *run, int32_t index, struct table_state_position common)
+static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
 {
-    struct table_state_position *position = position_of(run, index);
+    const struct table_state_position *position = position_of(run, index);
     const struct settings *settings = &run->tables->view->settings;
-    bool is_replaced = common.epoch < position->epoch && position->offset > 0 &&
-                       !topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact");
+    int64_t common = position_end_of_epoch(position, epoch);
 
-    if (common.offset >= position->offset) {
-        mark_if(is_replaced, "tables,unclean-elections",
-                "a longer log has replaced the last epoch of a table");
-        common.offset = is_replaced ? position->offset - 1 : position->offset;
-    }
-    add_gap(run, index, GAP_TRUNCATED, common);
+    if (end_offset >= position->offset &&
+        topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact"))
+        common = position->offset;
+    mark_if(common < end_offset && common < position->offset, "tables,unclean-elections",
+            "a longer log has replaced the last epoch of a table");
+    add_gap(run, index, GAP_TRUNCATED, common < end_offset ? common : end_offset, epoch);
 }
 
 /* false: it has nothing to copy. */
@@ -333,9 +331,7 @@ static bool take_partition(struct table_run *run, const struct fetch_response_pa
     else if (fetched->error_code)
         leave_behind(run, index, explain(fetched->error_code));
     else
-        on_diverged(run, index,
-                    (struct table_state_position){fetched->diverging_epoch.end_offset,
-                                                  fetched->diverging_epoch.epoch});
+        on_diverged(run, index, fetched->diverging_epoch.epoch, fetched->diverging_epoch.end_offset);
     return false;
 }
 

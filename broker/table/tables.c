@@ -84,7 +84,7 @@ static void note_store(struct tables *tables, const struct table_record *record)
         return;
 
     bool is_here = record->commit.url_crc == tables->url_crc;
-    tables->is_store_used |= is_here && record->role != TABLE_INHERITED;
+    tables->is_store_used |= is_here && record->role != TABLE_INHERITED && !record->was_inherited;
     tables->has_wrong_url |= !is_here && record->role == TABLE_CURRENT;
 }
 
@@ -93,12 +93,14 @@ static void review(struct tables *tables)
     const struct image *image = tables->view->image;
     struct written_table *table;
     struct table_record record;
+    bool drops_inherited = false;
     tables->needs_review = false;
     tables->review++;
     tables->is_store_used = tables->has_wrong_url = false;
 
     for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);) {
         note_store(tables, &record);
+        drops_inherited |= record.role == TABLE_DROPPING && record.was_inherited;
         if (table_writer_of(image, &record) == tables->runtime->id)
             adopt(tables, &record);
     }
@@ -107,6 +109,7 @@ static void review(struct tables *tables)
         if (table->review != tables->review)
             forget(tables, table);
 
+    claim_refresh(tables, tables->is_store_used || drops_inherited);
     for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
         if (tables->runs[slot])
             run_on_metadata(tables->runs[slot]);
@@ -114,8 +117,8 @@ static void review(struct tables *tables)
 
 void tables_refresh(struct tables *tables)
 {
-    bool is_concerned =
-        tables->by_id.count || tables->has_wrong_url || image_table_count(tables->view->image);
+    bool is_concerned = tables->by_id.count || tables->has_wrong_url || tables->claimer.is_needed ||
+                        image_table_count(tables->view->image);
     if (!tables->runtime->roles.broker || !is_concerned)
         return;
 
@@ -205,6 +208,7 @@ void tables_close(struct tables *tables)
 {
     verify(tables->runtime->closing);
     timer_cancel(&tables->runtime->timers, &tables->timer);
+    claim_refresh(tables, false);
     close_links(tables);
 }
 
@@ -217,6 +221,7 @@ void tables_free(struct tables *tables)
         if (tables->runs[slot])
             run_free(tables->runs[slot]);
 
+    claim_free(&tables->claimer);
     map_free(&tables->by_id);
     buf_free(&tables->url);
     mem_free(tables);
@@ -239,6 +244,7 @@ void tables_check(const struct tables *tables)
         merges += run->upkeep == UPKEEP_MERGE;
     }
     verify(merges == tables->is_merging);
+    claim_check(tables);
 
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);) {
         verify(!table->run || tables->runs[table->run->slot] == table->run);

@@ -6,6 +6,7 @@
  *
  *     tables.c   which tables this broker writes, and when
  *     run.h      one run of a table: fetch, commit, upkeep
+ *     claim.h    whether another copy of the cluster uses the tables
  *     report.c   what people see
  *     copy.h     from batches to data files
  *     commit.h   the objects of a commit
@@ -24,6 +25,7 @@
 #define BROKER_TABLE_TABLES_H
 
 #include "broker/cluster/peers.h"
+#include "broker/table/claim.h"
 #include "broker/table/commit.h"
 
 struct quorum;
@@ -79,6 +81,7 @@ struct tables {
     uint64_t review;
     struct table_run *runs[TABLE_RUNS_MAX]; /* The address of each is the lane of its jobs. */
     bool is_merging;
+    struct claimer claimer;
 };
 
 NODISCARD enum err tables_check_config(const struct config *config, struct buf *why);

@@ -1,4 +1,5 @@
 /* table.c - the states of Iceberg tables, and records on their way into rows; see fuzz.h. */
+#include "broker/metadata/table_claim.h"
 #include "broker/table/commit.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
@@ -232,14 +233,34 @@ static bool store_and_read(struct image *image, struct str text, struct table_re
     return image_table(image, id, table);
 }
 
-/* An input is the value of a table's Config record. */
+static void read_claim(struct image *image, struct str text)
+{
+    const struct str name = STR(TABLE_CLAIM_NAME);
+    char printed[TABLE_CLAIM_TEXT];
+    struct table_claim listed;
+    image_apply(image,
+                &(struct meta_record){.type = META_CONFIG, .config = {RESOURCE_TABLE, name, name, text}});
+
+    struct table_claim claim = image_table_claim(image);
+    if (!claim.number)
+        return;
+
+    verify(strcmp(table_claim_print(&claim, printed), image_config(image, RESOURCE_TABLE, name, name.data)) ==
+           0);
+    verify(table_claim_parse_name(table_claim_print_name(&claim, printed), &listed));
+    verify(listed.nonce == claim.nonce && listed.made_offset == 0);
+}
+
+/* An input is the value of a table's Config record, or of the claim's. */
 void fuzz_table_record(const uint8_t *data, size_t size)
 {
     struct image *image = image_new();
     struct table_record table, again;
     char text[TABLE_RECORD_TEXT], text_again[TABLE_RECORD_TEXT];
+    const struct str input = {size ? (const char *)data : "", (int32_t)size};
 
-    if (store_and_read(image, (struct str){size ? (const char *)data : "", (int32_t)size}, &table)) {
+    read_claim(image, input);
+    if (store_and_read(image, input, &table)) {
         verify(table_status_of(image, &table) < TABLE_STATUSES);
         verify(table_name_of(image, &table).size > 0);
         verify(table_writer_of(image, &table) == -1);

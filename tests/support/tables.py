@@ -3,8 +3,10 @@ import json
 import pathlib
 
 from support.cluster import wait_for
+from support.restoring import write
 
 QUICK_MS = 100
+ENABLED = {"iceberg_enable": "true"}
 
 
 def table_settings(directory, **more):
@@ -32,6 +34,16 @@ def wait_for_rows(cluster, name, count):
         return table if table["columns"] and path_of(table["metadata"]).exists() else None
 
     return wait_for(described, f"{count} rows in the table {name}")
+
+
+def start_table(cluster, topic="t", count=3, **configs):
+    cluster.create(topic, **ENABLED, **configs)
+    write(cluster, topic, [str(number) for number in range(count)])
+    return wait_for_rows(cluster, topic, count)
+
+
+def switch(cluster, topic, value):
+    cluster.cairn("config", "set", "--topic", topic, f"iceberg.enable={value}")
 
 
 def wait_for_problem(cluster, name, words):

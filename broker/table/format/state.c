@@ -79,6 +79,14 @@ static bool is_valid_file(const struct table_state_file *file)
            file->level < INT32_MAX && is_time(file->newest_ms) && is_time(file->oldest_ms);
 }
 
+static bool is_valid_position(const struct table_state_position *position)
+{
+    bool is_valid = position->starts.count <= STATE_EPOCHS_MAX;
+    for (int32_t i = 0; i < position->starts.count; i++)
+        is_valid &= position->starts.items[i].offset <= position->offset;
+    return is_valid;
+}
+
 static bool has_valid_numbers(const struct table_state *state)
 {
     bool is_valid = is_amount(state->sequence) && is_amount(state->gap_count) && is_time(state->time_ms) &&
@@ -88,6 +96,8 @@ static bool has_valid_numbers(const struct table_state *state)
         is_valid &= is_valid_file(&state->files.items[i]);
     for (int32_t i = 0; i < state->snapshots.count; i++)
         is_valid &= is_time(state->snapshots.items[i].time_ms);
+    for (int32_t i = 0; i < state->positions.count; i++)
+        is_valid &= is_valid_position(&state->positions.items[i]);
     for (int32_t i = 0; i < state->gaps.count; i++)
         is_valid &= state->gaps.items[i].end_offset > INT64_MIN;
 
@@ -137,6 +147,41 @@ void state_add_gap(struct table_state *state, struct arena *arena, const struct 
 
     *state_add(arena, &state->gaps) = *gap;
     state->gap_count++;
+}
+
+void position_advance(struct table_state_position *position, struct arena *arena, int64_t offset,
+                      int32_t epoch)
+{
+    int32_t count = position->starts.count;
+    if (count <= 0 || position->starts.items[count - 1].epoch != epoch) {
+        if (count >= STATE_EPOCHS_MAX) {
+            position->starts.items++;
+            position->starts.count--;
+        }
+        *state_add(arena, &position->starts) = (struct table_state_start){epoch, position->offset};
+    }
+
+    position->offset = offset;
+    position->epoch = epoch;
+}
+
+int64_t position_end_of_epoch(const struct table_state_position *position, int32_t epoch)
+{
+    int64_t end = position->offset;
+    for (int32_t i = position->starts.count; i > 0 && position->starts.items[i - 1].epoch > epoch; i--)
+        end = position->starts.items[i - 1].offset;
+    return end;
+}
+
+void position_rewind(struct table_state_position *position, int64_t offset, int32_t epoch)
+{
+    while (position->starts.count > 0 && position->starts.items[position->starts.count - 1].offset >= offset)
+        position->starts.count--;
+
+    int32_t last =
+        position->starts.count > 0 ? position->starts.items[position->starts.count - 1].epoch : epoch;
+    position->offset = offset;
+    position->epoch = last < epoch ? last : epoch;
 }
 
 struct table_totals state_totals(const struct table_state *state)

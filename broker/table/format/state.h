@@ -13,7 +13,7 @@
 #include "common/buf.h"
 #include "messages.h"
 
-enum { STATE_SIZE_MAX = 64 * 1024 * 1024, STATE_GAPS_MAX = 100 };
+enum { STATE_SIZE_MAX = 64 * 1024 * 1024, STATE_GAPS_MAX = 100, STATE_EPOCHS_MAX = 8 };
 
 enum object_kind {
     OBJECT_DATA,          /* data/SEQUENCE-NONCE-NUMBER.parquet */
@@ -66,6 +66,14 @@ struct table_state *state_decode(struct bytes bytes, struct object_name name, st
 void *state_grow(struct arena *arena, const void *items, int32_t count, size_t item_size);
 
 void state_add_gap(struct table_state *state, struct arena *arena, const struct table_state_gap *gap);
+
+/* Moves a position forward, past records of this leader epoch. */
+void position_advance(struct table_state_position *position, struct arena *arena, int64_t offset,
+                      int32_t epoch);
+/* Returns where the first epoch after this one begins, or the position's offset. */
+int64_t position_end_of_epoch(const struct table_state_position *position, int32_t epoch);
+/* Moves it back. Its epoch becomes that of the batch before `offset`, or `epoch` if that is earlier. */
+void position_rewind(struct table_state_position *position, int64_t offset, int32_t epoch);
 
 struct table_totals {
     int64_t rows, files, bytes;

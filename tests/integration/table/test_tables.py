@@ -7,25 +7,24 @@ import pytest
 from support.backup_tools import backup_settings, delete_records
 from support.cluster import GUARD_S, wait_for
 from support.restoring import TIERED, lose, restore, values_of, wait_for_cut, write
-from support.tables import describe, path_of, published_rows, table_settings, tables, wait_for_problem, wait_for_rows
+from support.tables import (
+    ENABLED,
+    describe,
+    path_of,
+    published_rows,
+    start_table,
+    switch,
+    table_settings,
+    tables,
+    wait_for_problem,
+    wait_for_rows,
+)
 from support.txns import producer_of
-
-ENABLED = {"iceberg_enable": "true"}
 
 
 @pytest.fixture
 def single(clusters, tmp_path):
     return clusters(1, auto_create_topics_enable="false", **table_settings(tmp_path))
-
-
-def switch(cluster, topic, value):
-    cluster.cairn("config", "set", "--topic", topic, f"iceberg.enable={value}")
-
-
-def start_table(cluster, topic="t", count=3, **configs):
-    cluster.create(topic, **ENABLED, **configs)
-    write(cluster, topic, [str(number) for number in range(count)])
-    return wait_for_rows(cluster, topic, count)
 
 
 def test_earlier_records_and_new_partitions_are_copied_and_aborted_ones_are_not(single):
@@ -221,28 +220,6 @@ def test_a_drop_deletes_the_files_of_one_table_that_is_not_in_use(single):
     assert wait_for_rows(single, "t", 3)["id"] != dropped["id"]
 
 
-def test_a_node_that_starts_from_an_old_disk_leaves_the_table_alone(single, tmp_path):
-    node, copy = single.nodes[1], tmp_path / "copy"
-    start_table(single)
-    node.stop()
-    shutil.copytree(single.directory, copy, symlinks=True)
-
-    single.start()
-    write(single, "t", ["more"])
-    table = wait_for_rows(single, "t", 4)
-    node.stop()
-    files = sorted(path_of(table["location"]).rglob("*"))
-    shutil.rmtree(single.directory)
-    shutil.copytree(copy, single.directory, symlinks=True)
-
-    single.start()
-    wait_for_problem(single, "t", "Another copy of the cluster")
-    switch(single, "t", "false")
-    single.cairn("table", "drop", "t")
-    wait_for(lambda: not tables(single), "the drop")
-    assert sorted(path_of(table["location"]).rglob("*")) == files
-
-
 def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tmp_path):
     cluster = clusters(1, **{**backup_settings(tmp_path / "remote"), **table_settings(tmp_path)})
     old = start_table(cluster, **TIERED)
@@ -270,10 +247,17 @@ def test_a_cluster_without_a_store_refuses_a_table(clusters):
     assert "Set iceberg.url on all nodes" in cluster.cairn("topic", "create", "t", "--config", "iceberg.enable=true", status=1)
 
 
-def test_the_store_must_lie_outside_of_the_remote_one(clusters, tmp_path):
-    node = clusters(1, start=False, **{**backup_settings(tmp_path), **table_settings(tmp_path)}).nodes[1]
+@pytest.mark.parametrize("directory, complaint", [
+    ("remote/tables", "must neither contain remote.log.storage.url"), ("link/tables", "must neither contain"),
+    ("parent", "must neither contain"), ("lake#1", "without # and ?")])
+def test_a_store_that_shows_the_remote_one_or_that_readers_cannot_name_is_refused(clusters, tmp_path, directory, complaint):
+    (tmp_path / "remote").mkdir()
+    (tmp_path / "link").symlink_to(tmp_path / "remote")
+    (tmp_path / "parent").symlink_to(tmp_path)
+    node = clusters(1, start=False, **backup_settings(tmp_path / "remote"), iceberg_url=f"file://{tmp_path}/{directory}").nodes[1]
+
     refused = subprocess.run(node.configure(), capture_output=True, text=True, timeout=GUARD_S, check=False)
-    assert refused.returncode != 0 and "must neither contain remote.log.storage.url" in refused.stderr
+    assert refused.returncode != 0 and complaint in refused.stderr
 
 
 def test_the_level_stays_while_there_is_a_table(single):

@@ -1,5 +1,5 @@
 /*
- * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W5).
+ * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W6).
  *
  * The plan's topics, mirrored ones and that of unclean.h have tables, in a second store like that of store.h.
  * Each commit is checked when its metadata record is committed. The checkers find a snapshot's files as a
@@ -11,6 +11,7 @@
 #define TESTS_SIM_TABLE_H
 
 #include "broker/metadata/tables.h"
+#include "broker/table/claim.h"
 #include "common/store.h"
 #include "tests/sim/mirror/mirror.h"
 
@@ -52,6 +53,10 @@ struct table_truth {
     struct map objects; /* Key -> struct named_object. */
     struct prng prng;   /* Of the admin client. */
     struct timer change;
+
+    char claim_key[STORE_KEY_MAX]; /* The last one that was put. */
+    bool has_other_copy;           /* The store has got a claim that the cluster has not made... */
+    int64_t lost_generation;       /* ...of this generation. */
 };
 
 /* ---- table_truth.c; all do nothing in a seed without tables ---- */
@@ -67,6 +72,12 @@ void table_check_restored(const struct world *world, const struct image *restore
 
 bool tables_are_well(const struct world *world, struct buf *why); /* All have caught up, and are published. */
 int64_t tables_position_sum(const struct world *world);           /* A measure of progress. */
+
+/* ---- table_claims.c ---- */
+
+void table_on_claim(struct world *world, const char *key, bool is_put);
+void table_claim_as_other_copy(struct world *world);
+bool table_claim_is_well(const struct world *world, struct buf *why);
 
 /* ---- table_files.c ---- */
 

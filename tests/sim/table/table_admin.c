@@ -5,7 +5,8 @@
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/table/table.h"
 
-enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, SWITCHED_ONE_IN = 4, US_PER_MS = 1000 };
+enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, US_PER_MS = 1000 };
+enum { SWITCHED_ONE_IN = 4, COPIED_ONE_IN = 20 };
 
 int64_t real_setting(const struct settings *settings, struct str topic,
                      const char *name) __asm__("__real_topic_setting_int");
@@ -134,6 +135,8 @@ static void on_change(struct timer *timer)
 
     if (switches)
         drop_some(self);
+    if (switches && prng_below(&self->prng, COPIED_ONE_IN) == 0)
+        table_claim_as_other_copy(world);
     for (int i = 0; i < world->plan.topics; i++)
         review_topic(self, plan_topic(i), switches);
     for (int i = 0; world->source && i < world->source->topic_count; i++)

@@ -174,17 +174,17 @@ static const struct branch *branch_before(const struct walk *walk, struct table_
     return branch_at(unclean_epoch(walk->world->truth->unclean, position.epoch)->tip, position.offset - 1);
 }
 
-/* A table knows only its last epoch, so its gap may begin after the offset at which the histories part. */
+/* The rows before `kept`, which no gap names, are of the history in which the table goes on. */
 static void check_one_history(const struct walk *walk, struct table_state_position last,
-                              struct table_state_position next)
+                              struct table_state_position next, int64_t kept)
 {
-    const struct branch *old = branch_before(walk, last);
-    const struct branch *same = branch_at(branch_before(walk, next), last.offset - 1);
+    const struct branch *old = branch_at(branch_before(walk, last), kept - 1);
+    const struct branch *same = branch_at(branch_before(walk, next), kept - 1);
 
     if (old && same && old != same &&
         !excused(walk->world->plan.compact,
                  "W1: a lost epoch of a compacted topic looks like one that was cleaned"))
-        fail_at(walk, "goes on in another history without a gap", last.offset);
+        fail_at(walk, "goes on in another history without a gap", kept);
 }
 
 /* ---- commits ---- */
@@ -193,28 +193,29 @@ static void check_partition(struct walk *walk, const struct table_state *next)
 {
     const struct table_state *last = walk->table->state;
     int32_t index = walk->place.index;
-    struct table_state_position from = {last ? 0 : -1, -1}, to = next->positions.items[index];
+    struct table_state_position from = {.offset = last ? 0 : -1, .epoch = -1},
+                                to = next->positions.items[index];
     if (last && index < last->positions.count)
         from = last->positions.items[index];
 
     walk->is_leading = from.offset < 0;
     walk->offset = walk->is_leading ? 0 : from.offset;
-    bool has_gap = false;
+    int64_t kept = from.offset;
 
     int64_t new_gaps = next->gap_count - (last ? last->gap_count : 0);
     verify(new_gaps >= 0 && new_gaps <= next->gaps.count);
     for (int64_t i = next->gaps.count - new_gaps; i < next->gaps.count; i++)
         if (next->gaps.items[i].partition == index) {
             pass_gap(walk, &next->gaps.items[i]);
-            has_gap = true;
+            kept = next->gaps.items[i].first_offset < kept ? next->gaps.items[i].first_offset : kept;
         }
 
     if (to.offset >= 0 || !walk->is_leading)
         walk_to(walk, to.offset);
     if (next_row(walk))
         fail_at(walk, "has a row twice, out of order or outside its positions", next_row(walk)->offset);
-    if (is_unclean(walk) && !has_gap)
-        check_one_history(walk, from, to);
+    if (is_unclean(walk))
+        check_one_history(walk, from, to, kept);
 }
 
 void table_check_appended(struct world *world, const struct checked_table *table,

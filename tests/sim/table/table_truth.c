@@ -7,6 +7,7 @@
  *       snapshot is kept until a published commit leaves it out
  *   W4  every metadata.json is that of a commit
  *   W5  a table belongs to one topic id and begins empty, and a restored cluster continues none
+ *   W6  a cluster gives up its tables if the store has a claim of another copy of it, and only then
  *
  * P15 includes that each enabled table catches up and is published, and that a drop ends.
  */
@@ -260,7 +261,12 @@ static void note_record(struct world *world, const struct table_record *record)
         return;
     }
 
-    if (!uuid_eq(table->record.topic_id, record->topic_id) || table->record.role == TABLE_DROPPING)
+    bool is_given_up = record->role == TABLE_INHERITED;
+    if (is_given_up && !world->truth->tables->has_other_copy)
+        world_fail(world, "W6", "%s is given up, and no other copy of the cluster has a claim",
+                   table->prefix);
+    if (!uuid_eq(table->record.topic_id, record->topic_id) ||
+        (table->record.role == TABLE_DROPPING && !is_given_up))
         world_fail(world, "W5", "%s is continued by another topic, or after its drop", table->prefix);
 
     bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
@@ -338,6 +344,11 @@ static bool is_needed(const struct world *world, const struct checked_table *tab
 void table_on_object(struct world *world, const char *key, const struct buf *bytes, int machine)
 {
     struct object_name name;
+    if (strncmp(key, TABLE_CLAIMS_FOLDER, strlen(TABLE_CLAIMS_FOLDER)) == 0) {
+        table_on_claim(world, key, bytes != NULL);
+        return;
+    }
+
     struct checked_table *table = table_of_key(world, key, &name);
     const struct buf *old = table_store_peek(world, key);
 
@@ -393,6 +404,8 @@ bool tables_are_well(const struct world *world, struct buf *why)
     struct table_record record;
     if (!world->truth->tables)
         return true;
+    if (!table_claim_is_well(world, why))
+        return false;
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
         if (record.role == TABLE_DROPPING) {

@@ -150,6 +150,12 @@ static void apply(struct sim_store *self, struct store_change change)
     self->objects.items[at] = change.object;
 }
 
+void table_store_add_empty(struct world *world, const char *key)
+{
+    apply(world->table_store,
+          (struct store_change){.object = {.key = mem_copy_str(str_of(key)), .put_us = world->now_us}});
+}
+
 /* `err`: how its call ends. */
 static void submit_change(struct store_client *client, enum err err, const char *key, const struct buf *bytes)
 {

@@ -128,3 +128,25 @@ Test(table_state, only_a_tables_own_keys_have_a_name)
                   name.number == 31);
     }
 }
+
+Test(table_state, a_position_goes_back_to_where_a_lost_epoch_began)
+{
+    struct table_state_position *position = state_add(&arena, &state.positions);
+    for (int32_t epoch = 0; epoch < 2 * STATE_EPOCHS_MAX; epoch++) {
+        position_advance(position, &arena, INT64_C(10) * epoch + 5, 2 * epoch);
+        position_advance(position, &arena, INT64_C(10) * epoch + 10, 2 * epoch);
+    }
+    cr_assert(can_be_loaded());
+
+    cr_assert_eq(position_end_of_epoch(position, 30), 160);
+    cr_assert_eq(position_end_of_epoch(position, 27), 140);
+    cr_assert_eq(position_end_of_epoch(position, 3), 80, "it knows only the last epochs");
+
+    position_rewind(position, 140, 27);
+    cr_assert(position->offset == 140 && position->epoch == 26);
+    cr_assert_eq(position_end_of_epoch(position, 25), 130);
+    cr_assert(can_be_loaded());
+
+    position->offset = 100;
+    cr_assert(!can_be_loaded());
+}

@@ -1,0 +1,136 @@
+"""A copy of a cluster's disks has the same tables as the original, and must delete none of their files."""
+import pathlib
+import shutil
+import signal
+
+import pytest
+from support.cluster import wait_for
+from support.restoring import write
+from support.tables import path_of, published_rows, start_table, switch, table_settings, tables, wait_for_problem, wait_for_rows
+
+DELETE_RESTORED = "remote.log.storage.delete.restored.enable=true"
+
+
+@pytest.fixture
+def original(clusters, tmp_path):
+    return clusters(1, **table_settings(tmp_path))
+
+
+def copy_of(clusters, original, tmp_path):
+    copy = clusters(1, start=False, **table_settings(tmp_path))
+    shutil.copytree(original.nodes[1].disks[0], copy.nodes[1].disks[0])
+    return copy
+
+
+def snapshot_of(clusters, original, tmp_path):
+    node = original.nodes[1]
+    node.signal(signal.SIGSTOP)
+    wait_for(lambda: pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[2] == "T", "the node to pause")
+    copy = copy_of(clusters, original, tmp_path)
+    node.signal(signal.SIGCONT)
+    return copy
+
+
+def claims(tmp_path):
+    """A name with a tilde is that of an unfinished write."""
+    return {path.name for path in tmp_path.glob("tables/_claims/*/*") if "~" not in path.name}
+
+
+def wait_for_claims(tmp_path, count):
+    seen = claims(tmp_path)
+    total = len(seen) + count
+    wait_for(lambda: seen.update(claims(tmp_path)) or len(seen) >= total, f"{count} more claims")
+
+
+def files_of(table):
+    return sorted(path for path in path_of(table["location"]).rglob("*") if path.is_file())
+
+
+def wait_for_status(cluster, table, status):
+    wait_for(lambda: [one["status"] for one in tables(cluster) if one["id"] == table["id"]] == status, f"the status {status}")
+
+
+def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, original, tmp_path):
+    table = start_table(original)
+    switch(original, "t", "false")
+    original.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
+    files = files_of(table)
+    copy = snapshot_of(clusters, original, tmp_path).start()
+
+    # The first drop may come before the copy has noticed the original.
+    copy.cairn("table", "drop", "t")
+    wait_for(lambda: "another copy of the cluster has claimed the tables" in copy.nodes[1].log(), "the warning")
+    copy.cairn("table", "drop", "t")
+    wait_for_problem(copy, "t", "another copy of the cluster still uses the store")
+    wait_for_claims(tmp_path, 5)
+    copy.cairn("table", "drop", "t", "--keep-files")
+    assert files_of(table) == files
+
+    switch(original, "t", "true")
+    write(original, "t", ["more"])
+    assert wait_for_rows(original, "t", 4)["id"] == table["id"] and len(tables(original)) == 1
+
+
+def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, original, tmp_path):
+    table = start_table(original)
+    switch(original, "t", "false")
+    original.nodes[1].stop()
+    copy = copy_of(clusters, original, tmp_path)
+    files = files_of(table)
+
+    # The copy cannot see the store until the original has made its claims, and has stopped.
+    copy.nodes[1].start(iceberg_url=f"file://{tmp_path}/elsewhere")
+    copy.wait_ready()
+    copy.cairn("table", "drop", "t")
+    copy.nodes[1].stop()
+    original.start()
+    wait_for_claims(tmp_path, 2)
+    original.nodes[1].stop()
+
+    wait_for_status(copy.start(), table, ["before-restore"])
+    assert "whose disks it has a copy of" in copy.cairn("table", "drop", "t", status=1)
+    assert files_of(table) == files
+
+
+def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_told_to(clusters, original, tmp_path):
+    old = start_table(original, iceberg_snapshot_retention_ms=1000)
+    copy = snapshot_of(clusters, original, tmp_path)
+    write(original, "t", ["more"])
+    wait_for_rows(original, "t", 4)
+    wait_for_claims(tmp_path, 2)
+    original.nodes[1].stop()
+    files = files_of(old)
+
+    wait_for_status(copy.start(), old, ["before-restore"])
+    new = wait_for_rows(copy, "t", 3)
+    assert new["id"] != old["id"] and published_rows(old) == 4 and files_of(old) == files
+
+    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
+    copy.cairn("table", "drop", "t", "--id", old["id"])
+    wait_for_status(copy, old, [])
+    assert not files_of(old) and published_rows(new) == 3
+
+
+def test_a_cluster_keeps_its_tables_through_restarts_and_leaves_one_claim(clusters, tmp_path):
+    cluster = clusters(3, **table_settings(tmp_path))
+    kept, dropped = start_table(cluster), start_table(cluster, "dropped")
+    switch(cluster, "dropped", "false")
+    cluster.nodes[1].kill()
+    wait_for_claims(tmp_path, 2)
+
+    for number in 2, 3:
+        cluster.nodes[number].kill()
+    cluster.start().cairn("table", "drop", "dropped")
+    wait_for_status(cluster, dropped, [])
+    assert not files_of(dropped) and [table["id"] for table in tables(cluster)] == [kept["id"]]
+    wait_for(lambda: len(claims(tmp_path)) == 1, "the earlier claims to go")
+
+
+def test_doctor_reports_a_claim_that_is_not_renewed(original, tmp_path):
+    start_table(original)
+    switch(original, "t", "false")
+    (tmp_path / "tables").rename(tmp_path / "away")
+    wait_for(lambda: "cannot renew the cluster's claim" in original.run("doctor").stdout, "the finding")
+
+    (tmp_path / "away").rename(tmp_path / "tables")
+    wait_for(lambda: "claim" not in original.run("doctor").stdout, "the finding to go")

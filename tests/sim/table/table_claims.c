@@ -1,0 +1,56 @@
+/* table_claims.c - plays another copy of the cluster, which claims the tables; see W6 in table_truth.c. */
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/table/table.h"
+#include "tests/sim/tier/store.h"
+
+enum { CLAIMS_AHEAD = 1000000 };
+
+static struct table_claim claim_of(const struct world *world, const char *key)
+{
+    struct table_claim claim;
+    if (!table_claim_parse_name(strrchr(key, '/') + 1, &claim))
+        world_fail(world, "W6", "%s is no claim", key);
+    return claim;
+}
+
+void table_on_claim(struct world *world, const char *key, bool is_put)
+{
+    struct table_truth *self = world->truth->tables;
+    struct table_claim claim = claim_of(world, key), present = image_table_claim(brokers_image(world));
+    bool is_other_copy = claim.number > CLAIMS_AHEAD;
+    bool is_present = claim.generation == present.generation && claim.number >= present.number;
+
+    if (!is_put && (is_other_copy || is_present))
+        world_fail(world, "W6", "%s is removed, and is not outdated", key);
+    if (is_put && is_present && !is_other_copy && claim.nonce != present.nonce)
+        world_fail(world, "W6", "%s is put, and is not committed", key);
+    if (is_put && !is_other_copy)
+        text_join(self->claim_key, sizeof self->claim_key, str_of(key), "");
+}
+
+void table_claim_as_other_copy(struct world *world)
+{
+    struct table_truth *self = world->truth->tables;
+    char key[STORE_KEY_MAX], name[TABLE_CLAIM_TEXT];
+    if (!self->claim_key[0] || self->has_other_copy)
+        return;
+
+    struct table_claim claim = claim_of(world, self->claim_key);
+    struct str folder = {self->claim_key, (int32_t)(strrchr(self->claim_key, '/') + 1 - self->claim_key)};
+    claim.number += CLAIMS_AHEAD;
+    self->has_other_copy = true;
+    self->lost_generation = claim.generation;
+
+    text_join(key, sizeof key, folder, table_claim_print_name(&claim, name));
+    table_store_add_empty(world, key);
+}
+
+bool table_claim_is_well(const struct world *world, struct buf *why)
+{
+    const struct table_truth *self = world->truth->tables;
+    if (!self->has_other_copy || image_table_claim(brokers_image(world)).generation != self->lost_generation)
+        return true;
+
+    buf_printf(why, "the cluster keeps tables that another copy of it has claimed");
+    return false;
+}
