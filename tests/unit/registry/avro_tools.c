@@ -31,7 +31,7 @@ static char *copy_replacing(struct str text, char from, char to)
     return copy;
 }
 
-static struct str with_quotes(const char *text)
+struct str avro_with_quotes(const char *text)
 {
     return str_of(copy_replacing(str_of(text), '\'', '"'));
 }
@@ -72,11 +72,12 @@ struct avro_result avro_try_parse(const char *text, enum schema_origin origin, c
     struct schema_reference list[countof(sources)];
     size_t count = 0;
     for (; references && references[count]; count++) {
-        sources[count] = (struct schema_source){.type = SCHEMA_AVRO, .text = with_quotes(references[count])};
+        sources[count] =
+            (struct schema_source){.type = SCHEMA_AVRO, .text = avro_with_quotes(references[count])};
         list[count] = (struct schema_reference){str_of(avro_text("r%zu", count)), &sources[count]};
     }
 
-    struct schema_source source = {SCHEMA_AVRO, with_quotes(text), list, count};
+    struct schema_source source = {SCHEMA_AVRO, avro_with_quotes(text), list, count};
     struct schema *schema = NULL;
     struct buf out = {0}, why = {0};
     struct avro_result result = result_of(schema_parse(&source, origin, &schema, &why), &out, &why);
@@ -134,7 +135,7 @@ struct avro_result avro_try_decode(const struct schema *schema, const char *hex)
 struct avro_result avro_try_encode(const struct schema *schema, const char *json)
 {
     struct buf out = {0}, hex = {0}, why = {0};
-    enum err err = schema_encode(schema, &(struct schema_input){.json = with_quotes(json)}, &out, &why);
+    enum err err = schema_encode(schema, &(struct schema_input){.json = avro_with_quotes(json)}, &out, &why);
     for (size_t i = 0; !err && i < out.size; i++)
         buf_printf(&hex, "%02x", out.data[i]);
 

@@ -20,6 +20,7 @@ void avro_tools_free(void);
 /* Both return a text with a NUL byte behind it. The first frees `buf`. */
 const char *avro_text_take(struct buf *buf);
 const char *avro_text(const char *format, ...) PRINTF(1, 2);
+struct str avro_with_quotes(const char *text); /* Its ' become ". */
 
 /* `references` ends with NULL, or is NULL. */
 struct avro_result avro_try_parse(const char *text, enum schema_origin origin, const char *const *references);

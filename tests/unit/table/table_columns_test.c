@@ -18,7 +18,7 @@ static void append_avro(const char *fields, const char *json)
 static void append_protobuf(const char *fields, const char *json)
 {
     table_produce_json(
-        table_register(SCHEMA_PROTOBUF, table_text("syntax = 'proto3'; message M { %s }", fields)), json);
+        table_register(SCHEMA_PROTOBUF, avro_text("syntax = 'proto3'; message M { %s }", fields)), json);
     table_append();
 }
 
@@ -30,7 +30,7 @@ static void append_wide(const char *prefix, int count)
     for (int i = 0; i < count; i++)
         buf_printf(&fields, "%s{'name':'%s%d','type':'int'}", i ? "," : "", prefix, i);
 
-    table_produce_payload(table_register_fields(table_text_take(&fields)), (struct str){ZEROS, count});
+    table_produce_payload(table_register_fields(avro_text_take(&fields)), (struct str){ZEROS, count});
     table_append();
 }
 
@@ -136,10 +136,10 @@ Test(table_columns, structs_in_lists_and_maps_evolve)
     const char *form =
         "{'name':'l','type':{'type':'array','items':{'type':'record','name':'I','fields':[%s]}}},"
         "{'name':'m','type':{'type':'map','values':'I'}}";
-    append_avro(table_text(form, FIELD("x", "int")), "{'l':[{'x':1},{'x':2}],'m':{}}");
-    append_avro(table_text(form, FIELD("x", "long") "," FIELD("y", "string")),
+    append_avro(avro_text(form, FIELD("x", "int")), "{'l':[{'x':1},{'x':2}],'m':{}}");
+    append_avro(avro_text(form, FIELD("x", "long") "," FIELD("y", "string")),
                 "{'l':[],'m':{'k':{'x':3,'y':'z'}}}");
-    append_avro(table_text(form, FIELD("x", "int")), "{'l':[{'x':4},{'x':5}],'m':{}}");
+    append_avro(avro_text(form, FIELD("x", "int")), "{'l':[{'x':4},{'x':5}],'m':{}}");
 
     cr_assert_str_eq(table_columns(),
                      "l: list<struct<x: long, y: string>>, m: map<string, struct<x: long, y: string>>");
@@ -153,14 +153,14 @@ Test(table_columns, what_is_nested_too_deeply_is_json_text)
 {
     const char *type = "'int'", *json = "7", *path = "value";
     for (int depth = 0; depth < SHAPE_DEPTH_MAX + 2; depth++) {
-        type = table_text("{'type':'array','items':%s}", type);
-        json = table_text("[%s]", json);
+        type = avro_text("{'type':'array','items':%s}", type);
+        json = avro_text("[%s]", json);
     }
     table_produce_json(table_register(SCHEMA_AVRO, type), json);
     table_append();
 
     for (int depth = 0; depth < SHAPE_DEPTH_MAX; depth++)
-        path = table_text("%s.element", path);
+        path = avro_text("%s.element", path);
     cr_assert_str_eq(table_values(path), "[[7]]");
     cr_assert_str_eq(table_values("_error"), "-");
 }
@@ -211,8 +211,8 @@ static const char *random_record(struct prng *prng, int depth)
         if (prng_below(prng, 2))
             buf_printf(&fields, "%s{'name':'%s','aliases':['%s'],'type':%s}", fields.size ? "," : "",
                        NAMES[i], NAMES[prng_below(prng, countof(NAMES))], random_type(prng, depth + 1));
-    return table_text("{'type':'record','name':'R%llx','fields':[%s]}", (unsigned long long)prng_next(prng),
-                      table_text_take(&fields));
+    return avro_text("{'type':'record','name':'R%llx','fields':[%s]}", (unsigned long long)prng_next(prng),
+                     avro_text_take(&fields));
 }
 
 static const char *random_type(struct prng *prng, int depth)
@@ -223,8 +223,8 @@ static const char *random_type(struct prng *prng, int depth)
 
     switch (choice) {
     case countof(LEAVES): return random_record(prng, depth);
-    case countof(LEAVES) + 1: return table_text("{'type':'array','items':%s}", random_type(prng, depth + 1));
-    case countof(LEAVES) + 2: return table_text("{'type':'map','values':%s}", random_type(prng, depth + 1));
+    case countof(LEAVES) + 1: return avro_text("{'type':'array','items':%s}", random_type(prng, depth + 1));
+    case countof(LEAVES) + 2: return avro_text("{'type':'map','values':%s}", random_type(prng, depth + 1));
     default: return LEAVES[choice];
     }
 }

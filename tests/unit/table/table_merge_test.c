@@ -23,7 +23,7 @@ static void append_texts(int count)
 {
     for (int i = 0; i < count; i++) {
         world->now_ms += MINUTE_MS;
-        table_produce_value(str_of(table_text("v%lld", (long long)world->end_offset)));
+        table_produce_value(str_of(avro_text("v%lld", (long long)world->end_offset)));
         table_append();
     }
 }

@@ -93,7 +93,7 @@ Test(table_rows, a_value_that_would_break_a_reader_is_raw)
     for (size_t i = 0; i < countof(CASES); i++) {
         table_world_end();
         table_world_begin();
-        table_produce_payload(table_register_fields(table_text("{'name':'f','type':%s}", CASES[i].type)),
+        table_produce_payload(table_register_fields(avro_text("{'name':'f','type':%s}", CASES[i].type)),
                               CASES[i].payload);
         table_append();
 
@@ -135,9 +135,8 @@ Test(table_rows, a_small_value_that_would_fill_the_memory_is_raw)
     for (int i = 0; i < FIELDS; i++)
         buf_printf(&fields, "%s{'name':'f%d','type':'int'}", i ? "," : "", i);
     int32_t id = table_register(
-        SCHEMA_AVRO,
-        table_text("{'type':'array','items':['null',{'type':'record','name':'R','fields':[%s]}]}",
-                   table_text_take(&fields)));
+        SCHEMA_AVRO, avro_text("{'type':'array','items':['null',{'type':'record','name':'R','fields':[%s]}]}",
+                               avro_text_take(&fields)));
 
     buf_put_varint(&payload, ITEMS);
     buf_put_zero(&payload, ITEMS + 1);
@@ -155,7 +154,7 @@ Test(table_rows, bounds_span_all_pages_and_leave_out_what_was_taken_back)
     enum { ROWS = 50, TEXT_SIZE = 200000 };
     int32_t id = table_register_fields("{'name':'n','type':'long'},{'name':'text','type':'string'}");
     for (int i = 0; i < ROWS; i++)
-        table_produce_json(id, table_text("{'n':%d,'text':'%*s'}", i - 10, TEXT_SIZE, ""));
+        table_produce_json(id, avro_text("{'n':%d,'text':'%*s'}", i - 10, TEXT_SIZE, ""));
     table_produce_payload(id, STR("\xfe\x7f"));
     table_append();
 

@@ -5,55 +5,17 @@
 #include "tests/unit/table/file_reader.h"
 
 #include <criterion/criterion.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 struct table_world table_world;
 
 static struct table_world *const world = &table_world;
-static struct arena texts;
 static VEC(struct schema_source) sources;
-
-/* ---- texts ---- */
-
-static const char *copy_replacing(struct str text, char from, char to)
-{
-    char *copy = arena_zalloc(&texts, (size_t)text.size + 1);
-    for (int32_t i = 0; i < text.size; i++)
-        copy[i] = (char)(text.data[i] == from ? to : text.data[i]);
-    return copy;
-}
-
-static struct str with_quotes(const char *text)
-{
-    return str_of(copy_replacing(str_of(text), '\'', '"'));
-}
 
 static struct str text_of(const struct buf *buf)
 {
     return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
-const char *table_text_take(struct buf *buf)
-{
-    const char *text = copy_replacing(text_of(buf), '"', '\'');
-    buf_free(buf);
-    return text;
-}
-
-const char *table_text(const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    size_t size = (size_t)vsnprintf(NULL, 0, format, arguments) + 1;
-    va_end(arguments);
-
-    char *text = arena_alloc(&texts, size);
-    va_start(arguments, format);
-    (void)vsnprintf(text, size, format, arguments);
-    va_end(arguments);
-    return text;
 }
 
 /* ---- the store ---- */
@@ -168,7 +130,7 @@ void table_world_end(void)
     buf_free(&world->access.why);
     buf_free(&world->log);
     vec_free(&sources);
-    arena_free(&texts);
+    avro_tools_free();
 }
 
 /* ---- the registry ---- */
@@ -177,21 +139,21 @@ void table_world_end(void)
 int32_t table_register(enum schema_type type, const char *text)
 {
     for (size_t i = 0; i < sources.count; i++)
-        if (sources.items[i].type == type && str_eq(sources.items[i].text, with_quotes(text)))
+        if (sources.items[i].type == type && str_eq(sources.items[i].text, avro_with_quotes(text)))
             return (int32_t)i + 1;
 
-    vec_push(&sources, ((struct schema_source){.type = type, .text = with_quotes(text)}));
+    vec_push(&sources, ((struct schema_source){.type = type, .text = avro_with_quotes(text)}));
     return (int32_t)sources.count;
 }
 
 int32_t table_register_fields(const char *fields)
 {
-    return table_register(SCHEMA_AVRO, table_text("{'type':'record','name':'R','fields':[%s]}", fields));
+    return table_register(SCHEMA_AVRO, avro_text("{'type':'record','name':'R','fields':[%s]}", fields));
 }
 
 static void serve_schema(struct schema_cache *cache)
 {
-    const char *path = arena_str(&texts, schema_cache_wanted(cache)).data;
+    const char *path = avro_text("%.*s", STR_ARG(schema_cache_wanted(cache)));
     size_t index = strtoul(path + strlen("/schemas/ids/"), NULL, 10) - 1;
     if (index >= sources.count) {
         schema_cache_put(cache, 404, STR("{\"message\":\"Schema not found.\"}"));
@@ -242,8 +204,8 @@ void table_produce_json(int32_t schema_id, const char *json)
     struct buf payload = {0}, why = {0};
     enum err err = schema_parse(&sources.items[schema_id - 1], SCHEMA_STORED, &schema, &why);
     if (!err)
-        err = schema_encode(schema, &(struct schema_input){.json = with_quotes(json)}, &payload, &why);
-    cr_assert_eq(err, OK, "%s", table_text_take(&why));
+        err = schema_encode(schema, &(struct schema_input){.json = avro_with_quotes(json)}, &payload, &why);
+    cr_assert_eq(err, OK, "%s", avro_text_take(&why));
 
     table_produce_payload(schema_id, text_of(&payload));
     schema_free(schema);
@@ -302,7 +264,7 @@ static enum copy_result append_some(const struct fetch_response_partition *fetch
         serve_schema(copy.cache);
 
     cr_assert_neq(result, COPY_CORRUPT);
-    cr_assert_eq(commit_append(&commit, &copy), OK, "%s", table_text_take(&world->access.why));
+    cr_assert_eq(commit_append(&commit, &copy), OK, "%s", avro_text_take(&world->access.why));
     accept_commit(&commit);
 
     table_copy_free(&copy);
@@ -333,7 +295,7 @@ enum upkeep_kind table_upkeep(enum err *err)
     if (err)
         *err = result;
     else
-        cr_assert_eq(result, OK, "%s", table_text_take(&world->access.why));
+        cr_assert_eq(result, OK, "%s", avro_text_take(&world->access.why));
     if (kind && !result)
         accept_commit(&commit);
     commit_free(&commit);
@@ -353,7 +315,7 @@ const char *table_columns(void)
         buf_printf(&out, "%s%.*s: ", out.size ? ", " : "", STR_ARG(column->name));
         column_put_type(column, &out);
     }
-    return table_text_take(&out);
+    return avro_text_take(&out);
 }
 
 const struct column *table_column(const char *path)
@@ -400,5 +362,5 @@ const char *table_values(const char *path)
 
     print_files(state, id, &out);
     arena_free(&arena);
-    return table_text_take(&out);
+    return avro_text_take(&out);
 }

@@ -8,6 +8,7 @@
 
 #include "broker/table/commit.h"
 #include "protocol/record_batch.h"
+#include "tests/unit/registry/avro_tools.h"
 
 struct table_world {
     struct table_limits limits;
@@ -25,9 +26,6 @@ extern struct table_world table_world;
 
 void table_world_begin(void);
 void table_world_end(void);
-
-const char *table_text(const char *format, ...) PRINTF(1, 2);
-const char *table_text_take(struct buf *buf); /* It frees `buf`. */
 
 /* Both return the schema's id. The second makes an Avro record of the fields. */
 int32_t table_register(enum schema_type type, const char *text);
