@@ -29,7 +29,7 @@ def run_integration_tests(binary, *tests):
 
 def check_codecs(clusters, binary):
     """librdkafka, with its own codecs and CRC, reads what the binary wrote, and the other way round."""
-    with mock.patch("cluster.CAIRN", str(binary)):
+    with mock.patch("support.cluster.CAIRN", str(binary)):
         cluster = clusters(nodes=1)
     text = "".join(f"{n} {'aé' * (n % 900)}\n" for n in range(1000))
     for codec in CODECS:
