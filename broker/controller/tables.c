@@ -10,8 +10,6 @@
 
 #include <stdlib.h>
 
-#define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
-
 enum { RETENTION_MS_MIN = 3600000 };
 
 static void set_claim(struct controller *controller, const struct table_claim *claim)
@@ -21,13 +19,22 @@ static void set_claim(struct controller *controller, const struct table_claim *c
                           claim ? str_of(table_claim_print(claim, text)) : STR_NULL);
 }
 
+static bool has_own_commits(const struct image *image)
+{
+    struct table_record table;
+    for (size_t at = 0; image_next_table(image, &at, &table);)
+        if (table_has_own_commits(&table))
+            return true;
+    return false;
+}
+
 static void set_record(struct controller *controller, struct uuid id, const struct table_record *table)
 {
     char key[UUID_TEXT], text[TABLE_RECORD_TEXT];
     controller_set_config(controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(id, key)),
                           table ? str_of(table_record_print(table, text)) : STR_NULL);
 
-    if (image_table_count(controller->image) == 0 && image_table_claim(controller->image).number)
+    if (!table && image_table_claim(controller->image).number && !has_own_commits(controller->image))
         set_claim(controller, NULL);
 }
 
@@ -180,11 +187,13 @@ int16_t controller_update_table(struct controller *controller, const struct upda
         return update_claim(controller, request);
 
     if (!image_table(controller->image, request->table_id, &table) ||
-        request->is_dropped != (table.role == TABLE_DROPPING))
+        request->is_dropped != (table.role == TABLE_DROPPING) ||
+        (request->is_cancelled && !table.was_inherited))
         return KE_RESOURCE_NOT_FOUND;
 
     if (request->is_dropped) {
-        set_record(controller, table.id, NULL);
+        table.role = TABLE_INHERITED;
+        set_record(controller, table.id, request->is_cancelled ? &table : NULL);
         return KE_NONE;
     }
 
@@ -241,10 +250,10 @@ static const char *why_not_dropped(const struct controller *controller, const st
     if (image_is_drill(controller->image))
         return "A cluster from cairn restore --drill deletes nothing.";
     if (table->role == TABLE_INHERITED && !keeps_files &&
-        !broker_setting_bool(&controller->settings, DELETE_RESTORED))
+        !broker_setting_bool(&controller->settings, TABLE_DELETE_RESTORED))
         return "The table belongs to the cluster that this one was restored from, or whose disks it has a "
                "copy "
-               "of. If that cluster is gone for good, set " DELETE_RESTORED "=true for all brokers.";
+               "of. If that cluster is gone for good, set " TABLE_DELETE_RESTORED "=true for all brokers.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 

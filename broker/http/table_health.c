@@ -74,13 +74,14 @@ void table_health_describe(const struct admin *admin, struct arena *arena,
 
     const struct claimer *claimer = admin->tables ? &admin->tables->claimer : NULL;
     if (claimer && claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= FAILING_MS)
-        node_health_add_finding(
-            arena, response,
-            arena_printf(arena, "broker %d cannot renew the cluster's claim on its tables: %s",
-                         admin->runtime->id, claimer->trouble),
-            STR("A broker that restarts deletes no files of tables, and a copy of the cluster's disks could "
-                "take the tables over."),
-            STR("remove the cause; the broker keeps trying"));
+        node_health_add_finding(arena, response,
+                                arena_printf(arena,
+                                             "broker %d cannot renew the cluster's claim on its tables: %s",
+                                             admin->runtime->id, claimer->trouble),
+                                STR("If no other broker can, one that restarts writes no tables, and a copy "
+                                    "of the cluster's disks "
+                                    "could take them over."),
+                                STR("remove the cause; the broker keeps trying"));
 
     for (size_t at = 0; admin->tables && map_next(&admin->tables->by_id, &at, (void *)&table);) {
         const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena)};

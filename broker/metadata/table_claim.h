@@ -2,12 +2,13 @@
  * table_claim.h - the claim that ties the tables to one copy of the cluster.
  *
  * A copy of the cluster's disks has the same tables, and an idle table does not show who uses it. So while a
- * cluster has tables, it makes a new claim once a period: first in the metadata, and then in the store. A
- * copy cannot have the random nonce of a claim that was made after it. One that finds such a claim gives up
- * its tables as a restore does, and its next commit begins another GENERATION of claims.
+ * cluster has committed to a table of its own, it makes a new claim once a period: first in the metadata, and
+ * then in the store. A copy cannot have the random nonce of a claim that was made after it. One that finds
+ * such a claim gives up its tables as a restore does, and its next commit begins another GENERATION of
+ * claims.
  *
  * A claim is renewed only after it was seen to be the newest in the store, which CONFIRMS it. A broker
- * deletes files only if a claim is confirmed that was made after its registration.
+ * commits and deletes only if a claim is confirmed that was made after its registration.
  *
  * It is one Config record of RESOURCE_TABLE. PURE. table/claim.h runs the protocol.
  */
@@ -18,7 +19,7 @@
 
 #define TABLE_CLAIM_NAME "claim" /* The record's name, and its key. */
 
-enum { TABLE_CLAIM_TEXT = 6 * 17, TABLE_CLAIM_PERIOD_MS_MIN = 1000, TABLE_CLAIM_PERIOD_MS_MAX = 15000 };
+enum { TABLE_CLAIM_TEXT = 6 * 17, TABLE_CLAIM_PERIOD_MS_MIN = 1000, TABLE_CLAIM_PERIOD_MS_MAX = 10000 };
 
 struct table_claim { /* All zero: there is none. */
     int64_t generation, number, nonce, period_ms;

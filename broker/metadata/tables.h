@@ -19,6 +19,7 @@
 #define TABLE_INTERVAL "iceberg.commit.interval.ms"
 #define TABLE_RETENTION "iceberg.retention.ms"
 #define TABLE_SNAPSHOT_RETENTION "iceberg.snapshot.retention.ms"
+#define TABLE_DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
 enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640 };
 
@@ -40,6 +41,11 @@ struct table_record {
     struct table_commit commit;
     char first_name[TOPIC_NAME_MAX + 1]; /* Of its topic. It is a part of the table's location. */
 };
+
+static inline bool table_has_own_commits(const struct table_record *table)
+{
+    return table->commit.sequence > 0 && table->role != TABLE_INHERITED && !table->was_inherited;
+}
 
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT]);
 

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { PERIODS_IN_INTERVAL = 4, PERIODS_WAITED = 3, ASK_MS = 10000, REMOVED_MAX = 16 };
+enum { PERIODS_IN_INTERVAL = 4, PERIODS_WAITED = 3, PERIODS_WATCHED = 10, ASK_MS = 10000, REMOVED_MAX = 16 };
 
 /* ---- a visit, in a job ---- */
 
@@ -64,7 +64,7 @@ static void visit_store(struct job *job)
     const char *keys[REMOVED_MAX];
 
     visit->err = list_claims(visit, &listing);
-    if (!visit->err && visit->claim.number && !visit->has_own && !visit->has_foreign) {
+    if (!visit->err && visit->renews && !visit->has_own && !visit->has_foreign) {
         visit->err = put_claim(visit);
         if (!visit->err)
             visit->err = list_claims(visit, &listing);
@@ -72,7 +72,7 @@ static void visit_store(struct job *job)
 
     for (size_t i = 0; i < listing.earlier_count; i++)
         keys[i] = listing.earlier[i];
-    if (!visit->err && visit->has_own && !visit->has_foreign && listing.earlier_count > 0)
+    if (!visit->err && visit->renews && visit->has_own && !visit->has_foreign && listing.earlier_count > 0)
         visit->err = visit->store->ops->remove(visit->store, keys, listing.earlier_count, &visit->why);
 }
 
@@ -93,24 +93,65 @@ static bool is_same(const struct table_claim *a, const struct table_claim *b)
     return a->generation == b->generation && a->number == b->number;
 }
 
-/* A claim that the store may lack is written at once. */
+static bool has_new_broker(const struct tables *tables)
+{
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&tables->view->image->brokers, &at, (void *)&broker);)
+        if (!broker->info.fenced && broker->info.epoch >= tables->claimer.claim.confirmed_offset)
+            return true;
+    return false;
+}
+
+static int64_t earlier_of(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t next_renewal_ms(const struct tables *tables)
+{
+    const struct claimer *self = &tables->claimer;
+    const struct table_claim *claim = &self->claim;
+    bool is_visited = is_same(claim, &self->visit.claim), is_own = is_after_start(tables, claim->made_offset);
+    if (self->trouble)
+        return self->visit.begun_ms + claim->period_ms;
+
+    if (!is_visited && (!is_own || claim->number == self->made_number))
+        return now_of(tables);
+    if (is_own && !self->has_hurried && has_new_broker(tables))
+        return now_of(tables);
+
+    bool is_first = mirror_sync_broker(tables->view->image) == tables->runtime->id;
+    int64_t next_ms =
+        (is_visited ? self->visit.begun_ms : self->claim_ms) + claim->period_ms * (is_first ? 2 : 3) / 2;
+    int64_t waited_ms = self->seen_ms + PERIODS_WAITED * claim->period_ms;
+    return self->seen_ms >= 0 && waited_ms > self->visit.begun_ms ? earlier_of(next_ms, waited_ms) : next_ms;
+}
+
 static void schedule(struct tables *tables)
 {
     struct claimer *self = &tables->claimer;
-    struct table_claim claim = image_table_claim(tables->view->image);
-    int64_t period_ms = claim.number ? claim.period_ms : claim_period_ms(tables);
-    bool is_new = self->others_ms < 0 || (tables->is_store_used && !is_same(&claim, &self->visit.claim));
+    int64_t next_ms = self->renews ? next_renewal_ms(tables) : INT64_MAX;
+    if (self->watch.is_on && (self->watch.has_begun || self->trouble))
+        next_ms = earlier_of(next_ms, self->visit.begun_ms + claim_period_ms(tables));
+    else if (self->watch.is_on)
+        next_ms = now_of(tables);
 
     self->is_busy = false;
-    if (self->is_needed && !tables->runtime->closing)
-        timer_set(&tables->runtime->timers, &self->timer,
-                  is_new && !self->trouble ? now_of(tables) : self->visit.begun_ms + period_ms);
+    if (next_ms == INT64_MAX)
+        timer_cancel(&tables->runtime->timers, &self->timer);
+    else
+        timer_set(&tables->runtime->timers, &self->timer, next_ms);
 }
 
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
 {
-    (void)err, (void)body, (void)arena;
-    schedule(context);
+    struct tables *tables = context;
+    const struct update_table_response *response = body;
+    (void)arena;
+
+    if (!err && !response->error_code)
+        tables->claimer.made_number = tables->claimer.visit.claim.number + 1;
+    schedule(tables);
 }
 
 /* The controller ignores the request if the visit's claim is no longer the newest that it has made. */
@@ -142,48 +183,52 @@ static void note_trouble(struct tables *tables)
 
 static void note_others(struct tables *tables)
 {
-    struct claimer *self = &tables->claimer;
-    const struct claim_visit *visit = &self->visit;
-    if (self->others_ms < 0 || visit->others_sum != self->others_sum) {
-        self->has_live_other = self->others_ms >= 0;
-        self->others_ms = now_of(tables);
-        self->others_sum = visit->others_sum;
-    }
+    struct claim_watch *watch = &tables->claimer.watch;
+    const struct claim_visit *visit = &tables->claimer.visit;
+    if (!watch->has_begun)
+        *watch = (struct claim_watch){
+            .is_on = true, .has_begun = true, .sum = visit->others_sum, .begun_ms = now_of(tables)};
 
-    bool is_quiet = !visit->others_period_ms ||
-                    visit->begun_ms - self->others_ms >= PERIODS_WAITED * visit->others_period_ms;
-    self->has_live_other &= !is_quiet;
-    self->quiet_until_ms = is_quiet ? now_of(tables) + PERIODS_WAITED * claim_period_ms(tables) : 0;
+    watch->has_live_other |= visit->others_sum != watch->sum;
+    if (!visit->others_period_ms ||
+        visit->begun_ms - watch->begun_ms >= PERIODS_WATCHED * visit->others_period_ms)
+        watch->quiet_until_ms = now_of(tables) + claim_period_ms(tables);
 }
 
 static bool is_due(struct tables *tables)
 {
     struct claimer *self = &tables->claimer;
-    const struct claim_visit *visit = &self->visit;
-    if (!is_same(&visit->claim, &self->seen)) {
-        self->seen = visit->claim;
+    const struct table_claim *claim = &self->claim;
+    if (self->seen_ms < 0)
         self->seen_ms = now_of(tables);
-        return false;
-    }
 
-    return is_after_start(tables, visit->claim.made_offset) ||
-           visit->begun_ms - self->seen_ms >= PERIODS_WAITED * visit->claim.period_ms;
+    if (!is_after_start(tables, claim->made_offset))
+        return self->visit.begun_ms - self->seen_ms >= PERIODS_WAITED * claim->period_ms;
+    return self->visit.begun_ms - self->claim_ms >= claim->period_ms || has_new_broker(tables);
 }
 
+/* While the store fails, another copy may be unable to renew its claim, so each wait begins again. */
 static void on_visited(struct job *job)
 {
     struct tables *tables = container_of(job, struct tables, claimer.job);
-    const struct claim_visit *visit = &tables->claimer.visit;
-    if (tables->runtime->closing || !tables->claimer.is_needed) {
+    struct claimer *self = &tables->claimer;
+    const struct claim_visit *visit = &self->visit;
+    if (!self->renews && !self->watch.is_on) {
         schedule(tables);
         return;
     }
 
     note_trouble(tables);
-    if (!visit->err)
+    tables_refresh(tables);
+    if (visit->err) {
+        self->seen_ms = -1;
+        self->watch.begun_ms = now_of(tables);
+    } else if (self->watch.is_on) {
         note_others(tables);
+    }
 
-    if (!visit->err && (visit->has_foreign || (visit->has_own && is_due(tables))))
+    bool is_usable = !visit->err && visit->renews && self->renews && is_same(&visit->claim, &self->claim);
+    if (is_usable && (visit->has_foreign || (visit->has_own && is_due(tables))))
         ask_controller(tables);
     else
         schedule(tables);
@@ -197,16 +242,14 @@ static void on_timer(struct timer *timer)
     struct tier_place place;
 
     buf_free(&self->visit.why);
-    self->visit = (struct claim_visit){.store = env->table_store, .begun_ms = now_of(tables)};
+    self->visit = (struct claim_visit){
+        .store = env->table_store, .claim = self->claim, .renews = self->renews, .begun_ms = now_of(tables)};
     tier_place_cluster(&place, image_store_cluster_id(tables->view->image));
     (void)snprintf(self->visit.folder, sizeof self->visit.folder, TABLE_CLAIMS_FOLDER "%s/", place.cluster);
+    if (self->renews && env->table_store->ops->expect_used)
+        env->table_store->ops->expect_used(env->table_store);
 
-    if (tables->is_store_used) {
-        self->visit.claim = image_table_claim(tables->view->image);
-        if (env->table_store->ops->expect_used)
-            env->table_store->ops->expect_used(env->table_store);
-    }
-
+    self->has_hurried |= is_after_start(tables, self->claim.made_offset) && has_new_broker(tables);
     self->is_busy = true;
     self->job = (struct job){.work = visit_store, .done = on_visited, .lane = self};
     env->ops->submit(env, &self->job);
@@ -222,47 +265,48 @@ int64_t claim_period_ms(const struct tables *tables)
     return ms < TABLE_CLAIM_PERIOD_MS_MAX ? ms : TABLE_CLAIM_PERIOD_MS_MAX;
 }
 
-void claim_refresh(struct tables *tables, bool is_needed)
+void claim_refresh(struct tables *tables, bool watches)
 {
     struct claimer *self = &tables->claimer;
-    bool was_needed = self->is_needed;
+    struct table_claim claim = image_table_claim(tables->view->image);
+    bool can_visit = tables->runtime->env->table_store && !tables->runtime->closing;
     self->timer.fire = on_timer;
-    self->is_needed = is_needed && tables->runtime->env->table_store &&
-                      mirror_sync_broker(tables->view->image) == tables->runtime->id;
+    self->renews = can_visit && claim.number && tables->is_store_used;
 
-    if (!was_needed || !self->is_needed) {
-        timer_cancel(&tables->runtime->timers, &self->timer);
+    if (!is_same(&claim, &self->claim)) {
+        self->claim = claim;
+        self->claim_ms = now_of(tables);
+        self->has_hurried = false;
+        self->seen_ms = -1;
+    }
+    if (self->watch.is_on != (can_visit && watches))
+        self->watch = (struct claim_watch){.is_on = can_visit && watches};
+
+    if (!self->renews && !self->watch.is_on) {
         mem_free(self->trouble);
         self->trouble = NULL;
-        self->others_ms = -1;
-        self->quiet_until_ms = 0;
-        self->has_live_other = false;
     }
     if (!self->is_busy)
         schedule(tables);
 }
 
-/* A table without a commit has no rows, unless another copy has committed them, which its own objects show.
- */
-bool claim_allows_deleting(const struct tables *tables, const struct table_record *record, struct buf *why)
+/* Without a claim the cluster has no table with a commit, and its first commit makes one. */
+enum claim_verdict claim_verdict_on(const struct tables *tables, const struct table_record *record)
 {
     const struct claimer *self = &tables->claimer;
-    bool is_allowed = record->commit.sequence == 0 ||
-                      is_after_start(tables, image_table_claim(tables->view->image).confirmed_offset);
-    if (record->was_inherited)
-        is_allowed = now_of(tables) < self->quiet_until_ms;
-    if (is_allowed || !why)
-        return is_allowed;
+    struct table_claim claim = image_table_claim(tables->view->image);
+    bool is_allowed = !claim.number || is_after_start(tables, claim.confirmed_offset);
 
-    if (self->trouble)
-        buf_printf(why, "%s", self->trouble);
-    else if (record->was_inherited && self->has_live_other)
-        buf_printf(why, "another copy of the cluster still uses the store. Stop it, or leave the files to it "
-                        "with cairn table drop --keep-files");
-    else
-        buf_printf(why, "the broker first makes sure that no other copy of the cluster uses the store, which "
-                        "takes up to two minutes");
-    return false;
+    if (record->was_inherited) {
+        if (self->watch.has_live_other ||
+            !broker_setting_bool(&tables->view->settings, TABLE_DELETE_RESTORED))
+            return CLAIM_FORBIDS;
+        is_allowed = now_of(tables) < self->watch.quiet_until_ms && !self->trouble;
+    }
+
+    if (is_allowed)
+        return CLAIM_ALLOWS;
+    return self->trouble ? CLAIM_FAILS : CLAIM_WAITS;
 }
 
 void claim_free(struct claimer *claimer)
@@ -274,6 +318,7 @@ void claim_free(struct claimer *claimer)
 void claim_check(const struct tables *tables)
 {
     const struct claimer *self = &tables->claimer;
-    verify(timer_is_set(&self->timer) == (self->is_needed && !self->is_busy));
-    verify(implies(self->trouble || self->quiet_until_ms, self->is_needed));
+    bool is_needed = self->renews || self->watch.is_on;
+    verify(timer_is_set(&self->timer) == (is_needed && !self->is_busy));
+    verify(implies(self->trouble, is_needed));
 }

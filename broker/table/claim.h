@@ -1,13 +1,16 @@
 /*
- * claim.h - renews the claim of metadata/table_claim.h, and says whether a table's files may be deleted.
+ * claim.h - renews the claim of metadata/table_claim.h, and says whether a table may be written or deleted.
  *
- * The broker that deletes dropped tables does this. Once a period it VISITS the store: it writes the
- * metadata's claim as an empty object, lists all claims, and deletes the earlier ones. Two copies of a
- * cluster that write at once list afterwards, so at least one sees the other. Then it asks the controller for
- * the next claim.
+ * A broker VISITS the store: it writes the metadata's claim as an empty object, lists all claims, and deletes
+ * the earlier ones. Two copies of a cluster that write at once list afterwards, so at least one sees the
+ * other. Then it asks the controller for the next claim. The broker with the lowest id does so once a period,
+ * any other if that is late, and all of them at once for a broker that has started.
  *
  * A copy that has only just been made has the newest claim. So a broker renews a claim from before its own
  * start only after three periods in which nobody else has.
+ *
+ * To drop an inherited table, a broker WATCHES the other generations for ten periods. That is longer than a
+ * cluster is silent when it restarts.
  *
  * OWNER: struct tables. THREAD: the control loop; the job has `visit` to itself.
  */
@@ -26,7 +29,8 @@ struct tables;
 struct claim_visit {
     struct store *store;
     char folder[STORE_KEY_MAX]; /* It ends with a slash. */
-    struct table_claim claim;   /* The metadata's. It is all zero if the visit only lists. */
+    struct table_claim claim;   /* The metadata's. */
+    bool renews;                /* false: it only lists. */
     int64_t begun_ms;
 
     /* The result: */
@@ -37,31 +41,44 @@ struct claim_visit {
     int64_t others_period_ms; /* The longest among those. 0: there are none. */
 };
 
+struct claim_watch {
+    bool is_on, has_begun;
+    uint64_t sum;     /* Of its first visit... */
+    int64_t begun_ms; /* ...and when that ended. */
+    bool has_live_other;
+    int64_t quiet_until_ms; /* Until then the last visit shows that no other generation is renewed. */
+};
+
 struct claimer { /* Times are monotonic. */
     struct timer timer;
     struct job job;
     struct claim_visit visit;
-    bool is_needed; /* This broker has to visit the store. */
-    bool is_busy;   /* It waits for the job or for the controller. */
+    bool renews;  /* The cluster has a claim, on this broker's store. */
+    bool is_busy; /* It waits for the job or for the controller. */
 
-    struct table_claim seen; /* The last claim that a visit has found to be the newest... */
-    int64_t seen_ms;         /* ...and when the first such visit ended. */
-    uint64_t others_sum;
-    int64_t others_ms;      /* When the first visit with that sum ended. -1: there was no visit. */
-    int64_t quiet_until_ms; /* Until then the last visit shows that no other generation is renewed. */
-    bool has_live_other;
+    struct table_claim claim; /* The metadata's... */
+    int64_t claim_ms;         /* ...and since when. */
+    bool has_hurried;         /* A visit has been made for it because a broker has started. */
+    int64_t seen_ms;          /* Since when all visits have found it to be the newest, or -1. */
+    int64_t made_number;      /* Of the last claim that was made at this broker's request. */
 
+    struct claim_watch watch;
     char *trouble; /* Why the last visit has failed, or NULL. */
     int64_t trouble_ms;
 };
 
+enum claim_verdict {
+    CLAIM_ALLOWS,
+    CLAIM_WAITS,
+    CLAIM_FAILS,  /* See the claimer's `trouble`. */
+    CLAIM_FORBIDS /* The drop of an inherited table has to be cancelled. */
+};
+
 int64_t claim_period_ms(const struct tables *tables); /* For the next claim. */
 
-/* After each review of the metadata. `is_needed`: it has a table that needs the claim, or a look at others.
- */
-void claim_refresh(struct tables *tables, bool is_needed);
-/* Returns false if the files have to stay for the time being. `why` may be NULL. */
-bool claim_allows_deleting(const struct tables *tables, const struct table_record *record, struct buf *why);
+/* After the metadata has changed. `watches`: this broker has an inherited table to drop. */
+void claim_refresh(struct tables *tables, bool watches);
+enum claim_verdict claim_verdict_on(const struct tables *tables, const struct table_record *record);
 
 void claim_free(struct claimer *claimer);
 void claim_check(const struct tables *tables);

@@ -83,6 +83,8 @@ void tables_describe(const struct tables *tables, const struct table_record *rec
     out->has_report = true;
     out->lag_ms = table_lag_ms(tables, table);
     out->problem = trouble ? arena_str(arena, str_of(trouble->why)) : STR_NULL;
+    if (table->awaits_claim)
+        out->problem = STR("its broker first makes sure that no other copy of the cluster uses the store");
     if (is_whole && table->loaded) {
         describe_columns(table->loaded->columns, arena, out);
         describe_gaps(table->loaded->state, arena, out);

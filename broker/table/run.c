@@ -1,4 +1,4 @@
-/* run.c - the steps of a run, but for fetching; see run.h. */
+/* run.c - the steps of a run, but for fetching and dropping; see run.h. */
 #include "broker/table/run.h"
 
 #include "broker/metadata/deleted_topics.h"
@@ -110,8 +110,7 @@ static void fail(struct table_run *run)
     end(run);
 }
 
-/* For the end of each job. true: the run has ended. */
-static bool ends_after_job(struct table_run *run)
+bool run_ends_after_job(struct table_run *run)
 {
     if (run_ends_if_abandoned(run))
         return true;
@@ -120,6 +119,23 @@ static bool ends_after_job(struct table_run *run)
 
     fail(run);
     return true;
+}
+
+bool run_ends_without_claim(struct table_run *run)
+{
+    struct written_table *table = run->table;
+    enum claim_verdict verdict = claim_verdict_on(run->tables, &table->record);
+
+    if (verdict == CLAIM_FAILS) {
+        buf_printf(&run->access.why, "%s", run->tables->claimer.trouble);
+        fail(run);
+    } else if (verdict == CLAIM_WAITS) {
+        clear_trouble(&table->trouble);
+        table->awaits_claim = true;
+        table->has_more = false;
+        end(run);
+    }
+    return verdict == CLAIM_FAILS || verdict == CLAIM_WAITS;
 }
 
 void run_submit(struct table_run *run, void (*work)(struct job *job), void (*done)(struct job *job))
@@ -238,7 +254,7 @@ static void publish(struct job *job)
 static void on_published(struct job *job)
 {
     struct table_run *run = run_of(job);
-    if (ends_after_job(run))
+    if (run_ends_after_job(run))
         return;
 
     keep_loaded(run);
@@ -304,7 +320,7 @@ static void on_commit_response(void *context, enum err err, void *body, struct a
     run_on_metadata(run);
 }
 
-static void ask_controller(struct table_run *run, struct update_table_request *request)
+void run_ask_controller(struct table_run *run, struct update_table_request *request)
 {
     request->broker_id = run->tables->runtime->id;
     request->broker_epoch = run->tables->replicas->broker_epoch;
@@ -326,23 +342,23 @@ static void write_objects(struct job *job)
 static void on_written(struct job *job)
 {
     struct table_run *run = run_of(job);
-    if (ends_after_job(run))
+    if (run_ends_after_job(run))
         return;
 
     const struct table_state *state = run->commit.written->state;
     struct table_totals totals = state_totals(state);
-    ask_controller(run,
-                   &(struct update_table_request){
-                       .sequence = state->sequence,
-                       .nonce = state->nonce,
-                       .state_size = (int64_t)run->commit.written->bytes.size,
-                       .time_ms = state->time_ms,
-                       .rows = totals.rows,
-                       .files = totals.files,
-                       .bytes = totals.bytes,
-                       .gaps = state->gap_count,
-                       .url_crc = run->tables->url_crc,
-                       .gap_ms = state->gaps.count ? state->gaps.items[state->gaps.count - 1].time_ms : 0});
+    run_ask_controller(
+        run, &(struct update_table_request){
+                 .sequence = state->sequence,
+                 .nonce = state->nonce,
+                 .state_size = (int64_t)run->commit.written->bytes.size,
+                 .time_ms = state->time_ms,
+                 .rows = totals.rows,
+                 .files = totals.files,
+                 .bytes = totals.bytes,
+                 .gaps = state->gap_count,
+                 .url_crc = run->tables->url_crc,
+                 .gap_ms = state->gaps.count ? state->gaps.items[state->gaps.count - 1].time_ms : 0});
 }
 
 /* ---- new rows ---- */
@@ -395,6 +411,9 @@ static void begin_positions(struct table_run *run, int32_t partition_count)
 static void begin_fetch(struct table_run *run)
 {
     const struct topic *topic = image_topic_by_id(run->tables->view->image, run->access.record.topic_id);
+    if (run_ends_without_claim(run))
+        return;
+
     begin_commit(run);
     begin_positions(run, topic ? topic->partition_count : 1);
 
@@ -423,7 +442,7 @@ static void sweep(struct job *job)
 static void on_swept(struct job *job)
 {
     struct table_run *run = run_of(job);
-    if (ends_after_job(run))
+    if (run_ends_after_job(run))
         return;
 
     run->table->swept_sequence = run->loaded->state->snapshots.items[0].sequence;
@@ -443,8 +462,7 @@ static void begin_sweep(struct table_run *run)
 
     bool has_garbage =
         state->snapshots.count > 0 && state->snapshots.items[0].sequence > table->swept_sequence;
-    bool is_early = table->swept_sequence && now_of(run) - table->swept_ms < pause_ms;
-    if (!has_garbage || is_early || !claim_allows_deleting(run->tables, &table->record, NULL)) {
+    if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
         clear_trouble(&table->upkeep_trouble);
         end(run);
         return;
@@ -498,43 +516,11 @@ static void load(struct job *job)
 static void on_loaded(struct job *job)
 {
     struct table_run *run = run_of(job);
-    if (ends_after_job(run))
+    if (run_ends_after_job(run))
         return;
 
     keep_loaded(run);
     begin_fetch(run);
-}
-
-/* The files of a table that another copy of the cluster writes are left to that one. */
-static void delete_objects(struct job *job)
-{
-    struct table_run *run = run_of(job);
-    bool is_published = false;
-
-    run->err = objects_examine(&run->access, &is_published);
-    if (!run->err || (run->err == ERR_EXISTS && run->access.record.was_inherited)) {
-        run->access.why.size = 0;
-        run->err = objects_delete_all(&run->access);
-    }
-}
-
-static void on_deleted(struct job *job)
-{
-    struct table_run *run = run_of(job);
-    bool is_foreign = run->err == ERR_EXISTS;
-    if (is_foreign) {
-        run->err = OK;
-        run->access.why.size = 0;
-    }
-    if (ends_after_job(run))
-        return;
-
-    log_event(&run->tables->runtime->logger, LOG_INFO, "table",
-              is_foreign ? "dropped a table, and left its files to another copy of the cluster"
-                         : "deleted the files of a dropped table",
-              "topic=%.*s", STR_ARG(topic_of(run)));
-    mark_reached("tables", "the files of a dropped table are deleted");
-    ask_controller(run, &(struct update_table_request){.is_dropped = true});
 }
 
 /* Iceberg's files name each other by their whole URLs, so a table cannot be moved. false: `why` has the
@@ -574,14 +560,13 @@ void run_start(struct tables *tables, struct written_table *table, int slot)
     tables->runs[slot] = table->run = run;
     table->begun_ms = run->begun_ms;
     table->has_run = true;
+    table->awaits_claim = false;
 
     const struct table_state *known = table->loaded ? table->loaded->state : NULL;
-    bool is_drop = table->record.role == TABLE_DROPPING;
-    if (!choose_store(run) || (is_drop && !claim_allows_deleting(tables, &table->record, &run->access.why))) {
+    if (!choose_store(run)) {
         fail(run);
-    } else if (is_drop) {
-        run->step = RUN_DELETING;
-        run_submit(run, delete_objects, on_deleted);
+    } else if (table->record.role == TABLE_DROPPING) {
+        run_drop(run);
     } else if (known && known->sequence == table->record.commit.sequence &&
                known->nonce == table->record.commit.nonce) {
         run->loaded = loaded_state_ref(table->loaded);

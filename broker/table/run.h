@@ -74,8 +74,17 @@ void run_start(struct tables *tables, struct written_table *table, int slot);
 void run_on_metadata(struct table_run *run);
 void run_on_fetched(struct table_run *run); /* The copy has all that it is going to get. */
 void run_submit(struct table_run *run, void (*work)(struct job *job), void (*done)(struct job *job));
-bool run_ends_if_abandoned(struct table_run *run);
+void run_ask_controller(struct table_run *run, struct update_table_request *request);
 void run_free(struct table_run *run);
+
+/* These return whether the run has ended. */
+bool run_ends_if_abandoned(struct table_run *run);
+bool run_ends_after_job(struct table_run *run);
+bool run_ends_without_claim(struct table_run *run);
+
+/* ---- run_drop.c ---- */
+
+void run_drop(struct table_run *run);
 
 /* ---- run_fetch.c ---- */
 

@@ -84,7 +84,7 @@ static void note_store(struct tables *tables, const struct table_record *record)
         return;
 
     bool is_here = record->commit.url_crc == tables->url_crc;
-    tables->is_store_used |= is_here && record->role != TABLE_INHERITED && !record->was_inherited;
+    tables->is_store_used |= is_here && table_has_own_commits(record);
     tables->has_wrong_url |= !is_here && record->role == TABLE_CURRENT;
 }
 
@@ -100,16 +100,20 @@ static void review(struct tables *tables)
 
     for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);) {
         note_store(tables, &record);
-        drops_inherited |= record.role == TABLE_DROPPING && record.was_inherited;
-        if (table_writer_of(image, &record) == tables->runtime->id)
-            adopt(tables, &record);
+        if (table_writer_of(image, &record) != tables->runtime->id)
+            continue;
+
+        adopt(tables, &record);
+        drops_inherited |= record.was_inherited;
     }
 
+    claim_refresh(tables, drops_inherited);
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
         if (table->review != tables->review)
             forget(tables, table);
+        else if (table->awaits_claim)
+            table->has_more = claim_verdict_on(tables, &table->record) != CLAIM_WAITS;
 
-    claim_refresh(tables, tables->is_store_used || drops_inherited);
     for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
         if (tables->runs[slot])
             run_on_metadata(tables->runs[slot]);
@@ -117,7 +121,7 @@ static void review(struct tables *tables)
 
 void tables_refresh(struct tables *tables)
 {
-    bool is_concerned = tables->by_id.count || tables->has_wrong_url || tables->claimer.is_needed ||
+    bool is_concerned = tables->by_id.count || tables->has_wrong_url || tables->claimer.renews ||
                         image_table_count(tables->view->image);
     if (!tables->runtime->roles.broker || !is_concerned)
         return;

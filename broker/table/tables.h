@@ -55,6 +55,7 @@ struct written_table { /* One that this broker writes or deletes. Times are mono
     int64_t
         complete_ms; /* It has all that was committed then. At first, when this broker became its writer. */
     bool has_run, has_more;
+    bool awaits_claim;      /* Its last run has ended for that reason. */
     int32_t next_partition; /* With which the next run begins. */
     struct table_trouble trouble, upkeep_trouble;
 

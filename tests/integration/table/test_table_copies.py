@@ -1,4 +1,4 @@
-"""A copy of a cluster's disks has the same tables as the original, and must delete none of their files."""
+"""A copy of a cluster's disks has the same tables as the original, and must change none of their files."""
 import pathlib
 import shutil
 import signal
@@ -6,7 +6,7 @@ import signal
 import pytest
 from support.cluster import wait_for
 from support.restoring import write
-from support.tables import path_of, published_rows, start_table, switch, table_settings, tables, wait_for_problem, wait_for_rows
+from support.tables import path_of, published_rows, start_table, switch, table_settings, tables, wait_for_rows
 
 DELETE_RESTORED = "remote.log.storage.delete.restored.enable=true"
 
@@ -61,14 +61,37 @@ def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, or
     copy.cairn("table", "drop", "t")
     wait_for(lambda: "another copy of the cluster has claimed the tables" in copy.nodes[1].log(), "the warning")
     copy.cairn("table", "drop", "t")
-    wait_for_problem(copy, "t", "another copy of the cluster still uses the store")
-    wait_for_claims(tmp_path, 5)
-    copy.cairn("table", "drop", "t", "--keep-files")
+    wait_for(lambda: "another copy of the cluster still uses the store" in copy.nodes[1].log(), "the drop to be cancelled")
+    wait_for_status(copy, table, ["before-restore"])
     assert files_of(table) == files
 
     switch(original, "t", "true")
     write(original, "t", ["more"])
     assert wait_for_rows(original, "t", 4)["id"] == table["id"] and len(tables(original)) == 1
+
+
+def test_a_copy_commits_nothing_to_a_table_of_the_running_original(clusters, original, tmp_path):
+    table = start_table(original)
+    original.cairn("config", "set", "--topic", "t", "iceberg.commit.interval.ms=3600000")
+    write(original, "t", ["waiting"])
+    copy = snapshot_of(clusters, original, tmp_path).start()
+
+    wait_for_status(copy, table, ["before-restore"])
+    assert wait_for_rows(copy, "t", 4)["id"] != table["id"]
+    original.cairn("config", "set", "--topic", "t", "iceberg.commit.interval.ms=100")
+    write(original, "t", ["more"])
+    assert wait_for_rows(original, "t", 5)["id"] == table["id"]
+
+
+def test_another_broker_renews_the_claim_if_the_first_has_a_wrong_store(clusters, tmp_path):
+    cluster = clusters(3, **table_settings(tmp_path))
+    start_table(cluster)
+    cluster.nodes[1].stop()
+    cluster.nodes[1].start(iceberg_url=f"file://{tmp_path}/tabels")
+    cluster.wait_in_sync("t")
+
+    wait_for_claims(tmp_path, 5)
+    assert not list(tmp_path.glob("tabels/*"))
 
 
 def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, original, tmp_path):
@@ -104,6 +127,13 @@ def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_to
     wait_for_status(copy.start(), old, ["before-restore"])
     new = wait_for_rows(copy, "t", 3)
     assert new["id"] != old["id"] and published_rows(old) == 4 and files_of(old) == files
+
+    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
+    copy.cairn("table", "drop", "t", "--id", old["id"])
+    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED.replace("true", "false"))
+    wait_for(lambda: "cancelling the drop" in copy.nodes[1].log(), "the drop to be cancelled")
+    wait_for_status(copy, old, ["before-restore"])
+    assert files_of(old) == files
 
     copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
     copy.cairn("table", "drop", "t", "--id", old["id"])
