@@ -74,6 +74,10 @@ static bool is_time(int64_t ms)
 
 static bool is_valid_file(const struct table_state_file *file)
 {
+    for (int32_t i = 0; i < file->bounds.count; i++)
+        if (!is_amount(file->bounds.items[i].null_count))
+            return false;
+
     return is_amount(file->rows) && is_amount(file->size) && is_amount(file->index_pos) &&
            file->index_size >= 0 && file->index_pos + file->index_size <= file->size &&
            file->level < INT32_MAX && is_time(file->newest_ms) && is_time(file->oldest_ms);
