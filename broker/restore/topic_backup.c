@@ -35,10 +35,15 @@ static bool covers(const struct planning *self, int64_t covered_ms)
     return covered_ms - cut_margin(self->cut) >= self->backup->at_ms;
 }
 
+/*
+ * A shutdown does not record when the commits were decided that may lack their markers. With any such commit,
+ * it extends the window only for a time after it.
+ */
 int64_t topic_backup_window_end_ms(const struct topic_backup *backup, int32_t index)
 {
     const struct cut_partition *known = cut_partition_of(&backup->cut, backup->topic->id, index);
-    if (backup->cut.is_shut_down && known->tail)
+    bool knows_outcomes = backup->cut.committing.count == 0 || backup->at_ms >= backup->cut.closed_ms;
+    if (backup->cut.is_shut_down && known->tail && knows_outcomes)
         return backup->cut.cut_ms;
     return known->covered_ms - cut_margin(&backup->cut);
 }
