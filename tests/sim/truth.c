@@ -102,6 +102,7 @@ void truth_free(struct world *world)
     map_free(&world->truth->partitions);
     map_free(&world->truth->deleted);
     map_free(&world->truth->kept);
+    map_free(&world->truth->later_names);
     map_free(&world->truth->purged);
     vec_free(&world->truth->promises);
     vec_free(&world->truth->rotted);

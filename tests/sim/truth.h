@@ -112,6 +112,7 @@ struct truth {
     struct unclean *unclean;                      /* See unclean.h; NULL: the seed has no such topic. */
     struct map deleted;                           /* Topic ids -> when, in µs. */
     struct map kept, purged; /* The same for undelete.h, and those that a client has ended. */
+    struct map later_names;  /* Its keys are a topic id and a name that the topic has been given. */
     VEC(struct promise) promises;
     struct decisions *decisions;             /* See decisions.h. */
     struct map shares;                       /* See shares.h. */

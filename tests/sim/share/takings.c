@@ -18,6 +18,7 @@
 #include "tests/sim/excuses.h"
 #include "tests/sim/share/waits.h"
 #include "tests/sim/storage/deletions.h"
+#include "tests/sim/storage/undelete.h"
 
 #define STATE_TOPIC "__share_group_state"
 
@@ -301,6 +302,11 @@ static bool is_dead_letter_of(const struct world *world, const struct record *le
     return record->crc == crc_of(letter) || (is_empty && may_be_absent(world, source, offset));
 }
 
+static bool has_had_name(const struct world *world, const struct history *history, struct str name)
+{
+    return str_is(name, history->topic) || undelete_gave_name(world, history->place.topic_id, name);
+}
+
 /* The headers have the topic's name, which deleted topics may have had too. */
 static void note_dead_letter(struct world *world, struct record *letter)
 {
@@ -315,7 +321,7 @@ static void note_dead_letter(struct world *world, struct record *letter)
     bool is_valid = item_number(values[1], &index) && item_number(values[2], &offset) && offset >= 0;
 
     for (size_t at = 0; is_valid && map_next(&world->truth->partitions, &at, &source);)
-        if (str_is(values[0], source->topic) && source->place.index == index &&
+        if (has_had_name(world, source, values[0]) && source->place.index == index &&
             is_dead_letter_of(world, letter, source, offset)) {
             world_say(world, "%d of %s is in the dead-letter topic", offset, source->name);
             record_at(world, source->place, offset)->dead_lettered = is_found = true;

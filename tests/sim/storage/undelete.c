@@ -108,12 +108,38 @@ static void check_wait(const struct world *world, const struct topic *topic)
         world_fail(world, "Z2", "%s is deleted permanently after %lld ms", topic->name, (long long)kept_ms);
 }
 
+static struct buf key_of_name(struct uuid topic_id, struct str name)
+{
+    struct buf key = {0};
+    buf_put(&key, &topic_id, sizeof topic_id);
+    buf_put(&key, name.data, (size_t)name.size);
+    return key;
+}
+
+static void note_name(struct world *world, struct uuid topic_id, struct str name)
+{
+    struct buf key = key_of_name(topic_id, name);
+    map_put(&world->truth->later_names, key.data, key.size, world);
+    buf_free(&key);
+}
+
+bool undelete_gave_name(const struct world *world, struct uuid topic_id, struct str name)
+{
+    struct buf key = key_of_name(topic_id, name);
+    bool was_given = map_get(&world->truth->later_names, key.data, key.size) != NULL;
+    buf_free(&key);
+    return was_given;
+}
+
 void undelete_on_metadata(struct world *world, const struct meta_record *record)
 {
     if (record->type != META_TOPIC_RENAMED && record->type != META_TOPIC_GONE)
         return;
 
     const struct topic *topic = image_topic_by_id(brokers_image(world), record->topic.id);
+    if (topic->is_deleted && record->type == META_TOPIC_RENAMED)
+        note_name(world, topic->id, record->topic.name);
+
     if (topic->is_deleted && record->type == META_TOPIC_GONE)
         check_wait(world, topic);
     else if (topic->is_deleted)

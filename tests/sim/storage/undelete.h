@@ -17,6 +17,7 @@ void undelete_settings(const struct plan *plan, struct buf *out);
 
 bool undelete_is_kept(const struct world *world,
                       struct uuid topic_id); /* It was deleted with this feature. */
+bool undelete_gave_name(const struct world *world, struct uuid topic_id, struct str name);
 
 /* For checkers: as sim_disk_find(), also while the rename of a replica's directory is pending. */
 const struct inode *undelete_find_file(const struct sim_disk *disk, const char *path);
