@@ -53,7 +53,7 @@ $(PRECOMPILED): | $(B)/checked
 
 $(PRECOMPILED:%=%.gch): private LEVEL = $(notdir $*)
 $(PRECOMPILED:%=%.gch): %.h.gch: %.h | $(GENERATED)
-	$(CC) $(CPPFLAGS) $(CFLAGS) -MF $@.d -x c-header -o $@ $<
+	$(CC) $(CPPFLAGS) $(CFLAGS) -MF $@.d -x c-header -c -o $@ $<
 
 -include $(PRECOMPILED:%=%.gch.d)
 endif

@@ -5,8 +5,9 @@
 #include "common/crc32c.h"
 
 #include <fcntl.h>
+#include <linux/stat.h>
 #include <pthread.h>
-#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 enum { BOOT_ID_SIZE = 36 };
@@ -32,8 +33,9 @@ uint32_t file_identity(struct disk *disk, const char *path)
     struct statx status = {0};
     (void)disk;
 
+    /* Not every C library has statx(). */
     pthread_once(&once, read_boot_id);
-    if (!boot_crc || statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &status))
+    if (!boot_crc || syscall(SYS_statx, AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &status))
         return 0;
 
     uint32_t crc = crc32c(boot_crc, &status.stx_ino, sizeof status.stx_ino);

@@ -13,6 +13,7 @@ import urllib.request
 import pytest
 import yaml
 from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, PATIENT, ROOT, Cluster, free_port, wait_for
+from support.registry_tools import RegistryCluster
 from support.share_client import ShareConsumer, dead_letters, set_group
 
 DEPLOY = pathlib.Path(ROOT, "deploy")
@@ -66,12 +67,13 @@ def schedule_a_record(cluster):
 
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a dead letter, a waiting record, a table, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
+    """Has a topic, a consumer group, a dead letter, a waiting record, a table, a schema, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
-    cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", audit_log_enable="true", **PATIENT,
-                      remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}",
-                      iceberg_url=f"file://{tmp_path_factory.mktemp('tables')}")
+    cluster = RegistryCluster(
+        ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", audit_log_enable="true", **PATIENT,
+        remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}",
+        iceberg_url=f"file://{tmp_path_factory.mktemp('tables')}")
     source = Cluster(nodes=1)
     try:
         for node in cluster.nodes.values():
@@ -80,6 +82,7 @@ def busy_cluster(tmp_path_factory):
         cluster.create("t", partitions=3, iceberg_enable="true")
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)
+        cluster.registry.wait_ready().register("t-value", '"long"')
         reject_a_record(cluster)
         schedule_a_record(cluster)
         source.start().create("mirrored")
