@@ -34,7 +34,8 @@ static void set_record(struct controller *controller, struct uuid id, const stru
     controller_set_config(controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(id, key)),
                           table ? str_of(table_record_print(table, text)) : STR_NULL);
 
-    if (!table && image_table_claim(controller->image).number && !has_own_commits(controller->image))
+    bool is_given_up = !table || table->role == TABLE_INHERITED;
+    if (is_given_up && image_table_claim(controller->image).number && !has_own_commits(controller->image))
         set_claim(controller, NULL);
 }
 
@@ -187,8 +188,7 @@ int16_t controller_update_table(struct controller *controller, const struct upda
         return update_claim(controller, request);
 
     if (!image_table(controller->image, request->table_id, &table) ||
-        request->is_dropped != (table.role == TABLE_DROPPING) ||
-        (request->is_cancelled && !table.was_inherited))
+        request->is_dropped != (table.role == TABLE_DROPPING))
         return KE_RESOURCE_NOT_FOUND;
 
     if (request->is_dropped) {

@@ -62,6 +62,30 @@ static struct finding find_gap(const struct admin *admin, const struct written_t
         arena_printf(arena, "see the offsets with: cairn table describe %.*s", STR_ARG(name))};
 }
 
+static void describe_claim(const struct admin *admin, struct arena *arena,
+                           struct describe_node_response *response)
+{
+    const struct claimer *claimer = &admin->tables->claimer;
+    if (claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= FAILING_MS)
+        node_health_add_finding(arena, response,
+                                arena_printf(arena,
+                                             "broker %d cannot renew the cluster's claim on its tables: %s",
+                                             admin->runtime->id, claimer->trouble),
+                                STR("If no other broker can, one that restarts writes no tables, and a copy "
+                                    "of the cluster's disks "
+                                    "could take them over."),
+                                STR("remove the cause; the broker keeps trying"));
+
+    if (claimer->lost_ms && env_now(admin->runtime->env) - claimer->lost_ms < GAP_SHOWN_MS)
+        node_health_add_finding(
+            arena, response, STR("this cluster has left its tables to another copy of it"),
+            STR("It was started from copied or old disks, or a copy was started before it. Its new tables "
+                "have only "
+                "what the topics still have. This is reported for a day, or until the broker restarts."),
+            STR("stop the copy that should not run; cairn table list shows the old tables, which can be read "
+                "by their locations"));
+}
+
 void table_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
@@ -71,17 +95,8 @@ void table_health_describe(const struct admin *admin, struct arena *arena,
         node_health_add_finding(
             arena, response, arena_printf(arena, "broker %d " TABLE_WRONG_URL, admin->runtime->id),
             STR("It writes no tables, and its catalog cannot serve them."), STR(TABLE_WRONG_URL_CURE));
-
-    const struct claimer *claimer = admin->tables ? &admin->tables->claimer : NULL;
-    if (claimer && claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= FAILING_MS)
-        node_health_add_finding(arena, response,
-                                arena_printf(arena,
-                                             "broker %d cannot renew the cluster's claim on its tables: %s",
-                                             admin->runtime->id, claimer->trouble),
-                                STR("If no other broker can, one that restarts writes no tables, and a copy "
-                                    "of the cluster's disks "
-                                    "could take them over."),
-                                STR("remove the cause; the broker keeps trying"));
+    if (admin->tables)
+        describe_claim(admin, arena, response);
 
     for (size_t at = 0; admin->tables && map_next(&admin->tables->by_id, &at, (void *)&table);) {
         const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena)};

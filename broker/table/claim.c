@@ -33,6 +33,8 @@ static bool take_object(void *context, const struct store_object *object)
         visit->others_sum += crc32c(0, object->key, strlen(object->key));
         if (found.period_ms > visit->others_period_ms)
             visit->others_period_ms = found.period_ms;
+    } else if (found.nonce == 0) {
+        visit->is_shared = true;
     } else if (found.number >= visit->claim.number) {
         bool is_own = found.number == visit->claim.number && found.nonce == visit->claim.nonce;
         visit->has_own |= is_own;
@@ -50,10 +52,10 @@ static enum err list_claims(struct claim_visit *visit, struct listing *listing)
     return visit->store->ops->list(visit->store, visit->folder, "", take_object, listing, &visit->why);
 }
 
-static enum err put_claim(struct claim_visit *visit)
+static enum err put_claim(struct claim_visit *visit, const struct table_claim *claim)
 {
     char name[TABLE_CLAIM_TEXT], key[STORE_KEY_MAX];
-    text_join(key, sizeof key, str_of(visit->folder), table_claim_print_name(&visit->claim, name));
+    text_join(key, sizeof key, str_of(visit->folder), table_claim_print_name(claim, name));
     return visit->store->ops->put(visit->store, key, &(struct store_body){.data = ""}, &visit->why);
 }
 
@@ -63,9 +65,11 @@ static void visit_store(struct job *job)
     struct listing listing = {.visit = visit};
     const char *keys[REMOVED_MAX];
 
-    visit->err = list_claims(visit, &listing);
+    visit->err = visit->lost.number ? put_claim(visit, &visit->lost) : OK;
+    if (!visit->err)
+        visit->err = list_claims(visit, &listing);
     if (!visit->err && visit->renews && !visit->has_own && !visit->has_foreign) {
-        visit->err = put_claim(visit);
+        visit->err = put_claim(visit, &visit->claim);
         if (!visit->err)
             visit->err = list_claims(visit, &listing);
     }
@@ -91,6 +95,11 @@ static bool is_after_start(const struct tables *tables, int64_t offset)
 static bool is_same(const struct table_claim *a, const struct table_claim *b)
 {
     return a->generation == b->generation && a->number == b->number;
+}
+
+static bool is_needed(const struct claimer *self)
+{
+    return self->renews || self->watch.is_on || self->lost.number;
 }
 
 static bool has_new_broker(const struct tables *tables)
@@ -131,10 +140,11 @@ static void schedule(struct tables *tables)
 {
     struct claimer *self = &tables->claimer;
     int64_t next_ms = self->renews ? next_renewal_ms(tables) : INT64_MAX;
-    if (self->watch.is_on && (self->watch.has_begun || self->trouble))
-        next_ms = earlier_of(next_ms, self->visit.begun_ms + claim_period_ms(tables));
-    else if (self->watch.is_on)
+    bool is_urgent = self->lost.number || (self->watch.is_on && !self->watch.has_begun);
+    if (is_urgent && !self->trouble)
         next_ms = now_of(tables);
+    else if (is_urgent || self->watch.is_on)
+        next_ms = earlier_of(next_ms, self->visit.begun_ms + claim_period_ms(tables));
 
     self->is_busy = false;
     if (next_ms == INT64_MAX)
@@ -146,11 +156,18 @@ static void schedule(struct tables *tables)
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
 {
     struct tables *tables = context;
+    struct claimer *self = &tables->claimer;
     const struct update_table_response *response = body;
+    bool is_done = !err && !response->error_code && !tables->runtime->closing;
     (void)arena;
 
-    if (!err && !response->error_code)
-        tables->claimer.made_number = tables->claimer.visit.claim.number + 1;
+    if (is_done && self->visit.has_foreign) {
+        self->lost = self->visit.claim;
+        self->lost.nonce = 0;
+        self->lost_ms = now_of(tables);
+    } else if (is_done) {
+        self->made_number = self->visit.claim.number + 1;
+    }
     schedule(tables);
 }
 
@@ -189,6 +206,7 @@ static void note_others(struct tables *tables)
         *watch = (struct claim_watch){
             .is_on = true, .has_begun = true, .sum = visit->others_sum, .begun_ms = now_of(tables)};
 
+    watch->is_shared = visit->is_shared;
     watch->has_live_other |= visit->others_sum != watch->sum;
     if (!visit->others_period_ms ||
         visit->begun_ms - watch->begun_ms >= PERIODS_WATCHED * visit->others_period_ms)
@@ -213,13 +231,15 @@ static void on_visited(struct job *job)
     struct tables *tables = container_of(job, struct tables, claimer.job);
     struct claimer *self = &tables->claimer;
     const struct claim_visit *visit = &self->visit;
-    if (!self->renews && !self->watch.is_on) {
+    if (!is_needed(self)) {
         schedule(tables);
         return;
     }
 
     note_trouble(tables);
     tables_refresh(tables);
+    if (!visit->err)
+        self->lost = (struct table_claim){0};
     if (visit->err) {
         self->seen_ms = -1;
         self->watch.begun_ms = now_of(tables);
@@ -242,8 +262,11 @@ static void on_timer(struct timer *timer)
     struct tier_place place;
 
     buf_free(&self->visit.why);
-    self->visit = (struct claim_visit){
-        .store = env->table_store, .claim = self->claim, .renews = self->renews, .begun_ms = now_of(tables)};
+    self->visit = (struct claim_visit){.store = env->table_store,
+                                       .claim = self->claim,
+                                       .lost = self->lost,
+                                       .renews = self->renews,
+                                       .begun_ms = now_of(tables)};
     tier_place_cluster(&place, image_store_cluster_id(tables->view->image));
     (void)snprintf(self->visit.folder, sizeof self->visit.folder, TABLE_CLAIMS_FOLDER "%s/", place.cluster);
     if (self->renews && env->table_store->ops->expect_used)
@@ -282,7 +305,9 @@ void claim_refresh(struct tables *tables, bool watches)
     if (self->watch.is_on != (can_visit && watches))
         self->watch = (struct claim_watch){.is_on = can_visit && watches};
 
-    if (!self->renews && !self->watch.is_on) {
+    if (!can_visit)
+        self->lost = (struct table_claim){0};
+    if (!is_needed(self)) {
         mem_free(self->trouble);
         self->trouble = NULL;
     }
@@ -302,6 +327,10 @@ enum claim_verdict claim_verdict_on(const struct tables *tables, const struct ta
             !broker_setting_bool(&tables->view->settings, TABLE_DELETE_RESTORED))
             return CLAIM_FORBIDS;
         is_allowed = now_of(tables) < self->watch.quiet_until_ms && !self->trouble;
+    } else if (record->role == TABLE_DROPPING && record->commit.sequence > 0) {
+        if (self->watch.is_shared)
+            return CLAIM_FORBIDS;
+        is_allowed &= self->watch.has_begun;
     }
 
     if (is_allowed)
@@ -318,7 +347,6 @@ void claim_free(struct claimer *claimer)
 void claim_check(const struct tables *tables)
 {
     const struct claimer *self = &tables->claimer;
-    bool is_needed = self->renews || self->watch.is_on;
-    verify(timer_is_set(&self->timer) == (is_needed && !self->is_busy));
-    verify(implies(self->trouble, is_needed));
+    verify(timer_is_set(&self->timer) == (is_needed(self) && !self->is_busy));
+    verify(implies(self->trouble, is_needed(self)));
 }

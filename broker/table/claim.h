@@ -9,8 +9,12 @@
  * A copy that has only just been made has the newest claim. So a broker renews a claim from before its own
  * start only after three periods in which nobody else has.
  *
- * To drop an inherited table, a broker WATCHES the other generations for ten periods. That is longer than a
- * cluster is silent when it restarts.
+ * The copy that starts first keeps the tables, and it need not be the original. So a cluster that gives them
+ * up leaves its last claim in the store with the nonce 0, which says that the generation is SHARED.
+ *
+ * Before a drop, a broker WATCHES the store. A table of a shared generation becomes inherited instead. For an
+ * inherited one, the other generations have to be quiet for ten periods, which is longer than a restart
+ * takes.
  *
  * OWNER: struct tables. THREAD: the control loop; the job has `visit` to itself.
  */
@@ -31,12 +35,13 @@ struct claim_visit {
     char folder[STORE_KEY_MAX]; /* It ends with a slash. */
     struct table_claim claim;   /* The metadata's. */
     bool renews;                /* false: it only lists. */
+    struct table_claim lost;    /* It is written first, unless it is all zero. */
     int64_t begun_ms;
 
     /* The result: */
     enum err err;
     struct buf why;
-    bool has_own, has_foreign;
+    bool has_own, has_foreign, is_shared;
     uint64_t others_sum;      /* It changes with each claim of another generation. */
     int64_t others_period_ms; /* The longest among those. 0: there are none. */
 };
@@ -45,7 +50,7 @@ struct claim_watch {
     bool is_on, has_begun;
     uint64_t sum;     /* Of its first visit... */
     int64_t begun_ms; /* ...and when that ended. */
-    bool has_live_other;
+    bool has_live_other, is_shared;
     int64_t quiet_until_ms; /* Until then the last visit shows that no other generation is renewed. */
 };
 
@@ -62,6 +67,9 @@ struct claimer { /* Times are monotonic. */
     int64_t seen_ms;          /* Since when all visits have found it to be the newest, or -1. */
     int64_t made_number;      /* Of the last claim that was made at this broker's request. */
 
+    struct table_claim lost; /* It has yet to be written, unless it is all zero. */
+    int64_t lost_ms;         /* When the cluster gave its tables up at this broker's request, or 0. */
+
     struct claim_watch watch;
     char *trouble; /* Why the last visit has failed, or NULL. */
     int64_t trouble_ms;
@@ -71,12 +79,12 @@ enum claim_verdict {
     CLAIM_ALLOWS,
     CLAIM_WAITS,
     CLAIM_FAILS,  /* See the claimer's `trouble`. */
-    CLAIM_FORBIDS /* The drop of an inherited table has to be cancelled. */
+    CLAIM_FORBIDS /* The drop has to be cancelled. */
 };
 
 int64_t claim_period_ms(const struct tables *tables); /* For the next claim. */
 
-/* After the metadata has changed. `watches`: this broker has an inherited table to drop. */
+/* After the metadata has changed. `watches`: this broker has files of a table to delete. */
 void claim_refresh(struct tables *tables, bool watches);
 enum claim_verdict claim_verdict_on(const struct tables *tables, const struct table_record *record);
 

@@ -43,7 +43,11 @@ static void on_deleted(struct job *job)
 
 static void cancel(struct table_run *run)
 {
-    if (run->tables->claimer.watch.has_live_other)
+    if (!run->access.record.was_inherited)
+        log_drop(run, LOG_WARN,
+                 "cancelling the drop of a table: another copy of the cluster has had it too; drop it again "
+                 "to see what is needed");
+    else if (run->tables->claimer.watch.has_live_other)
         log_drop(run, LOG_WARN,
                  "cancelling the drop of a table: another copy of the cluster still uses the store");
     else

@@ -93,7 +93,7 @@ static void review(struct tables *tables)
     const struct image *image = tables->view->image;
     struct written_table *table;
     struct table_record record;
-    bool drops_inherited = false;
+    bool deletes = false;
     tables->needs_review = false;
     tables->review++;
     tables->is_store_used = tables->has_wrong_url = false;
@@ -104,10 +104,11 @@ static void review(struct tables *tables)
             continue;
 
         adopt(tables, &record);
-        drops_inherited |= record.was_inherited;
+        deletes |= record.role == TABLE_DROPPING &&
+                   (record.was_inherited || record.commit.url_crc == tables->url_crc);
     }
 
-    claim_refresh(tables, drops_inherited);
+    claim_refresh(tables, deletes);
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
         if (table->review != tables->review)
             forget(tables, table);

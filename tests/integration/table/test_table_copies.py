@@ -94,6 +94,23 @@ def test_another_broker_renews_the_claim_if_the_first_has_a_wrong_store(clusters
     assert not list(tmp_path.glob("tabels/*"))
 
 
+def test_a_copy_that_has_started_first_does_not_drop_a_table_that_the_original_has_had(clusters, original, tmp_path):
+    table = start_table(original)
+    original.nodes[1].stop()
+    copy = copy_of(clusters, original, tmp_path).start()
+    wait_for_claims(tmp_path, 2)
+    files = files_of(table)
+
+    wait_for_status(original.start(), table, ["before-restore"])
+    wait_for(lambda: "has left its tables to another copy" in original.run("doctor").stdout, "the finding")
+    wait_for(lambda: any("-0000000000000000-" in name for name in claims(tmp_path)), "the lost claim")
+
+    switch(copy, "t", "false")
+    copy.cairn("table", "drop", "t")
+    wait_for_status(copy, table, ["before-restore"])
+    assert DELETE_RESTORED in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
+
+
 def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, original, tmp_path):
     table = start_table(original)
     switch(original, "t", "false")

@@ -24,7 +24,7 @@ void table_on_claim(struct world *world, const char *key, bool is_put)
         world_fail(world, "W6", "%s is removed, and is not outdated", key);
     if (is_put && is_present && !is_other_copy && claim.nonce != present.nonce)
         world_fail(world, "W6", "%s is put, and is not committed", key);
-    if (is_put && !is_other_copy)
+    if (is_put && !is_other_copy && claim.nonce)
         text_join(self->claim_key, sizeof self->claim_key, str_of(key), "");
 }
 
