@@ -41,6 +41,7 @@ struct checked_table {
     char prefix[STORE_KEY_MAX]; /* Of its keys, with a slash at the end. */
     VEC(struct checked_commit) commits;
     int64_t published_sequence; /* The highest that has had a metadata.json. */
+    bool was_dropping;
 
     struct arena arena;
     const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */

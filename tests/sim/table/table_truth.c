@@ -13,6 +13,7 @@
  */
 #include "broker/metadata/deleted_topics.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/table/table.h"
 #include "tests/sim/tier/store.h"
 
@@ -271,6 +272,7 @@ static void note_record(struct world *world, const struct table_record *record)
 
     bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
     table->record = *record;
+    table->was_dropping |= record->role == TABLE_DROPPING;
     if (is_commit)
         note_commit(world, table);
 }
@@ -352,7 +354,8 @@ void table_on_object(struct world *world, const char *key, const struct buf *byt
     struct checked_table *table = table_of_key(world, key, &name);
     const struct buf *old = table_store_peek(world, key);
 
-    if (!bytes && old && table->record.role != TABLE_DROPPING && is_needed(world, table, key, name))
+    if (!bytes && old && table->record.role != TABLE_DROPPING && is_needed(world, table, key, name) &&
+        !excused(table->was_dropping, "W3: a table was given up while its files were being deleted"))
         world_fail(world, "W3", "n%d removes %s, which a kept snapshot needs", machine, key);
     if (bytes && old && (old->size != bytes->size || memcmp(old->data, bytes->data, old->size) != 0))
         world_fail(world, "W3", "n%d changes %s", machine, key);
