@@ -5,7 +5,18 @@
 #include "tests/sim/excuses.h"
 
 /* What a loop is in the middle of, where the names of the files do not tell. */
-enum activity { SERVING, IN_TASK, TRUNCATING, OPENING, SAVING, SYNCING, ROLLING, RESUMING, INSTALLING };
+enum activity {
+    SERVING,
+    IN_TASK,
+    TRUNCATING,
+    OPENING,
+    SAVING,
+    SYNCING,
+    ROLLING,
+    RESUMING,
+    INSTALLING,
+    PROMOTING
+};
 
 static enum activity activity; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 
@@ -33,6 +44,8 @@ static bool is_excused_activity(void)
            excused(activity == SYNCING, "E4: an append rolls a segment before its truncation is flushed") ||
            excused(activity == ROLLING, "E4: an append rolls a segment before the next one is prepared") ||
            excused(activity == INSTALLING, "E4: a fetched metadata snapshot replaces the log") ||
+           excused(activity == PROMOTING,
+                   "E4: a promotion ends transactions whose records are all deleted") ||
            excused(activity == RESUMING, "E4: a tiered log takes its producers from the store");
 }
 
@@ -194,6 +207,7 @@ DURING(OPENING, plog_open, (const struct plog_how *how, struct plog **log), (how
 DURING(SAVING, plog_save, (struct plog *log), (log))
 DURING(SYNCING, plog_flush_now, (struct plog *log, bool active), (log, active))
 DURING(ROLLING, segment_begin, (struct segment *segment), (segment))
+DURING(PROMOTING, plog_set_promotion, (struct plog *log, int32_t epoch), (log, epoch))
 DURING(RESUMING, plog_resume, (struct plog *log, const struct epochs *epochs, const struct buf *snapshot),
        (log, epochs, snapshot))
 DURING(RESUMING, plog_learn_producers, (struct plog *log, int64_t offset, const struct buf *snapshot),
