@@ -284,6 +284,7 @@ enum bug {
     BUG_TABLE_PUBLISHED_EARLY,  /* W4 with only,tables: metadata.json is written before the commit. */
     BUG_TABLE_CLAIM_UNCHECKED,  /* W6 with only,tables: a broker that lags makes the cluster give up its
                                    tables. */
+    BUG_TABLE_EPOCH_UNASKED,    /* W1 with only,tables,tiers,unclean-elections: a truncation is missed. */
     BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
 };
 

@@ -29,15 +29,16 @@ enum run_step {
     RUN_DELETING
 };
 
-enum source_need { NEEDS_RECORDS, NEEDS_START, NEEDS_END, NEEDS_NOTHING };
+enum source_need { NEEDS_RECORDS, NEEDS_START, NEEDS_END, NEEDS_EPOCH, NEEDS_NOTHING };
 
 struct run_source { /* One partition. */
     enum source_need need;
-    int64_t end_offset; /* Its last stable offset when this run first saw it, or -1. */
-    bool asks_leader;   /* A replica in this broker's rack could not answer. */
-    bool is_asked;      /* It is in the request in flight. */
-    int64_t led_offset; /* Its position when it was last the first partition of a request... */
-    int misses;         /* ...and how often in a row that had not advanced. */
+    int64_t end_offset;     /* Its last stable offset when this run first saw it, or -1. */
+    bool asks_leader;       /* A replica in this broker's rack could not answer. */
+    bool is_asked;          /* It is in the request in flight. */
+    int64_t checked_offset; /* Its position when the leader last confirmed its epoch, or 0. */
+    int64_t led_offset;     /* Its position when it was last the first partition of a request... */
+    int misses;             /* ...and how often in a row that had not advanced. */
 };
 
 struct table_run {

@@ -7,13 +7,15 @@
  */
 #include "broker/table/run.h"
 
+#include "broker/metadata/tiers.h"
 #include "broker/registry/registry.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 
-enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, READ_COMMITTED = 1, STATUS_NO_REGISTRY = 501 };
+enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, EPOCHS_VERSION = 4 };
+enum { READ_COMMITTED = 1, STATUS_NO_REGISTRY = 501 };
 enum { FETCH_BYTES = 2 * 1024 * 1024, PARTITION_BYTES = 1024 * 1024, PARTITIONS_MAX = 1000 };
 enum { WAIT_MS = 500, CALL_MS = 5000, MISSES_MAX = 10 };
 
@@ -150,6 +152,13 @@ static void take_offset(struct table_run *run, int32_t partition, int64_t offset
     source->need = NEEDS_RECORDS;
 }
 
+/* These requests go by the name, which may have become another topic's. */
+static bool has_its_name(const struct table_run *run)
+{
+    const struct topic *named = image_topic(run->tables->view->image, run->copy.topic);
+    return named && uuid_eq(named->id, run->access.record.topic_id);
+}
+
 static void on_offsets(void *context, enum err err, void *body, struct arena *arena)
 {
     struct table_run *run = context;
@@ -158,11 +167,7 @@ static void on_offsets(void *context, enum err err, void *body, struct arena *ar
     if (run_ends_if_abandoned(run))
         return;
 
-    /* The request goes by the name, which may have become another topic's. */
-    const struct topic *named = image_topic(run->tables->view->image, run->copy.topic);
-    bool is_usable =
-        !err && response->topics.count == 1 && named && uuid_eq(named->id, run->access.record.topic_id);
-
+    bool is_usable = !err && response->topics.count == 1 && has_its_name(run);
     for (int32_t i = 0; is_usable && i < response->topics.items[0].partitions.count; i++) {
         const struct list_offsets_response_partition *answer = &response->topics.items[0].partitions.items[i];
         if (!take_answer(run, answer->partition_index))
@@ -191,6 +196,93 @@ static void ask_offsets(struct table_run *run, const int32_t *indexes, int32_t c
     peer_call(tables_link(run->tables, run->asked_broker),
               &(struct call){on_offsets, run, API_LIST_OFFSETS, LIST_OFFSETS_VERSION, CALL_MS},
               &(struct list_offsets_request){.replica_id = -1, .topics = {&topic, 1}});
+    mem_free(partitions);
+}
+
+/* ---- truncations ---- */
+
+/*
+ * The leader's log ends `epoch`, its last one up to that of the position, at `end_offset`. The two differ
+ * from there on, and also from where the table has a later epoch, unless compaction has removed all of that.
+ */
+static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
+{
+    const struct table_state_position *position = position_of(run, index);
+    const struct settings *settings = &run->tables->view->settings;
+    int64_t common = position_end_of_epoch(position, epoch);
+
+    if (end_offset >= position->offset &&
+        topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact"))
+        common = position->offset;
+    mark_if(common < end_offset && common < position->offset, "tables,unclean-elections",
+            "a longer log has replaced the last epoch of a table");
+    add_gap(run, index, GAP_TRUNCATED, common < end_offset ? common : end_offset, epoch);
+}
+
+/* A fetch from the remote store does not compare epochs, so the leader is asked wherever they change. */
+static bool needs_epoch(const struct table_run *run, const struct fetch_response_partition *fetched)
+{
+    const struct table_state_position *position = position_of(run, fetched->partition_index);
+    struct record_batch batch;
+
+    return position->epoch >= 0 &&
+           position->offset != run->sources[fetched->partition_index].checked_offset &&
+           image_is_tiered(run->tables->view->image, run->copy.topic) && fetched->records.size > 0 &&
+           !batch_view(fetched->records.data, (size_t)fetched->records.size, &batch) &&
+           batch.leader_epoch != position->epoch;
+}
+
+static void take_epoch(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
+{
+    const struct table_state_position *position = position_of(run, index);
+    run->sources[index].need = NEEDS_RECORDS;
+
+    if (epoch >= 0 && end_offset >= 0 && (epoch < position->epoch || end_offset < position->offset))
+        on_diverged(run, index, epoch, end_offset);
+    else
+        run->sources[index].checked_offset = position->offset;
+}
+
+static void on_epochs(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct table_run *run = context;
+    const struct offset_for_leader_epoch_response *response = body;
+    (void)arena;
+    if (run_ends_if_abandoned(run))
+        return;
+
+    bool is_usable = !err && response->topics.count == 1 && has_its_name(run);
+    for (int32_t i = 0; is_usable && i < response->topics.items[0].partitions.count; i++) {
+        const struct offset_for_leader_epoch_response_partition *answer =
+            &response->topics.items[0].partitions.items[i];
+        if (!take_answer(run, answer->partition))
+            continue;
+
+        if (answer->error_code)
+            leave_behind(run, answer->partition, explain(answer->error_code));
+        else
+            take_epoch(run, answer->partition, answer->leader_epoch, answer->end_offset);
+    }
+
+    end_request(run, err ? "its broker does not respond" : NULL);
+    run_fetch(run);
+}
+
+static void ask_epochs(struct table_run *run, const int32_t *indexes, int32_t count)
+{
+    struct offset_for_leader_epoch_request_partition *partitions =
+        mem_alloc((size_t)count * sizeof *partitions);
+    for (int32_t i = 0; i < count; i++)
+        partitions[i] = (struct offset_for_leader_epoch_request_partition){
+            .partition = indexes[i],
+            .current_leader_epoch = partition_at(run, indexes[i])->leader_epoch,
+            .leader_epoch = position_of(run, indexes[i])->epoch};
+
+    struct offset_for_leader_epoch_request_topic topic = {.topic = run->copy.topic,
+                                                          .partitions = {partitions, count}};
+    peer_call(tables_link(run->tables, run->asked_broker),
+              &(struct call){on_epochs, run, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, CALL_MS},
+              &(struct offset_for_leader_epoch_request){.replica_id = -1, .topics = {&topic, 1}});
     mem_free(partitions);
 }
 
@@ -290,24 +382,6 @@ static void copy_response(struct table_run *run)
     run_submit(run, copy_partitions, on_copied);
 }
 
-/*
- * The leader's log ends `epoch`, its last one up to that of the position, at `end_offset`. The two differ
- * from there on, and also from where the table has a later epoch, unless compaction has removed all of that.
- */
-static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
-{
-    const struct table_state_position *position = position_of(run, index);
-    const struct settings *settings = &run->tables->view->settings;
-    int64_t common = position_end_of_epoch(position, epoch);
-
-    if (end_offset >= position->offset &&
-        topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact"))
-        common = position->offset;
-    mark_if(common < end_offset && common < position->offset, "tables,unclean-elections",
-            "a longer log has replaced the last epoch of a table");
-    add_gap(run, index, GAP_TRUNCATED, common < end_offset ? common : end_offset, epoch);
-}
-
 /* false: it has nothing to copy. */
 static bool take_partition(struct table_run *run, const struct fetch_response_partition *fetched)
 {
@@ -320,7 +394,9 @@ static bool take_partition(struct table_run *run, const struct fetch_response_pa
     if (!fetched->error_code && !has_diverged) {
         if (source->end_offset < 0)
             source->end_offset = fetched->last_stable_offset;
-        return has_records(fetched);
+        if (needs_epoch(run, fetched) && !has_bug(BUG_TABLE_EPOCH_UNASKED))
+            source->need = NEEDS_EPOCH;
+        return source->need == NEEDS_RECORDS && has_records(fetched);
     }
     if (!is_from_leader(run, index))
         return false;
@@ -428,7 +504,7 @@ static void count_miss(struct table_run *run, int32_t index)
 void run_fetch(struct table_run *run)
 {
     int32_t indexes[PARTITIONS_MAX], count = 0, first = run->next_partition;
-    bool wants_records = false;
+    enum source_need need = NEEDS_NOTHING;
     peer_response_free(&run->response);
     run->response = (struct peer_response){0};
 
@@ -442,10 +518,9 @@ void run_fetch(struct table_run *run)
         if (count == 0) {
             run->asked_broker = broker_for(run, index);
             run->next_partition = index + 1;
-            wants_records = run->sources[index].need == NEEDS_RECORDS;
+            need = run->sources[index].need;
         }
-        if (broker_for(run, index) == run->asked_broker &&
-            (run->sources[index].need == NEEDS_RECORDS) == wants_records) {
+        if (broker_for(run, index) == run->asked_broker && run->sources[index].need == need) {
             run->sources[index].is_asked = true;
             indexes[count++] = index;
         }
@@ -453,8 +528,10 @@ void run_fetch(struct table_run *run)
 
     if (count == 0)
         run_on_fetched(run);
-    else if (wants_records)
+    else if (need == NEEDS_RECORDS)
         ask_records(run, indexes, count);
+    else if (need == NEEDS_EPOCH)
+        ask_epochs(run, indexes, count);
     else
         ask_offsets(run, indexes, count);
 }
