@@ -269,6 +269,15 @@ static enum copy_result copy_batches(struct table_copy *copy, const struct fetch
     return COPY_DONE;
 }
 
+int32_t fetched_first_epoch(const struct fetch_response_partition *fetched)
+{
+    struct record_batch batch;
+    if (fetched->records.size <= 0 ||
+        batch_view(fetched->records.data, (size_t)fetched->records.size, &batch))
+        return -1;
+    return batch.leader_epoch;
+}
+
 enum copy_result copy_fetched(struct table_copy *copy, const struct fetch_response_partition *fetched)
 {
     verify(fetched->partition_index >= 0);

@@ -48,6 +48,8 @@ enum copy_result {
     COPY_CORRUPT,      /* A batch has a wrong checksum. */
 };
 
+int32_t fetched_first_epoch(const struct fetch_response_partition *fetched); /* -1: it has no whole batch. */
+
 /* It begins at the partition's position in the state, and advances that. */
 enum copy_result copy_fetched(struct table_copy *copy, const struct fetch_response_partition *fetched);
 

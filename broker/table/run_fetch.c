@@ -223,13 +223,11 @@ static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int
 static bool needs_epoch(const struct table_run *run, const struct fetch_response_partition *fetched)
 {
     const struct table_state_position *position = position_of(run, fetched->partition_index);
-    struct record_batch batch;
+    int32_t epoch = fetched_first_epoch(fetched);
 
-    return position->epoch >= 0 &&
+    return position->epoch >= 0 && epoch >= 0 && epoch != position->epoch &&
            position->offset != run->sources[fetched->partition_index].checked_offset &&
-           image_is_tiered(run->tables->view->image, run->copy.topic) && fetched->records.size > 0 &&
-           !batch_view(fetched->records.data, (size_t)fetched->records.size, &batch) &&
-           batch.leader_epoch != position->epoch;
+           image_is_tiered(run->tables->view->image, run->copy.topic);
 }
 
 static void take_epoch(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
