@@ -252,8 +252,8 @@ static const char *why_not_dropped(const struct controller *controller, const st
     if (table->role == TABLE_INHERITED && !keeps_files &&
         !broker_setting_bool(&controller->settings, TABLE_DELETE_RESTORED))
         return "The table belongs to the cluster that this one was restored from, or whose disks it has a "
-               "copy "
-               "of. If that cluster is gone for good, set " TABLE_DELETE_RESTORED "=true for all brokers.";
+               "copy of. If that cluster is gone for good, "
+               "set " TABLE_DELETE_RESTORED "=true for all brokers.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 

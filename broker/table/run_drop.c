@@ -45,8 +45,8 @@ static void cancel(struct table_run *run)
 {
     if (!run->access.record.was_inherited)
         log_drop(run, LOG_WARN,
-                 "cancelling the drop of a table: another copy of the cluster has had it too; drop it again "
-                 "to see what is needed");
+                 "cancelling the drop of a table: another copy of the cluster has had it too. If that copy "
+                 "is gone for good, set " TABLE_DELETE_RESTORED "=true and drop it again");
     else if (run->tables->claimer.watch.has_live_other)
         log_drop(run, LOG_WARN,
                  "cancelling the drop of a table: another copy of the cluster still uses the store");
