@@ -154,7 +154,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
             segment->file = NULL;
         }
     }
-    log->lacks_segments = (int64_t)listing.bases.count < log->range.count;
+    log->lacks_segments = segment_range_lacks(log->range, listing.bases.items, listing.bases.count);
     vec_free(&listing.bases);
     vec_free(&listing.indexed);
     if (!err && plog_lacks_last_segment(log, how))

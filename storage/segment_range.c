@@ -74,6 +74,14 @@ void segment_range_take(struct plog *log, const char *name)
         plog_set_aside(log, locate(log->dir, older, path));
 }
 
+bool segment_range_lacks(struct segment_range range, const int64_t *bases, size_t count)
+{
+    int64_t found = 0;
+    for (size_t i = 0; i < count; i++)
+        found += bases[i] >= range.first && bases[i] <= range.last;
+    return found < range.count;
+}
+
 struct segment_range segment_range_of(const struct plog *log, size_t from, size_t to)
 {
     verify(from <= to);

@@ -25,6 +25,8 @@ struct segment_range segment_range_parse(const char *name); /* Any other name ha
 
 /* For each file of a log that is being opened. Of several ranges, the latest one counts. */
 void segment_range_take(struct plog *log, const char *name);
+/* Whether segments of the range are not among these base offsets. A crash can leave others outside of it. */
+bool segment_range_lacks(struct segment_range range, const int64_t *bases, size_t count);
 
 /* The log's segments with the indexes from `from` up to `to`, exclusive. */
 struct segment_range segment_range_of(const struct plog *log, size_t from, size_t to);

@@ -2,6 +2,7 @@
 import pathlib
 
 from support.cluster import wait_for
+from support.segments import settle_replicas
 
 
 def test_the_segments_after_a_missing_one_are_set_aside(clusters):
@@ -10,6 +11,7 @@ def test_the_segments_after_a_missing_one_are_set_aside(clusters):
     cluster.create("t", segment_bytes=100)
     for number in range(5):
         cluster.cairn("produce", "t", text=f"value-{number}\n")
+    settle_replicas(cluster, "t")
     node.kill()
     disk = pathlib.Path(node.disks[0])
     (disk / "recovery-point-offset-checkpoint").unlink(missing_ok=True)

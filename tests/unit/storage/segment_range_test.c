@@ -119,3 +119,23 @@ Test(segment_range, any_removed_segment_is_noticed_without_a_checkpoint)
         disk_end();
     }
 }
+
+Test(segment_range, a_segment_that_the_name_lacks_does_not_hide_a_removed_one)
+{
+    enum { SEGMENTS = 5 };
+    for (size_t removed = 1; removed < SEGMENTS - 2; removed++) {
+        struct disk *disk = disk_begin(1);
+        struct plog *log;
+        cr_assert_eq(open_unchecked(disk, &log), OK);
+        while (log->segments.count < SEGMENTS)
+            cr_assert_eq(append(log, 1), OK);
+
+        /* This is the name after a crash between the last roll's two renames. */
+        segment_range_save(log, segment_range_of(log, 0, SEGMENTS - 1));
+        remove_segment(log->segments.items[removed], SEGMENT_FILES);
+        plog_close(log);
+
+        cr_assert_eq(open_unchecked(disk, &log), ERR_CORRUPT, "segment %zu", removed);
+        disk_end();
+    }
+}
