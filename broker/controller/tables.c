@@ -12,10 +12,10 @@
 
 enum { RETENTION_MS_MIN = 3600000 };
 
-static void set_claim(struct controller *controller, const struct table_claim *claim)
+static void set_claim(struct controller *controller, const char *key, const struct table_claim *claim)
 {
     char text[TABLE_CLAIM_TEXT];
-    controller_set_config(controller, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), STR(TABLE_CLAIM_NAME),
+    controller_set_config(controller, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), str_of(key),
                           claim ? str_of(table_claim_print(claim, text)) : STR_NULL);
 }
 
@@ -36,7 +36,7 @@ static void set_record(struct controller *controller, struct uuid id, const stru
 
     bool is_given_up = !table || table->role == TABLE_INHERITED;
     if (is_given_up && image_table_claim(controller->image).number && !has_own_commits(controller->image))
-        set_claim(controller, NULL);
+        set_claim(controller, TABLE_CLAIM_NAME, NULL);
 }
 
 static void add_table(struct controller *controller, struct uuid topic_id, struct str name)
@@ -130,10 +130,10 @@ static void make_claim(struct controller *controller, const struct table_claim *
                                 .confirmed_offset = last->number ? last->made_offset : offset};
 
     claim.nonce = draw_nonce(controller);
-    set_claim(controller, &claim);
+    set_claim(controller, TABLE_CLAIM_NAME, &claim);
 }
 
-static void give_up_tables(struct controller *controller)
+static void give_up_tables(struct controller *controller, struct table_claim lost)
 {
     const struct image *image = controller->image;
     VEC(struct table_record) tables = {0};
@@ -143,7 +143,9 @@ static void give_up_tables(struct controller *controller)
               "leaving their files alone, and beginning new tables",
               "tables=%zu", image_table_count(image));
 
-    set_claim(controller, NULL);
+    lost.nonce = 0;
+    set_claim(controller, TABLE_LOST_CLAIM_KEY, &lost);
+    set_claim(controller, TABLE_CLAIM_NAME, NULL);
     for (size_t at = 0; image_next_table(image, &at, &table);)
         vec_push(&tables, table);
 
@@ -164,11 +166,21 @@ static void give_up_tables(struct controller *controller)
 static int16_t update_claim(struct controller *controller, const struct update_table_request *request)
 {
     struct table_claim claim = image_table_claim(controller->image);
+    struct table_claim lost = image_lost_table_claim(controller->image);
+    if (lost.number && request->lost_generation == lost.generation) {
+        set_claim(controller, TABLE_LOST_CLAIM_KEY, NULL);
+        log_event(controller->logger, LOG_INFO, "table",
+                  "recorded in the store that this cluster has had the other copy's tables too", "broker=%d",
+                  request->broker_id);
+    }
+
+    if (!request->claim_nonce)
+        return KE_NONE;
     if (request->claim_nonce != claim.nonce && !has_bug(BUG_TABLE_CLAIM_UNCHECKED))
         return KE_INVALID_UPDATE_VERSION;
 
     if (request->is_claim_lost)
-        give_up_tables(controller);
+        give_up_tables(controller, claim);
     else
         make_claim(controller, &claim, request->claim_period_ms);
     return KE_NONE;
@@ -184,7 +196,7 @@ int16_t controller_update_table(struct controller *controller, const struct upda
         return KE_STALE_BROKER_EPOCH;
     if (!is_table_claim_period(request->claim_period_ms))
         return KE_INVALID_REQUEST;
-    if (request->claim_nonce)
+    if (request->claim_nonce || request->lost_generation)
         return update_claim(controller, request);
 
     if (!image_table(controller->image, request->table_id, &table) ||

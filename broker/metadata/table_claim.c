@@ -39,11 +39,21 @@ static bool parse_fields(const char *text, size_t count, struct table_claim *cla
            strcmp(print_fields(claim, count, printed), text) == 0;
 }
 
-struct table_claim image_table_claim(const struct image *image)
+static struct table_claim find_claim(const struct image *image, const char *key)
 {
     struct table_claim claim;
-    const char *text = image_config(image, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), TABLE_CLAIM_NAME);
+    const char *text = image_config(image, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), key);
     return parse_fields(text, ALL_FIELDS, &claim) ? claim : (struct table_claim){0};
+}
+
+struct table_claim image_table_claim(const struct image *image)
+{
+    return find_claim(image, TABLE_CLAIM_NAME);
+}
+
+struct table_claim image_lost_table_claim(const struct image *image)
+{
+    return find_claim(image, TABLE_LOST_CLAIM_KEY);
 }
 
 const char *table_claim_print(const struct table_claim *claim, char text[TABLE_CLAIM_TEXT])

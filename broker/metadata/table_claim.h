@@ -10,14 +10,18 @@
  * A claim is renewed only after it was seen to be the newest in the store, which CONFIRMS it. A broker
  * commits and deletes only if a claim is confirmed that was made after its registration.
  *
- * It is one Config record of RESOURCE_TABLE. PURE. table/claim.h runs the protocol.
+ * The last claim of a cluster that has given up its tables is LOST. It has the nonce 0, and the metadata
+ * keeps it until a broker has written it to the store.
+ *
+ * Each of the two is one Config record of RESOURCE_TABLE. PURE. table/claim.h runs the protocol.
  */
 #ifndef BROKER_METADATA_TABLE_CLAIM_H
 #define BROKER_METADATA_TABLE_CLAIM_H
 
 #include "broker/metadata/image.h"
 
-#define TABLE_CLAIM_NAME "claim" /* The record's name, and its key. */
+#define TABLE_CLAIM_NAME "claim" /* The name of both records, and the key of the current claim. */
+#define TABLE_LOST_CLAIM_KEY "lost"
 
 enum { TABLE_CLAIM_TEXT = 6 * 17, TABLE_CLAIM_PERIOD_MS_MIN = 1000, TABLE_CLAIM_PERIOD_MS_MAX = 10000 };
 
@@ -29,6 +33,7 @@ struct table_claim { /* All zero: there is none. */
 };
 
 struct table_claim image_table_claim(const struct image *image);
+struct table_claim image_lost_table_claim(const struct image *image);
 const char *table_claim_print(const struct table_claim *claim, char text[TABLE_CLAIM_TEXT]);
 
 /* The last part of its key in the store, which lacks the offsets. */

@@ -26,17 +26,17 @@ static bool take_object(void *context, const struct store_object *object)
     struct listing *listing = context;
     struct claim_visit *visit = listing->visit;
     struct table_claim found;
-    if (!table_claim_parse_name(object->key + strlen(visit->folder), &found))
+    if (!table_claim_parse_name(object->key + strlen(visit->place.folder), &found))
         return true;
 
-    if (found.generation != visit->claim.generation) {
+    if (found.generation != visit->place.claim.generation) {
         visit->others_sum += crc32c(0, object->key, strlen(object->key));
         if (found.period_ms > visit->others_period_ms)
             visit->others_period_ms = found.period_ms;
     } else if (found.nonce == 0) {
-        visit->is_shared = true;
-    } else if (found.number >= visit->claim.number) {
-        bool is_own = found.number == visit->claim.number && found.nonce == visit->claim.nonce;
+        return true;
+    } else if (found.number >= visit->place.claim.number) {
+        bool is_own = found.number == visit->place.claim.number && found.nonce == visit->place.claim.nonce;
         visit->has_own |= is_own;
         visit->has_foreign |= !is_own;
     } else if (listing->earlier_count < REMOVED_MAX) {
@@ -49,13 +49,13 @@ static enum err list_claims(struct claim_visit *visit, struct listing *listing)
 {
     listing->earlier_count = 0;
     visit->others_sum = 0;
-    return visit->store->ops->list(visit->store, visit->folder, "", take_object, listing, &visit->why);
+    return visit->store->ops->list(visit->store, visit->place.folder, "", take_object, listing, &visit->why);
 }
 
 static enum err put_claim(struct claim_visit *visit, const struct table_claim *claim)
 {
     char name[TABLE_CLAIM_TEXT], key[STORE_KEY_MAX];
-    text_join(key, sizeof key, str_of(visit->folder), table_claim_print_name(claim, name));
+    text_join(key, sizeof key, str_of(visit->place.folder), table_claim_print_name(claim, name));
     return visit->store->ops->put(visit->store, key, &(struct store_body){.data = ""}, &visit->why);
 }
 
@@ -69,7 +69,7 @@ static void visit_store(struct job *job)
     if (!visit->err)
         visit->err = list_claims(visit, &listing);
     if (!visit->err && visit->renews && !visit->has_own && !visit->has_foreign) {
-        visit->err = put_claim(visit, &visit->claim);
+        visit->err = put_claim(visit, &visit->place.claim);
         if (!visit->err)
             visit->err = list_claims(visit, &listing);
     }
@@ -120,7 +120,8 @@ static int64_t next_renewal_ms(const struct tables *tables)
 {
     const struct claimer *self = &tables->claimer;
     const struct table_claim *claim = &self->claim;
-    bool is_visited = is_same(claim, &self->visit.claim), is_own = is_after_start(tables, claim->made_offset);
+    bool is_visited = is_same(claim, &self->visit.place.claim),
+         is_own = is_after_start(tables, claim->made_offset);
     if (self->trouble)
         return self->visit.begun_ms + claim->period_ms;
 
@@ -140,10 +141,11 @@ static void schedule(struct tables *tables)
 {
     struct claimer *self = &tables->claimer;
     int64_t next_ms = self->renews ? next_renewal_ms(tables) : INT64_MAX;
-    bool is_urgent = self->lost.number || (self->watch.is_on && !self->watch.has_begun);
+    bool is_urgent = (self->lost.number && !is_same(&self->lost, &self->visit.lost)) ||
+                     (self->watch.is_on && !self->watch.has_begun);
     if (is_urgent && !self->trouble)
         next_ms = now_of(tables);
-    else if (is_urgent || self->watch.is_on)
+    else if (self->lost.number || self->watch.is_on)
         next_ms = earlier_of(next_ms, self->visit.begun_ms + claim_period_ms(tables));
 
     self->is_busy = false;
@@ -161,28 +163,26 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     bool is_done = !err && !response->error_code && !tables->runtime->closing;
     (void)arena;
 
-    if (is_done && self->visit.has_foreign) {
-        self->lost = self->visit.claim;
-        self->lost.nonce = 0;
+    if (is_done && self->visit.is_compared && self->visit.has_foreign)
         self->lost_ms = now_of(tables);
-    } else if (is_done) {
-        self->made_number = self->visit.claim.number + 1;
-    }
+    else if (is_done && self->visit.is_compared)
+        self->made_number = self->visit.place.claim.number + 1;
     schedule(tables);
 }
 
-/* The controller ignores the request if the visit's claim is no longer the newest that it has made. */
+/* The controller ignores the comparison if the visit's claim is no longer the newest that it has made. */
 static void ask_controller(struct tables *tables)
 {
     const struct claim_visit *visit = &tables->claimer.visit;
-    mark_if(visit->has_foreign, "tables", "the store of tables has a claim that a broker does not know");
+    struct update_table_request request = {.broker_id = tables->runtime->id,
+                                           .broker_epoch = tables->replicas->broker_epoch,
+                                           .claim_period_ms = claim_period_ms(tables),
+                                           .claim_nonce = visit->is_compared ? visit->place.claim.nonce : 0,
+                                           .is_claim_lost = visit->is_compared && visit->has_foreign,
+                                           .lost_generation = visit->lost.generation};
+    mark_if(request.is_claim_lost, "tables", "the store of tables has a claim that a broker does not know");
 
-    channel_call(tables->quorum, &(struct call){on_response, tables, API_UPDATE_TABLE, 0, ASK_MS},
-                 &(struct update_table_request){.broker_id = tables->runtime->id,
-                                                .broker_epoch = tables->replicas->broker_epoch,
-                                                .claim_period_ms = claim_period_ms(tables),
-                                                .claim_nonce = visit->claim.nonce,
-                                                .is_claim_lost = visit->has_foreign});
+    channel_call(tables->quorum, &(struct call){on_response, tables, API_UPDATE_TABLE, 0, ASK_MS}, &request);
 }
 
 static void note_trouble(struct tables *tables)
@@ -206,7 +206,6 @@ static void note_others(struct tables *tables)
         *watch = (struct claim_watch){
             .is_on = true, .has_begun = true, .sum = visit->others_sum, .begun_ms = now_of(tables)};
 
-    watch->is_shared = visit->is_shared;
     watch->has_live_other |= visit->others_sum != watch->sum;
     if (!visit->others_period_ms ||
         visit->begun_ms - watch->begun_ms >= PERIODS_WATCHED * visit->others_period_ms)
@@ -230,7 +229,7 @@ static void on_visited(struct job *job)
 {
     struct tables *tables = container_of(job, struct tables, claimer.job);
     struct claimer *self = &tables->claimer;
-    const struct claim_visit *visit = &self->visit;
+    struct claim_visit *visit = &self->visit;
     if (!is_needed(self)) {
         schedule(tables);
         return;
@@ -238,8 +237,6 @@ static void on_visited(struct job *job)
 
     note_trouble(tables);
     tables_refresh(tables);
-    if (!visit->err)
-        self->lost = (struct table_claim){0};
     if (visit->err) {
         self->seen_ms = -1;
         self->watch.begun_ms = now_of(tables);
@@ -247,8 +244,10 @@ static void on_visited(struct job *job)
         note_others(tables);
     }
 
-    bool is_usable = !visit->err && visit->renews && self->renews && is_same(&visit->claim, &self->claim);
-    if (is_usable && (visit->has_foreign || (visit->has_own && is_due(tables))))
+    bool is_usable =
+        !visit->err && visit->renews && self->renews && is_same(&visit->place.claim, &self->claim);
+    visit->is_compared = is_usable && (visit->has_foreign || (visit->has_own && is_due(tables)));
+    if (visit->is_compared || (!visit->err && visit->lost.number && self->lost.number))
         ask_controller(tables);
     else
         schedule(tables);
@@ -259,17 +258,12 @@ static void on_timer(struct timer *timer)
     struct tables *tables = container_of(timer, struct tables, claimer.timer);
     struct claimer *self = &tables->claimer;
     struct env *env = tables->runtime->env;
-    struct tier_place place;
 
     buf_free(&self->visit.why);
-    self->visit = (struct claim_visit){.store = env->table_store,
-                                       .claim = self->claim,
-                                       .lost = self->lost,
-                                       .renews = self->renews,
-                                       .begun_ms = now_of(tables)};
-    tier_place_cluster(&place, image_store_cluster_id(tables->view->image));
-    (void)snprintf(self->visit.folder, sizeof self->visit.folder, TABLE_CLAIMS_FOLDER "%s/", place.cluster);
-    if (self->renews && env->table_store->ops->expect_used)
+    self->visit = (struct claim_visit){
+        .store = env->table_store, .lost = self->lost, .renews = self->renews, .begun_ms = now_of(tables)};
+    claim_locate(tables, &self->visit.place);
+    if ((self->renews || self->lost.number) && env->table_store->ops->expect_used)
         env->table_store->ops->expect_used(env->table_store);
 
     self->has_hurried |= is_after_start(tables, self->claim.made_offset) && has_new_broker(tables);
@@ -286,6 +280,15 @@ int64_t claim_period_ms(const struct tables *tables)
     if (ms < TABLE_CLAIM_PERIOD_MS_MIN)
         return TABLE_CLAIM_PERIOD_MS_MIN;
     return ms < TABLE_CLAIM_PERIOD_MS_MAX ? ms : TABLE_CLAIM_PERIOD_MS_MAX;
+}
+
+void claim_locate(const struct tables *tables, struct claim_place *place)
+{
+    struct tier_place cluster;
+    tier_place_cluster(&cluster, image_store_cluster_id(tables->view->image));
+
+    (void)snprintf(place->folder, sizeof place->folder, TABLE_CLAIMS_FOLDER "%s/", cluster.cluster);
+    place->claim = tables->claimer.claim;
 }
 
 void claim_refresh(struct tables *tables, bool watches)
@@ -305,8 +308,8 @@ void claim_refresh(struct tables *tables, bool watches)
     if (self->watch.is_on != (can_visit && watches))
         self->watch = (struct claim_watch){.is_on = can_visit && watches};
 
-    if (!can_visit)
-        self->lost = (struct table_claim){0};
+    self->lost = can_visit && tables->has_inherited_files ? image_lost_table_claim(tables->view->image)
+                                                          : (struct table_claim){0};
     if (!is_needed(self)) {
         mem_free(self->trouble);
         self->trouble = NULL;
@@ -327,10 +330,6 @@ enum claim_verdict claim_verdict_on(const struct tables *tables, const struct ta
             !broker_setting_bool(&tables->view->settings, TABLE_DELETE_RESTORED))
             return CLAIM_FORBIDS;
         is_allowed = now_of(tables) < self->watch.quiet_until_ms && !self->trouble;
-    } else if (record->role == TABLE_DROPPING && record->commit.sequence > 0) {
-        if (self->watch.is_shared)
-            return CLAIM_FORBIDS;
-        is_allowed &= self->watch.has_begun;
     }
 
     if (is_allowed)

@@ -10,20 +10,18 @@
  * start only after three periods in which nobody else has.
  *
  * The copy that starts first keeps the tables, and it need not be the original. So a cluster that gives them
- * up leaves its last claim in the store with the nonce 0, which says that the generation is SHARED.
+ * up leaves its lost claim in the store. While that is there, the generation is SHARED, and the other copy
+ * deletes no file of its tables (objects.h).
  *
- * Before a drop, a broker WATCHES the store. A table of a shared generation becomes inherited instead. For an
- * inherited one, the other generations have to be quiet for ten periods, which is longer than a restart
- * takes.
+ * Before it drops an inherited table, a broker WATCHES the store. The other generations have to be quiet for
+ * ten periods, which is longer than a restart takes.
  *
  * OWNER: struct tables. THREAD: the control loop; the job has `visit` to itself.
  */
 #ifndef BROKER_TABLE_CLAIM_H
 #define BROKER_TABLE_CLAIM_H
 
-#include "broker/metadata/table_claim.h"
-#include "broker/metadata/tables.h"
-#include "common/store.h"
+#include "broker/table/objects.h"
 #include "common/timers.h"
 
 #define TABLE_CLAIMS_FOLDER "_claims/"
@@ -32,25 +30,25 @@ struct tables;
 
 struct claim_visit {
     struct store *store;
-    char folder[STORE_KEY_MAX]; /* It ends with a slash. */
-    struct table_claim claim;   /* The metadata's. */
-    bool renews;                /* false: it only lists. */
-    struct table_claim lost;    /* It is written first, unless it is all zero. */
+    struct claim_place place;
+    bool renews;             /* false: it only lists. */
+    struct table_claim lost; /* It is written first, unless it is all zero. */
     int64_t begun_ms;
 
     /* The result: */
     enum err err;
     struct buf why;
-    bool has_own, has_foreign, is_shared;
+    bool has_own, has_foreign;
     uint64_t others_sum;      /* It changes with each claim of another generation. */
     int64_t others_period_ms; /* The longest among those. 0: there are none. */
+    bool is_compared;         /* The controller is asked to renew the claim, or to give it up. */
 };
 
 struct claim_watch {
     bool is_on, has_begun;
     uint64_t sum;     /* Of its first visit... */
     int64_t begun_ms; /* ...and when that ended. */
-    bool has_live_other, is_shared;
+    bool has_live_other;
     int64_t quiet_until_ms; /* Until then the last visit shows that no other generation is renewed. */
 };
 
@@ -67,7 +65,7 @@ struct claimer { /* Times are monotonic. */
     int64_t seen_ms;          /* Since when all visits have found it to be the newest, or -1. */
     int64_t made_number;      /* Of the last claim that was made at this broker's request. */
 
-    struct table_claim lost; /* It has yet to be written, unless it is all zero. */
+    struct table_claim lost; /* The metadata's, if it belongs in this broker's store. */
     int64_t lost_ms;         /* When the cluster gave its tables up at this broker's request, or 0. */
 
     struct claim_watch watch;
@@ -84,9 +82,11 @@ enum claim_verdict {
 
 int64_t claim_period_ms(const struct tables *tables); /* For the next claim. */
 
-/* After the metadata has changed. `watches`: this broker has files of a table to delete. */
+/* After the metadata has changed. `watches`: this broker has files of an inherited table to delete. */
 void claim_refresh(struct tables *tables, bool watches);
 enum claim_verdict claim_verdict_on(const struct tables *tables, const struct table_record *record);
+
+void claim_locate(const struct tables *tables, struct claim_place *place);
 
 void claim_free(struct claimer *claimer);
 void claim_check(const struct tables *tables);

@@ -275,6 +275,33 @@ static bool select_garbage(void *context, const struct store_object *object)
     return self->garbage.count < SWEPT_MAX;
 }
 
+static bool take_lost_claim(void *context, const struct store_object *object)
+{
+    struct table_access *access = context;
+    struct table_claim found;
+    if (!table_claim_parse_name(object->key + strlen(access->claims.folder), &found) || found.nonce != 0 ||
+        found.generation != access->claims.claim.generation)
+        return true;
+
+    access->is_shared = true;
+    buf_printf(&access->why,
+               "another copy of the cluster has had this table too, and may be the original. If that copy no "
+               "longer needs the table, delete the object %s from %s",
+               object->key, access->store->url);
+    return false;
+}
+
+/* An inherited table is of another generation, and claim.h guards its drop. */
+static enum err check_unshared(struct table_access *access)
+{
+    struct store *store = access->store;
+    if (access->record.was_inherited || !access->claims.claim.number)
+        return OK;
+
+    enum err err = store->ops->list(store, access->claims.folder, "", take_lost_claim, access, &access->why);
+    return access->is_shared ? ERR_EXISTS : err;
+}
+
 static enum err remove_garbage(struct sweeping *self)
 {
     struct store *store = self->access->store;
@@ -285,6 +312,9 @@ static enum err remove_garbage(struct sweeping *self)
     do {
         self->garbage.count = 0;
         err = store->ops->list(store, folder.text, "", select_garbage, self, &self->access->why);
+        if (!err && self->garbage.count > 0)
+            err = check_unshared(self->access);
+
         for (size_t at = 0; !err && at < self->garbage.count; at += STORE_REMOVE_MAX) {
             size_t left = self->garbage.count - at;
             err = store->ops->remove(store, self->garbage.items + at,

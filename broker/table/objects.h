@@ -6,7 +6,8 @@
  * written only after the controller has the commit.
  *
  * ANOTHER COPY. A copy of the cluster's disks has the same tables. So a published commit that the metadata
- * does not know stops all writing and deleting. claim.h finds a copy that has not committed.
+ * does not know stops all writing and deleting. claim.h finds a copy that has not committed. The lost claim
+ * of one that has given the tables up stops all deleting.
  *
  * THE SWEEP. An object is used from the commit that wrote it, until one drops it, and never again. So one
  * whose sequence number is at most that of the oldest kept snapshot is garbage unless that snapshot's state
@@ -17,14 +18,22 @@
 #ifndef BROKER_TABLE_OBJECTS_H
 #define BROKER_TABLE_OBJECTS_H
 
+#include "broker/metadata/table_claim.h"
 #include "broker/metadata/tables.h"
 #include "broker/table/format/iceberg.h"
 #include "common/store.h"
+
+struct claim_place {
+    char folder[STORE_KEY_MAX]; /* It ends with a slash. */
+    struct table_claim claim;   /* The metadata's. */
+};
 
 struct table_access {
     struct store *store;
     struct table_record record;
     struct buf why;
+    struct claim_place claims;
+    bool is_shared; /* A deletion has failed with ERR_EXISTS, because of a lost claim. */
 };
 
 struct object_range {

@@ -552,15 +552,17 @@ static bool choose_store(struct table_run *run)
 void run_start(struct tables *tables, struct written_table *table, int slot)
 {
     struct table_run *run = mem_alloc(sizeof *run);
-    *run = (struct table_run){.tables = tables,
-                              .table = table,
-                              .slot = slot,
-                              .begun_ms = env_now(tables->runtime->env),
-                              .access = {tables->runtime->env->table_store, table->record, {0}}};
+    *run =
+        (struct table_run){.tables = tables,
+                           .table = table,
+                           .slot = slot,
+                           .begun_ms = env_now(tables->runtime->env),
+                           .access = {.store = tables->runtime->env->table_store, .record = table->record}};
     tables->runs[slot] = table->run = run;
     table->begun_ms = run->begun_ms;
     table->has_run = true;
     table->awaits_claim = false;
+    claim_locate(tables, &run->access.claims);
 
     const struct table_state *known = table->loaded ? table->loaded->state : NULL;
     if (!choose_store(run)) {

@@ -9,6 +9,12 @@ static void log_drop(const struct table_run *run, enum log_level level, const ch
               STR_ARG(table_name_of(run->tables->view->image, &run->access.record)));
 }
 
+static void cancel(struct table_run *run, const char *message)
+{
+    log_drop(run, LOG_WARN, message);
+    run_ask_controller(run, &(struct update_table_request){.is_dropped = true, .is_cancelled = true});
+}
+
 /* The files of a table that another copy of the cluster writes are left to that one. */
 static void delete_objects(struct job *job)
 {
@@ -33,6 +39,13 @@ static void on_deleted(struct job *job)
     if (run_ends_after_job(run))
         return;
 
+    if (run->access.is_shared) {
+        cancel(run,
+               "cancelling the drop of a table: another copy of the cluster has had it too. If that copy "
+               "is gone for good, set " TABLE_DELETE_RESTORED "=true and drop it again");
+        return;
+    }
+
     if (is_foreign)
         log_drop(run, LOG_WARN, "dropped a table, and left its files to another copy of the cluster");
     else
@@ -41,27 +54,15 @@ static void on_deleted(struct job *job)
     run_ask_controller(run, &(struct update_table_request){.is_dropped = true});
 }
 
-static void cancel(struct table_run *run)
-{
-    if (!run->access.record.was_inherited)
-        log_drop(run, LOG_WARN,
-                 "cancelling the drop of a table: another copy of the cluster has had it too. If that copy "
-                 "is gone for good, set " TABLE_DELETE_RESTORED "=true and drop it again");
-    else if (run->tables->claimer.watch.has_live_other)
-        log_drop(run, LOG_WARN,
-                 "cancelling the drop of a table: another copy of the cluster still uses the store");
-    else
-        log_drop(run, LOG_WARN,
-                 "cancelling the drop of a table: " TABLE_DELETE_RESTORED " is not true on this broker");
-    run_ask_controller(run, &(struct update_table_request){.is_dropped = true, .is_cancelled = true});
-}
-
 void run_drop(struct table_run *run)
 {
     if (run_ends_without_claim(run))
         return;
     if (claim_verdict_on(run->tables, &run->access.record) == CLAIM_FORBIDS) {
-        cancel(run);
+        cancel(run, run->tables->claimer.watch.has_live_other
+                        ? "cancelling the drop of a table: another copy of the cluster still uses the store"
+                        : "cancelling the drop of a table: " TABLE_DELETE_RESTORED
+                          " is not true on this broker");
         return;
     }
 

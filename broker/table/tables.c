@@ -85,6 +85,7 @@ static void note_store(struct tables *tables, const struct table_record *record)
 
     bool is_here = record->commit.url_crc == tables->url_crc;
     tables->is_store_used |= is_here && table_has_own_commits(record);
+    tables->has_inherited_files |= is_here && !table_has_own_commits(record);
     tables->has_wrong_url |= !is_here && record->role == TABLE_CURRENT;
 }
 
@@ -96,7 +97,7 @@ static void review(struct tables *tables)
     bool deletes = false;
     tables->needs_review = false;
     tables->review++;
-    tables->is_store_used = tables->has_wrong_url = false;
+    tables->is_store_used = tables->has_inherited_files = tables->has_wrong_url = false;
 
     for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);) {
         note_store(tables, &record);
@@ -104,8 +105,7 @@ static void review(struct tables *tables)
             continue;
 
         adopt(tables, &record);
-        deletes |= record.role == TABLE_DROPPING &&
-                   (record.was_inherited || record.commit.url_crc == tables->url_crc);
+        deletes |= record.role == TABLE_DROPPING && record.was_inherited;
     }
 
     claim_refresh(tables, deletes);
@@ -123,7 +123,7 @@ static void review(struct tables *tables)
 void tables_refresh(struct tables *tables)
 {
     bool is_concerned = tables->by_id.count || tables->has_wrong_url || tables->claimer.renews ||
-                        image_table_count(tables->view->image);
+                        tables->claimer.lost.number || image_table_count(tables->view->image);
     if (!tables->runtime->roles.broker || !is_concerned)
         return;
 

@@ -73,10 +73,11 @@ struct tables {
     struct table_limits limits;
     struct buf url; /* Of the store, for readers. It ends with a slash, or is empty. */
     int64_t url_crc;
-    bool is_store_used; /* The cluster has committed to it. */
-    bool has_wrong_url; /* A topic's table was written with another iceberg.url than this broker's. */
-    struct map by_id;   /* struct written_table */
-    struct map links;   /* Broker id -> struct peer. */
+    bool is_store_used;       /* The cluster has committed to it. */
+    bool has_inherited_files; /* It has files of an inherited table. */
+    bool has_wrong_url;       /* A topic's table was written with another iceberg.url than this broker's. */
+    struct map by_id;         /* struct written_table */
+    struct map links;         /* Broker id -> struct peer. */
     struct timer timer;
     bool needs_review;
     uint64_t review;

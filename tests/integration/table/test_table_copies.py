@@ -2,13 +2,16 @@
 import pathlib
 import shutil
 import signal
+import time
 
 import pytest
+from kafka import KafkaProducer
 from support.cluster import wait_for
 from support.restoring import write
 from support.tables import path_of, published_rows, start_table, switch, table_settings, tables, wait_for_rows
 
 DELETE_RESTORED = "remote.log.storage.delete.restored.enable=true"
+NO_NONCE = "0" * 16
 
 
 @pytest.fixture
@@ -34,6 +37,10 @@ def snapshot_of(clusters, original, tmp_path):
 def claims(tmp_path):
     """A name with a tilde is that of an unfinished write."""
     return {path.name for path in tmp_path.glob("tables/_claims/*/*") if "~" not in path.name}
+
+
+def lost_claims(tmp_path):
+    return [path for path in tmp_path.glob(f"tables/_claims/*/*-{NO_NONCE}-*") if path.is_file() and "~" not in path.name]
 
 
 def wait_for_claims(tmp_path, count):
@@ -103,12 +110,67 @@ def test_a_copy_that_has_started_first_does_not_drop_a_table_that_the_original_h
 
     wait_for_status(original.start(), table, ["before-restore"])
     wait_for(lambda: "has left its tables to another copy" in original.run("doctor").stdout, "the finding")
-    wait_for(lambda: any("-0000000000000000-" in name for name in claims(tmp_path)), "the lost claim")
+    wait_for(lambda: lost_claims(tmp_path), "the lost claim")
 
     switch(copy, "t", "false")
     copy.cairn("table", "drop", "t")
     wait_for_status(copy, table, ["before-restore"])
     assert DELETE_RESTORED in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
+
+
+def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters, original, tmp_path):
+    original.create("t", iceberg_enable="true", iceberg_snapshot_retention_ms=1000)
+    producer = KafkaProducer(bootstrap_servers=original.bootstrap)
+    producer.send("t", b"old", timestamp_ms=int(time.time() - 2 * 3600) * 1000).get()
+    producer.close()
+    table = wait_for_rows(original, "t", 1)
+    original.nodes[1].stop()
+    copy = copy_of(clusters, original, tmp_path).start()
+    wait_for_claims(tmp_path, 2)
+    files = files_of(table)
+
+    wait_for_status(original.start(), table, ["before-restore"])
+    lost, = wait_for(lambda: lost_claims(tmp_path), "the lost claim")
+    original.nodes[1].stop()
+    copy.cairn("config", "set", "--topic", "t", "iceberg.retention.ms=3600000")
+    wait_for(lambda: tables(copy)[0]["rows"] == 0, "the row to expire")
+    wait_for(lambda: lost.name in copy.run("doctor").stdout, "the finding")
+    wait_for_claims(tmp_path, 3)
+    assert set(files) <= set(files_of(table))
+
+    lost.unlink()
+    wait_for(lambda: not list(path_of(table["location"]).rglob("*.parquet")), "the expired file to go")
+    wait_for(lambda: "another copy" not in copy.run("doctor").stdout, "the finding to go")
+
+
+def test_a_lost_claim_is_written_after_a_crash_and_only_once(clusters, original, tmp_path):
+    table = start_table(original)
+    switch(original, "t", "false")
+    wait_for_claims(tmp_path, 1)
+    original.nodes[1].stop()
+    generation, number, _, period = max(claims(tmp_path)).split("-")
+    folder, = tmp_path.glob("tables/_claims/*")
+    copy_of(clusters, original, tmp_path).start()
+    wait_for_claims(tmp_path, 3)
+
+    # The original's metadata has the store's last claim, or the next one.
+    blockers = [folder / f"{generation}-{int(number, 16) + ahead:016x}-{NO_NONCE}-{period}" for ahead in (0, 1)]
+    for blocker in blockers:
+        (blocker / "inner").mkdir(parents=True)
+    wait_for_status(original.start(), table, ["before-restore"])
+    wait_for(lambda: "claim on its tables" in original.run("doctor").stdout, "the finding")
+    original.nodes[1].kill()
+    for blocker in blockers:
+        shutil.rmtree(blocker)
+
+    original.start()
+    lost, = wait_for(lambda: lost_claims(tmp_path), "the lost claim")
+    wait_for(lambda: "recorded in the store" in original.nodes[1].log(), "the controller to forget it")
+    original.nodes[1].stop()
+    lost.unlink()
+    original.start()
+    wait_for_claims(tmp_path, 3)
+    assert not lost_claims(tmp_path)
 
 
 def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, original, tmp_path):

@@ -58,6 +58,7 @@ struct table_truth {
     char claim_key[STORE_KEY_MAX]; /* The last one that was put. */
     bool has_other_copy;           /* The store has got a claim that the cluster has not made... */
     int64_t lost_generation;       /* ...of this generation. */
+    bool has_lost_claim; /* The cluster's own last claim of that generation was put with the nonce 0. */
 };
 
 /* ---- table_truth.c; all do nothing in a seed without tables ---- */

@@ -24,6 +24,10 @@ void table_on_claim(struct world *world, const char *key, bool is_put)
         world_fail(world, "W6", "%s is removed, and is not outdated", key);
     if (is_put && is_present && !is_other_copy && claim.nonce != present.nonce)
         world_fail(world, "W6", "%s is put, and is not committed", key);
+    if (is_put && !claim.nonce && !self->has_other_copy)
+        world_fail(world, "W6", "%s is put, and no claim was lost", key);
+
+    self->has_lost_claim |= is_put && !claim.nonce && claim.generation == self->lost_generation;
     if (is_put && !is_other_copy && claim.nonce)
         text_join(self->claim_key, sizeof self->claim_key, str_of(key), "");
 }
@@ -45,12 +49,29 @@ void table_claim_as_other_copy(struct world *world)
     table_store_add_empty(world, key);
 }
 
+static bool has_inherited_files(const struct image *image)
+{
+    struct table_record table;
+    for (size_t at = 0; image_next_table(image, &at, &table);)
+        if (table.commit.sequence > 0 && !table_has_own_commits(&table))
+            return true;
+    return false;
+}
+
 bool table_claim_is_well(const struct world *world, struct buf *why)
 {
     const struct table_truth *self = world->truth->tables;
-    if (!self->has_other_copy || image_table_claim(brokers_image(world)).generation != self->lost_generation)
+    const struct image *image = brokers_image(world);
+    if (!self->has_other_copy)
         return true;
 
-    buf_printf(why, "the cluster keeps tables that another copy of it has claimed");
-    return false;
+    if (image_table_claim(image).generation == self->lost_generation) {
+        buf_printf(why, "the cluster keeps tables that another copy of it has claimed");
+        return false;
+    }
+    if (has_inherited_files(image) && (!self->has_lost_claim || image_lost_table_claim(image).number)) {
+        buf_printf(why, "the store lacks the claim that the cluster has lost, or the metadata still has it");
+        return false;
+    }
+    return true;
 }
