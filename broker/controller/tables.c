@@ -263,9 +263,9 @@ static const char *why_not_dropped(const struct controller *controller, const st
         return "A cluster from cairn restore --drill deletes nothing.";
     if (table->role == TABLE_INHERITED && !keeps_files &&
         !broker_setting_bool(&controller->settings, TABLE_DELETE_RESTORED))
-        return "The table belongs to the cluster that this one was restored from, or whose disks it has a "
-               "copy of. If that cluster is gone for good, "
-               "set " TABLE_DELETE_RESTORED "=true for all brokers.";
+        return "The table may belong to the cluster that this one was restored from, or to another copy of "
+               "its disks. If that cluster is gone for good, set " TABLE_DELETE_RESTORED
+               "=true for all brokers.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 

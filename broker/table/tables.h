@@ -34,8 +34,9 @@ struct replicas;
 struct table_run;
 
 #define TABLE_WRONG_URL "has another iceberg.url than the one that tables were written with"
-#define TABLE_WRONG_URL_CURE \
-    "Correct it. To move to another store, first drop each table there with cairn table drop --keep-files"
+#define TABLE_WRONG_URL_CURE                                                     \
+    "Correct it. To move to another store, forget each table with " TABLE_ENABLE \
+    "=false and cairn table drop --keep-files"
 
 enum { TABLE_RUNS_MAX = 2 };
 

@@ -190,7 +190,7 @@ def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, o
     original.nodes[1].stop()
 
     wait_for_status(copy.start(), table, ["before-restore"])
-    assert "whose disks it has a copy of" in copy.cairn("table", "drop", "t", status=1)
+    assert "another copy of its disks" in copy.cairn("table", "drop", "t", status=1)
     assert files_of(table) == files
 
 
