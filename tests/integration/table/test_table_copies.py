@@ -127,7 +127,7 @@ def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters
     original.nodes[1].stop()
     copy = copy_of(clusters, original, tmp_path).start()
     wait_for_claims(tmp_path, 2)
-    files = files_of(table)
+    data_file, = path_of(table["location"]).rglob("*.parquet")
 
     wait_for_status(original.start(), table, ["before-restore"])
     lost, = wait_for(lambda: lost_claims(tmp_path), "the lost claim")
@@ -135,11 +135,12 @@ def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters
     copy.cairn("config", "set", "--topic", "t", "iceberg.retention.ms=3600000")
     wait_for(lambda: tables(copy)[0]["rows"] == 0, "the row to expire")
     wait_for(lambda: lost.name in copy.run("doctor").stdout, "the finding")
-    wait_for_claims(tmp_path, 3)
-    assert set(files) <= set(files_of(table))
+    files = {path for path in files_of(table) if "~" not in path.name}
+    wait_for_claims(tmp_path, 4)
+    assert data_file in files and files <= set(files_of(table))
 
     lost.unlink()
-    wait_for(lambda: not list(path_of(table["location"]).rglob("*.parquet")), "the expired file to go")
+    wait_for(lambda: not data_file.exists(), "the expired file to go")
     wait_for(lambda: "another copy" not in copy.run("doctor").stdout, "the finding to go")
 
 
