@@ -226,7 +226,7 @@ static void load_table(struct rest_call *call)
                                 .call = call,
                                 .load_count = &call->admin->table_loads,
                                 .is_working = true,
-                                .access = {env->table_store, record, {0}}};
+                                .access = {.store = env->table_store, .record = record}};
     call->on_free = release_load;
     rest_then_after(call, LOAD_MS, reply_table);
     env->ops->submit(env, &load->job);
