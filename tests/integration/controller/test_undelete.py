@@ -5,7 +5,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 from support.bad_clock import SkewedCluster
-from support.bad_disk import break_disk, failing_disks
+from support.bad_disk import break_disk, failing_disks, used_bytes
 from support.backup_tools import delete_records, start_of
 from support.clients import Writer, check_complete
 from support.cluster import GUARD_S, wait_for
@@ -312,7 +312,7 @@ def test_a_nearly_full_disk_ends_the_wait_of_the_oldest(clusters, tmp_path):
         writer.finish()
         delete(cluster, topic)
 
-    used = sum(os.stat(os.path.join(parent, name)).st_blocks for parent, _, names in os.walk(node.disks[0]) for name in names) >> 11
+    used = used_bytes(node.disks[0]) >> 20
     break_disk(node.disks[0], f"bounded {used * 100 // 90}")
     wait_for(lambda: len(deleted(cluster)) < 2, "a permanent deletion")
 

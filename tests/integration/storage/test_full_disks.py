@@ -8,7 +8,7 @@ import struct
 
 import pytest
 
-from support.bad_disk import break_disk, mend_disk
+from support.bad_disk import break_disk, mend_disk, used_bytes
 from support.clients import Writer, ask, check_complete, delete_records, kcat, metric, move_replica, produce, read_all, text
 from support.cluster import GUARD_S, PATIENT, wait_for
 from support.disks import home_of, layer, partitions_on, write_to_all  # noqa: F401
@@ -53,7 +53,7 @@ def test_records_leave_the_reserve_alone_and_to_delete_them_all_makes_room(clust
 
 def take_last_byte(disk):
     """Of 32 MiB, as another program would."""
-    taken = sum(os.stat(os.path.join(folder, name)).st_blocks * 512 for folder, _, names in os.walk(disk) for name in names)
+    taken = used_bytes(disk)
     with open(disk + "/foreign", "wb") as file:
         os.posix_fallocate(file.fileno(), 0, (32 << 20) - taken)
 
