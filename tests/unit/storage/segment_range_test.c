@@ -123,7 +123,7 @@ Test(segment_range, any_removed_segment_is_noticed_without_a_checkpoint)
 Test(segment_range, a_segment_that_the_name_lacks_does_not_hide_a_removed_one)
 {
     enum { SEGMENTS = 5 };
-    for (size_t removed = 1; removed < SEGMENTS - 2; removed++) {
+    for (size_t removed = 1; removed < SEGMENTS - 1; removed++) {
         struct disk *disk = disk_begin(1);
         struct plog *log;
         cr_assert_eq(open_unchecked(disk, &log), OK);
