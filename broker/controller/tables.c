@@ -170,7 +170,7 @@ static int16_t update_claim(struct controller *controller, const struct update_t
     if (lost.number && request->lost_generation == lost.generation) {
         set_claim(controller, TABLE_LOST_CLAIM_KEY, NULL);
         log_event(controller->logger, LOG_INFO, "table",
-                  "recorded in the store that this cluster has had the other copy's tables too", "broker=%d",
+                  "recorded in the store that this cluster has given up its tables", "broker=%d",
                   request->broker_id);
     }
 

@@ -285,8 +285,8 @@ static bool take_lost_claim(void *context, const struct store_object *object)
 
     access->is_shared = true;
     buf_printf(&access->why,
-               "another copy of the cluster has had this table too, and may be the original. Once no other "
-               "copy needs the table, delete the object %s from %s",
+               "another copy of the cluster has used this store, and may be the original. Once no other "
+               "copy needs the tables, delete the object %s from %s",
                object->key, access->store->url);
     return false;
 }

@@ -41,7 +41,7 @@ static void on_deleted(struct job *job)
 
     if (run->access.is_shared) {
         cancel(run,
-               "cancelling the drop of a table: another copy of the cluster has had it too. If that copy "
+               "cancelling the drop of a table: another copy of the cluster has used the store. If that copy "
                "is gone for good, set " TABLE_DELETE_RESTORED "=true and drop it again");
         return;
     }
