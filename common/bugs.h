@@ -286,6 +286,7 @@ enum bug {
                                    tables. */
     BUG_TABLE_EPOCH_UNASKED,    /* W1 with only,tables,tiers,unclean-elections: a truncation is missed. */
     BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
+    BUG_TABLE_MOVE_UNNOTICED,   /* W7 with only,tables: a copy on other machines drops a table. */
 };
 
 #ifndef BUG

@@ -10,6 +10,7 @@
 
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/directories.h"
+#include "broker/controller/places.h"
 #include "broker/controller/replica_changes.h"
 #include "broker/controller/restored.h"
 #include "broker/controller/signers.h"
@@ -408,6 +409,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->met = true;
     controller_note_logs(live, request);
     directories_on_heartbeat(controller, live, request, now_ms);
+    places_on_heartbeat(controller, request);
     bool stands = request->current_metadata_offset == live->applied_offset &&
                   live->applied_offset < controller->image->next_offset - 1;
     live->stuck_ms = !stands ? 0 : live->stuck_ms ? live->stuck_ms : now_ms;
@@ -473,6 +475,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
     controller_review_backups(controller);
+    places_forget(controller, id);
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
     if (gone)

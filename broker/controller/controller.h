@@ -34,6 +34,7 @@ struct live_broker {
     bool met;           /* It has registered with this very controller, or reported to it. */
     int64_t reached_ms; /* When another broker last reported that it reaches this one; 0: never. */
     struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
+    int64_t place;            /* See places.h. 0: it has sent this controller no heartbeat. */
     /* In directories.c: */
     int64_t stamps[BROKER_DIRECTORIES_MAX]; /* As reported, in the order of its registration; 0: none. */
     int64_t stamps_recorded_ms;
@@ -76,6 +77,7 @@ struct controller {
     bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct id_list down_voters;  /* Those that have not fetched for a while. */
+    int64_t sole_offset;         /* See places.h. INT64_MAX: no broker has sent a heartbeat yet. */
     struct deleting {            /* For deleted_topics.h. */
         int64_t stamp_ms;        /* The time of a deletion: no node's clock is known to be later. */
         int64_t expiry_ms;       /* The time by which one expires: the nodes agree that it has come. */

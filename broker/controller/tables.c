@@ -1,6 +1,7 @@
 /* tables.c - see tables.h. */
 #include "broker/controller/tables.h"
 
+#include "broker/controller/places.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/levels.h"
@@ -47,25 +48,64 @@ static void add_table(struct controller *controller, struct uuid topic_id, struc
 
     text_join(table.first_name, sizeof table.first_name, name, "");
     set_record(controller, table.id, &table);
+    if (image_table_count(controller->image) == 1)
+        places_review(controller);
+
     log_event(controller->logger, LOG_INFO, "table", "created a table", "topic=%s table=%s", table.first_name,
               uuid_print(table.id, id));
 }
 
-/* ---- configs ---- */
-
-static bool has_valid_retention(const struct topic_configs *configs, struct buf *why)
+/* An inherited table is guarded by TABLE_DELETE_RESTORED instead. */
+static bool may_delete_rows(const struct controller *controller, const struct table_record *table,
+                            struct buf *why)
 {
-    char text[NUMBER_TEXT];
-    struct str value = configs->get(configs, TABLE_RETENTION);
-    text_join(text, sizeof text, value, "");
-
-    long long ms = strtoll(text, NULL, 10);
-    if (value.size < 0 || ms < 0 || ms >= RETENTION_MS_MIN)
+    char id[UUID_TEXT];
+    bool has_rows = table->role == TABLE_CURRENT && table->commit.sequence > 0;
+    if (!has_rows || table->owned_offset >= controller->sole_offset)
         return true;
 
-    buf_printf(why, TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
-               ms);
+    if (controller->sole_offset == INT64_MAX)
+        buf_printf(why, "No broker has sent the new controller a heartbeat yet. Try again.");
+    else
+        buf_printf(why,
+                   "All brokers have rebooted or moved at once, so this cluster cannot tell whether it is a "
+                   "copy of the disks of another, which would lose the table's rows too. If no other copy "
+                   "needs them, first run: cairn table confirm %.*s --id %s",
+                   STR_ARG(table_name_of(controller->image, table)), uuid_print(table->id, id));
     return false;
+}
+
+/* ---- configs ---- */
+
+/* INT64_MAX: all rows are kept. */
+static int64_t retention_of(struct str value)
+{
+    char text[NUMBER_TEXT];
+    text_join(text, sizeof text, value, "");
+
+    int64_t ms = strtoll(text, NULL, 10);
+    return value.size < 0 || ms < 0 ? INT64_MAX : ms;
+}
+
+static int16_t check_retention(const struct controller *controller, const struct topic_configs *configs,
+                               struct buf *why)
+{
+    const struct image *image = controller->image;
+    int64_t ms = retention_of(configs->get(configs, TABLE_RETENTION));
+    if (ms < RETENTION_MS_MIN) {
+        buf_printf(why,
+                   TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
+                   (long long)ms);
+        return KE_INVALID_CONFIG;
+    }
+
+    const struct topic *topic = image_topic(image, configs->topic);
+    struct table_record table;
+    bool is_shorter =
+        ms < retention_of(str_of(image_config(image, RESOURCE_TOPIC, configs->topic, TABLE_RETENTION)));
+    if (!is_shorter || !topic || !image_current_table(image, topic->id, &table))
+        return KE_NONE;
+    return may_delete_rows(controller, &table, why) ? KE_NONE : KE_POLICY_VIOLATION;
 }
 
 static const char *why_no_table(const struct controller *controller, struct str topic)
@@ -86,8 +126,9 @@ static const char *why_no_table(const struct controller *controller, struct str 
 int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
                                struct buf *why)
 {
-    if (!has_valid_retention(configs, why))
-        return KE_INVALID_CONFIG;
+    int16_t error = check_retention(controller, configs, why);
+    if (error)
+        return error;
     if (!str_is_any_case(configs->get(configs, TABLE_ENABLE), "true") ||
         topic_wants_table(controller->image, configs->topic))
         return KE_NONE;
@@ -216,6 +257,8 @@ int16_t controller_update_table(struct controller *controller, const struct upda
             return KE_INVALID_UPDATE_VERSION;
     }
 
+    if (table.commit.sequence == 0)
+        table.owned_offset = controller->image->next_offset;
     table.commit = (struct table_commit){.sequence = request->sequence,
                                          .nonce = request->nonce,
                                          .state_size = request->state_size,
@@ -276,36 +319,72 @@ static const char *why_not_dropped(const struct controller *controller, const st
     return NULL;
 }
 
-void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
-                           struct arena *arena, struct drop_table_response *response)
+static const char *why_not_confirmed(const struct table_record *table)
 {
-    struct table_record table;
-    const char *reason = "Dropping a table needs Delete on its topic's name.";
-    char id[UUID_TEXT];
+    if (table->role == TABLE_INHERITED)
+        return "A table with the status before-restore takes no confirmation. Its drop "
+               "needs " TABLE_DELETE_RESTORED "=true instead.";
+    return table->role == TABLE_DROPPING ? "The table is already being dropped." : NULL;
+}
 
-    response->error_code = controller_may(controller, ACL_DELETE, ACL_TOPIC, request->name)
-                               ? find_table(controller, request, &table, &reason)
-                               : KE_TOPIC_AUTHORIZATION_FAILED;
-    if (!response->error_code && (reason = why_not_dropped(controller, &table, request->keeps_files)))
-        response->error_code = KE_POLICY_VIOLATION;
-    if (response->error_code) {
-        response->error_message = arena_str(arena, str_of(reason));
-        return;
+static int16_t check_request(const struct controller *controller, const struct drop_table_request *request,
+                             struct table_record *table, struct buf *why)
+{
+    const char *reason = "This needs Delete on the name of the table's topic.";
+    int16_t error = controller_may(controller, ACL_DELETE, ACL_TOPIC, request->name)
+                        ? find_table(controller, request, table, &reason)
+                        : KE_TOPIC_AUTHORIZATION_FAILED;
+    if (!error)
+        reason = request->only_confirms ? why_not_confirmed(table)
+                                        : why_not_dropped(controller, table, request->keeps_files);
+    if (reason) {
+        buf_printf(why, "%s", reason);
+        return error ? error : KE_POLICY_VIOLATION;
     }
 
-    response->table_id = table.id;
+    bool deletes_rows = !request->only_confirms && !request->keeps_files;
+    return deletes_rows && !may_delete_rows(controller, table, why) ? KE_POLICY_VIOLATION : KE_NONE;
+}
+
+/* Returns the message for the log, or NULL if nothing changes. */
+static const char *decide(struct controller *controller, const struct drop_table_request *request,
+                          struct table_record table)
+{
+    if (request->only_confirms) {
+        table.owned_offset = controller->image->next_offset;
+        set_record(controller, table.id, &table);
+        return "confirmed that no other copy of the cluster needs a table";
+    }
     if (request->keeps_files) {
         set_record(controller, table.id, NULL);
-        log_event(controller->logger, LOG_INFO, "table", "dropped a table, and kept its files",
-                  "topic=%.*s table=%s", STR_ARG(request->name), uuid_print(table.id, id));
-        return;
+        return "dropped a table, and kept its files";
     }
     if (table.role == TABLE_DROPPING)
-        return;
+        return NULL;
 
     table.was_inherited = table.role == TABLE_INHERITED;
     table.role = TABLE_DROPPING;
     set_record(controller, table.id, &table);
-    log_event(controller->logger, LOG_INFO, "table", "dropping a table", "topic=%.*s table=%s",
-              STR_ARG(request->name), uuid_print(table.id, id));
+    return "dropping a table";
+}
+
+void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
+                           struct arena *arena, struct drop_table_response *response)
+{
+    struct table_record table;
+    struct buf why = {0};
+    char id[UUID_TEXT];
+
+    response->error_code = check_request(controller, request, &table, &why);
+    if (response->error_code)
+        response->error_message = arena_str(arena, (struct str){(const char *)why.data, (int32_t)why.size});
+    buf_free(&why);
+    if (response->error_code)
+        return;
+
+    const char *message = decide(controller, request, table);
+    response->table_id = table.id;
+    if (message)
+        log_event(controller->logger, LOG_INFO, "table", message, "topic=%.*s table=%s",
+                  STR_ARG(request->name), uuid_print(table.id, id));
 }

@@ -14,6 +14,7 @@ void controller_review_table(struct controller *controller, struct str topic);
 /* A commit is taken only from the table's writer, and only with the next sequence number. */
 int16_t controller_update_table(struct controller *controller, const struct update_table_request *request);
 
+/* It also takes a confirmation, which a drop or a shorter retention needs in a possible copy (places.h). */
 void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
                            struct arena *arena, struct drop_table_response *response);
 

@@ -16,6 +16,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/login_rules.h"
 #include "broker/lifecycle/disk_space.h"
+#include "broker/lifecycle/place.h"
 #include "broker/lifecycle/publishing.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/levels.h"
@@ -402,6 +403,7 @@ static void report(struct registration *registration, bool shuts_down)
     request->current_metadata_offset = registration->view->image->next_offset - 1;
     request->want_fence = wants_fence(registration);
     request->want_shut_down = shuts_down;
+    request->place_crc = registration->place_crc;
     if (image_feature(registration->view->image, "metadata.version") >= METADATA_CORDONS) {
         request->cordoned_log_dirs.items =
             arena_alloc(&arena, registration->log_dirs->dirs.count * sizeof(struct uuid));
@@ -504,6 +506,8 @@ static void on_address_checked(struct address_checks *checks)
 
 void lifecycle_start(struct registration *registration, bool trusted)
 {
+    const struct log_dir *dir = registration->log_dirs->metadata_dir;
+    registration->place_crc = place_crc_of(registration->runtime->env, dir->disk, dir->path);
     registration->previous_epoch = previous_epoch(registration, trusted);
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};

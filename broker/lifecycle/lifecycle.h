@@ -30,6 +30,7 @@ struct registration {
     void *owner;
 
     int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */
+    uint32_t place_crc;     /* See place.h. */
     bool registering, amending, reporting, telling_dirs;
     bool is_caught_up;         /* The last heartbeat response has said so. */
     bool cordons_untold;       /* The heartbeat under way tells what was so before. */

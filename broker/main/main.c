@@ -87,6 +87,8 @@ const struct command commands[] = {
      "Show a table's columns and gaps, and the lines that query it in DuckDB, PyIceberg and Spark"},
     {"table drop", cli_table_drop, "TOPIC [--id ID] [--keep-files] [--yes]",
      "Delete the files of a table that is no longer written"},
+    {"table confirm", cli_table_confirm, "TOPIC [--id ID] [--yes]",
+     "After all brokers have rebooted or moved: confirm that no other copy of the cluster needs a table"},
     {"schema list", cli_schema_list, "[SUBJECT]",
      "List the schema registry's subjects with their latest version, or all versions of SUBJECT"},
     {"schema get", cli_schema_get, "[SUBJECT] [--version N] [--id ID]",

@@ -9,15 +9,15 @@
 
 enum { COMMIT_NUMBERS = sizeof(struct table_commit) / sizeof(int64_t) };
 
-/* The text is "TOPIC_ID ROLE WAS_INHERITED", the numbers of the commit, and the first name. */
+/* The text is "TOPIC_ID ROLE WAS_INHERITED OWNED_OFFSET", the numbers of the commit, and the first name. */
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT])
 {
     int64_t numbers[COMMIT_NUMBERS];
     char id[UUID_TEXT];
     memcpy(numbers, &table->commit, sizeof numbers);
 
-    int size = snprintf(text, TABLE_RECORD_TEXT, "%s %c %d", uuid_print(table->topic_id, id), table->role,
-                        table->was_inherited);
+    int size = snprintf(text, TABLE_RECORD_TEXT, "%s %c %d %lld", uuid_print(table->topic_id, id),
+                        table->role, table->was_inherited, (long long)table->owned_offset);
     for (int i = 0; i < COMMIT_NUMBERS; i++)
         size += snprintf(text + size, (size_t)(TABLE_RECORD_TEXT - size), " %lld", (long long)numbers[i]);
     (void)snprintf(text + size, (size_t)(TABLE_RECORD_TEXT - size), " %s", table->first_name);
@@ -35,6 +35,7 @@ static bool parse_record(struct str key, const char *text, struct table_record *
 
     table->role = (enum table_role)text[ROLE_AT];
     table->was_inherited = strtol(text + ROLE_AT + 1, &end, 10) != 0;
+    table->owned_offset = strtoll(end, &end, 10);
     for (int i = 0; i < COMMIT_NUMBERS; i++)
         numbers[i] = strtoll(end, &end, 10);
     memcpy(&table->commit, numbers, sizeof numbers);

@@ -38,6 +38,8 @@ struct table_record {
     struct uuid id, topic_id;
     enum table_role role;
     bool was_inherited; /* Of one that is dropping. */
+    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. */
+    int64_t owned_offset;
     struct table_commit commit;
     char first_name[TOPIC_NAME_MAX + 1]; /* Of its topic. It is a part of the table's location. */
 };

@@ -17,6 +17,7 @@
 #include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/undelete.h"
+#include "tests/sim/table/table.h"
 #include "tests/sim/truth.h"
 
 struct arrival {
@@ -354,6 +355,7 @@ void broker_start(struct machine *machine)
     world_say(world, "%s starts", machine->host);
     deletions_watch_disk(machine);
     balancer_disks_attach(machine);
+    table_on_node_start(machine);
     process_start(&broker->process, machine, &ops);
     broker_settings(machine, &settings);
     enum err err =

@@ -64,7 +64,8 @@ def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, or
     files = files_of(table)
     copy = snapshot_of(clusters, original, tmp_path).start()
 
-    # The first drop may come before the copy has noticed the original.
+    # The confirmation and the first drop may come before the copy has noticed the original.
+    copy.run("table", "confirm", "t")
     copy.cairn("table", "drop", "t")
     wait_for(lambda: "another copy of the cluster has claimed the tables" in copy.nodes[1].log(), "the warning")
     copy.cairn("table", "drop", "t")
@@ -113,6 +114,7 @@ def test_a_copy_that_has_started_first_does_not_drop_a_table_that_the_original_h
     wait_for(lambda: lost_claims(tmp_path), "the lost claim")
 
     switch(copy, "t", "false")
+    copy.cairn("table", "confirm", "t")
     copy.cairn("table", "drop", "t")
     wait_for_status(copy, table, ["before-restore"])
     assert DELETE_RESTORED in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
@@ -132,6 +134,7 @@ def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters
     wait_for_status(original.start(), table, ["before-restore"])
     lost, = wait_for(lambda: lost_claims(tmp_path), "the lost claim")
     original.nodes[1].stop()
+    copy.cairn("table", "confirm", "t")
     copy.cairn("config", "set", "--topic", "t", "iceberg.retention.ms=3600000")
     wait_for(lambda: tables(copy)[0]["rows"] == 0, "the row to expire")
     wait_for(lambda: lost.name in copy.run("doctor").stdout, "the finding")
@@ -184,6 +187,7 @@ def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, o
     # The copy cannot see the store until the original has made its claims, and has stopped.
     copy.nodes[1].start(iceberg_url=f"file://{tmp_path}/elsewhere")
     copy.wait_ready()
+    copy.cairn("table", "confirm", "t")
     copy.cairn("table", "drop", "t")
     copy.nodes[1].stop()
     original.start()

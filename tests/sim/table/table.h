@@ -1,5 +1,5 @@
 /*
- * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W6).
+ * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W7).
  *
  * The plan's topics, mirrored ones and that of unclean.h have tables, in a second store like that of store.h.
  * Each commit is checked when its metadata record is committed. The checkers find a snapshot's files as a
@@ -42,6 +42,8 @@ struct checked_table {
     VEC(struct checked_commit) commits;
     int64_t published_sequence; /* The highest that has had a metadata.json. */
     bool was_dropping;
+    bool was_requested; /* The admin client has asked to drop or confirm it. */
+    bool needs_confirmation;
 
     struct arena arena;
     const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */
@@ -54,6 +56,7 @@ struct table_truth {
     struct map objects; /* Key -> struct named_object. */
     struct prng prng;   /* Of the admin client. */
     struct timer change;
+    uint32_t reboots[MACHINES_MAX + 1]; /* Of each node's machine, at its last start. */
 
     char claim_key[STORE_KEY_MAX]; /* The last one that was put. */
     bool has_other_copy;           /* The store has got a claim that the cluster has not made... */
@@ -80,6 +83,12 @@ int64_t tables_position_sum(const struct world *world);           /* A measure o
 void table_on_claim(struct world *world, const char *key, bool is_put);
 void table_claim_as_other_copy(struct world *world);
 bool table_claim_is_well(const struct world *world, struct buf *why);
+
+/* ---- table_places.c ---- */
+
+void table_on_node_start(const struct machine *machine); /* Before its process exists. */
+void table_on_request(const struct world *world, const struct drop_table_request *request);
+void table_check_dropped(const struct world *world, const struct checked_table *table);
 
 /* ---- table_files.c ---- */
 

@@ -6,7 +6,7 @@
 #include "tests/sim/table/table.h"
 
 enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, US_PER_MS = 1000 };
-enum { SWITCHED_ONE_IN = 4, COPIED_ONE_IN = 20 };
+enum { SWITCHED_ONE_IN = 4, COPIED_ONE_IN = 20, CONFIRMED_ONE_IN = 4 };
 
 int64_t real_setting(const struct settings *settings, struct str topic,
                      const char *name) __asm__("__real_topic_setting_int");
@@ -94,7 +94,7 @@ static void on_dropped(void *context, enum err err, void *body, struct arena *ar
     const struct drop_table_response *response = body;
     (void)arena;
     if (!err)
-        world_say(context, "admin: drop a table: %s", kafka_error_name(response->error_code));
+        world_say(context, "admin: drop or confirm a table: %s", kafka_error_name(response->error_code));
 }
 
 static void drop_some(struct table_truth *self)
@@ -102,11 +102,17 @@ static void drop_some(struct table_truth *self)
     const struct image *image = brokers_image(self->world);
     struct table_record record;
 
-    for (size_t at = 0; image_next_table(image, &at, &record);)
-        if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
-            send_request(
-                self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS},
-                &(struct drop_table_request){.name = table_name_of(image, &record), .table_id = record.id});
+    for (size_t at = 0; image_next_table(image, &at, &record);) {
+        if (table_status_of(image, &record) == TABLE_ACTIVE || !prng_below(&self->prng, 2))
+            continue;
+
+        const struct drop_table_request request = {.name = table_name_of(image, &record),
+                                                   .table_id = record.id,
+                                                   .only_confirms =
+                                                       prng_below(&self->prng, CONFIRMED_ONE_IN) == 0};
+        table_on_request(self->world, &request);
+        send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS}, &request);
+    }
 }
 
 /* ---- what to do next ---- */

@@ -270,6 +270,9 @@ static void note_record(struct world *world, const struct table_record *record)
         (table->record.role == TABLE_DROPPING && !is_given_up))
         world_fail(world, "W5", "%s is continued by another topic, or after its drop", table->prefix);
 
+    if (record->role == TABLE_DROPPING)
+        table_check_dropped(world, table);
+
     bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
     table->record = *record;
     table->was_dropping |= record->role == TABLE_DROPPING;
