@@ -42,6 +42,7 @@ void run_free(struct table_run *run)
         run->table->run = NULL;
 
     timer_cancel(&tables->runtime->timers, &run->timer);
+    timer_cancel(&tables->runtime->timers, &run->pause);
     peer_response_free(&run->response);
     table_copy_free(&run->copy);
     commit_free(&run->commit);

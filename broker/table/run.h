@@ -66,7 +66,10 @@ struct table_run {
     enum copy_result copied;
     int32_t copied_count; /* Of the partitions in `fetched`. */
     bool is_full;
-    struct buf problem; /* Why a partition was left behind. */
+    struct timer pause;  /* Set while a leader searches the remote store for the end of an epoch. */
+    int64_t searched_ms; /* The sum of those pauses since a search last ended. */
+    bool is_repeating;   /* The next request follows such a pause, and is no miss. */
+    struct buf problem;  /* Why a partition was left behind. */
 };
 
 /* ---- run.c ---- */

@@ -18,6 +18,7 @@ enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, EPOCHS_VERSION = 4 };
 enum { READ_COMMITTED = 1, STATUS_NO_REGISTRY = 501 };
 enum { FETCH_BYTES = 2 * 1024 * 1024, PARTITION_BYTES = 1024 * 1024, PARTITIONS_MAX = 1000 };
 enum { WAIT_MS = 500, CALL_MS = 5000, MISSES_MAX = 10 };
+enum { SEARCH_MS = 30000, PAUSE_MS_MIN = 5, PAUSE_MS_MAX = 1000 };
 
 static void copy_response(struct table_run *run);
 
@@ -234,6 +235,7 @@ static void take_epoch(struct table_run *run, int32_t index, int32_t epoch, int6
 {
     const struct table_state_position *position = position_of(run, index);
     run->sources[index].need = NEEDS_RECORDS;
+    run->searched_ms = 0;
 
     if (epoch >= 0 && end_offset >= 0 && (epoch < position->epoch || end_offset < position->offset))
         on_diverged(run, index, epoch, end_offset);
@@ -241,10 +243,32 @@ static void take_epoch(struct table_run *run, int32_t index, int32_t epoch, int6
         run->sources[index].checked_offset = position->offset;
 }
 
+static void on_paused(struct timer *timer)
+{
+    struct table_run *run = container_of(timer, struct table_run, pause);
+    if (!run_ends_if_abandoned(run))
+        run_fetch(run);
+}
+
+/* The leader searches the remote store for the epoch's end, and forgets the result before the next run. */
+static void ask_again_soon(struct table_run *run)
+{
+    struct runtime *runtime = run->tables->runtime;
+    int64_t ms = PAUSE_MS_MIN + run->searched_ms;
+    ms = ms < PAUSE_MS_MAX ? ms : PAUSE_MS_MAX;
+    mark_reached("tables,tiers", "a table waits for the end of a tiered epoch");
+
+    run->searched_ms += ms;
+    run->is_repeating = true;
+    run->pause.fire = on_paused;
+    timer_set(&runtime->timers, &run->pause, env_now(runtime->env) + ms);
+}
+
 static void on_epochs(void *context, enum err err, void *body, struct arena *arena)
 {
     struct table_run *run = context;
     const struct offset_for_leader_epoch_response *response = body;
+    bool is_searching = false;
     (void)arena;
     if (run_ends_if_abandoned(run))
         return;
@@ -256,14 +280,21 @@ static void on_epochs(void *context, enum err err, void *body, struct arena *are
         if (!take_answer(run, answer->partition))
             continue;
 
-        if (answer->error_code)
-            leave_behind(run, answer->partition, explain(answer->error_code));
-        else
+        if (!answer->error_code)
             take_epoch(run, answer->partition, answer->leader_epoch, answer->end_offset);
+        else if (answer->error_code != KE_OFFSET_NOT_AVAILABLE)
+            leave_behind(run, answer->partition, explain(answer->error_code));
+        else if (run->searched_ms >= SEARCH_MS)
+            leave_behind(run, answer->partition, "its leader gets no answer from the remote store");
+        else
+            is_searching = true;
     }
 
     end_request(run, err ? "its broker does not respond" : NULL);
-    run_fetch(run);
+    if (is_searching)
+        ask_again_soon(run);
+    else
+        run_fetch(run);
 }
 
 static void ask_epochs(struct table_run *run, const int32_t *indexes, int32_t count)
@@ -508,7 +539,7 @@ void run_fetch(struct table_run *run)
 
     for (int32_t step = 0; step < count_of(run) && count < PARTITIONS_MAX; step++) {
         int32_t index = (first + step) % count_of(run);
-        if (count == 0 && is_pending(run, index))
+        if (count == 0 && !run->is_repeating && is_pending(run, index))
             count_miss(run, index);
         if (!is_pending(run, index))
             continue;
@@ -524,6 +555,7 @@ void run_fetch(struct table_run *run)
         }
     }
 
+    run->is_repeating = false;
     if (count == 0)
         run_on_fetched(run);
     else if (need == NEEDS_RECORDS)

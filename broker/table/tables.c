@@ -246,6 +246,7 @@ void tables_check(const struct tables *tables)
         verify(run->slot == slot);
         verify(!run->table || run->table->run == run);
         verify(implies(timer_is_set(&run->timer), run->step == RUN_COMMITTING));
+        verify(implies(timer_is_set(&run->pause), run->step == RUN_FETCHING));
         merges += run->upkeep == UPKEEP_MERGE;
     }
     verify(merges == tables->is_merging);

@@ -1,5 +1,6 @@
 """A topic's Iceberg table through failures and an operator's commands. tests/interop reads the rows with real readers."""
 import json
+import pathlib
 import shutil
 import subprocess
 
@@ -218,6 +219,22 @@ def test_a_drop_deletes_the_files_of_one_table_that_is_not_in_use(single):
 
     switch(single, "t", "true")
     assert wait_for_rows(single, "t", 3)["id"] != dropped["id"]
+
+
+def test_tiered_records_of_many_leader_epochs_are_copied_in_one_commit(clusters, tmp_path):
+    cluster = clusters(1, **{**backup_settings(tmp_path / "remote"), **table_settings(tmp_path)})
+    cluster.create("t", **TIERED, segment_ms=100, local_retention_ms=1)
+    for epoch in range(5):
+        write(cluster, "t", [f"epoch {epoch}"])
+        cluster.nodes[1].stop()
+        cluster.start()
+    write(cluster, "t", ["last"])
+    wait_for(lambda: min(int(path.stem) for path in pathlib.Path(cluster.nodes[1].disks[0]).glob("t-0/*.log")) >= 5,
+             "the local segments to go")
+
+    switch(cluster, "t", "true")
+    table = wait_for_rows(cluster, "t", 6)
+    assert table["files"] == 1 and table["gaps"] == 0
 
 
 def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tmp_path):
