@@ -55,23 +55,27 @@ static void add_table(struct controller *controller, struct uuid topic_id, struc
               uuid_print(table.id, id));
 }
 
-/* An inherited table is guarded by TABLE_DELETE_RESTORED instead. */
+/* The table may be the only copy of its older rows, and may belong to a cluster that is stopped. */
 static bool may_delete_rows(const struct controller *controller, const struct table_record *table,
                             struct buf *why)
 {
     char id[UUID_TEXT];
-    bool has_rows = table->role == TABLE_CURRENT && table->commit.sequence > 0;
+    bool is_inherited = table->role == TABLE_INHERITED;
+    bool has_rows = is_inherited || (table->role == TABLE_CURRENT && table->commit.sequence > 0);
     if (!has_rows || table->owned_offset >= controller->sole_offset)
         return true;
 
-    if (controller->sole_offset == INT64_MAX)
+    if (controller->sole_offset == INT64_MAX) {
         buf_printf(why, "No broker has sent the new controller a heartbeat yet. Try again.");
-    else
-        buf_printf(why,
-                   "All brokers have rebooted or moved at once, so this cluster cannot tell whether it is a "
-                   "copy of the disks of another, which would lose the table's rows too. If no other copy "
-                   "needs them, first run: cairn table confirm %.*s --id %s",
-                   STR_ARG(table_name_of(controller->image, table)), uuid_print(table->id, id));
+        return false;
+    }
+
+    buf_printf(why, "%s If no other cluster needs its rows, first run: cairn table confirm %.*s --id %s",
+               is_inherited ? "The table may belong to the cluster that this one was restored from, or to "
+                              "another copy of its disks."
+                            : "All brokers have rebooted or moved at once, so this cluster may be a copy of "
+                              "the disks of another that has the same table.",
+               STR_ARG(table_name_of(controller->image, table)), uuid_print(table->id, id));
     return false;
 }
 
@@ -101,8 +105,12 @@ static int16_t check_retention(const struct controller *controller, const struct
 
     const struct topic *topic = image_topic(image, configs->topic);
     struct table_record table;
-    bool is_shorter =
-        ms < retention_of(str_of(image_config(image, RESOURCE_TOPIC, configs->topic, TABLE_RETENTION)));
+    bool applies = topic_wants_table(image, configs->topic);
+    bool begins_to_apply = !applies && str_is_any_case(configs->get(configs, TABLE_ENABLE), "true");
+    int64_t old_ms =
+        retention_of(str_of(image_config(image, RESOURCE_TOPIC, configs->topic, TABLE_RETENTION)));
+
+    bool is_shorter = ms < (begins_to_apply ? INT64_MAX : old_ms);
     if (!is_shorter || !topic || !image_current_table(image, topic->id, &table))
         return KE_NONE;
     return may_delete_rows(controller, &table, why) ? KE_NONE : KE_POLICY_VIOLATION;
@@ -195,7 +203,7 @@ static void give_up_tables(struct controller *controller, struct table_claim los
         const struct topic *topic = image_topic_by_id(image, table.topic_id);
         bool goes_on = table.role == TABLE_CURRENT && topic && topic_wants_table(image, str_of(topic->name));
 
-        table.role = TABLE_INHERITED;
+        table_inherit(&table);
         set_record(controller, table.id, &table);
         if (goes_on)
             add_table(controller, table.topic_id, table_name_of(image, &table));
@@ -245,7 +253,7 @@ int16_t controller_update_table(struct controller *controller, const struct upda
         return KE_RESOURCE_NOT_FOUND;
 
     if (request->is_dropped) {
-        table.role = TABLE_INHERITED;
+        table_inherit(&table);
         set_record(controller, table.id, request->is_cancelled ? &table : NULL);
         return KE_NONE;
     }
@@ -297,18 +305,11 @@ static int16_t find_table(const struct controller *controller, const struct drop
     return count ? KE_DUPLICATE_RESOURCE : KE_RESOURCE_NOT_FOUND;
 }
 
-/* The table may be the only copy of its older rows, and may belong to a cluster that still runs. */
-static const char *why_not_dropped(const struct controller *controller, const struct table_record *table,
-                                   bool keeps_files)
+static const char *why_not_dropped(const struct controller *controller, const struct table_record *table)
 {
     const struct topic *topic = image_topic_by_id(controller->image, table->topic_id);
     if (image_is_drill(controller->image))
         return "A cluster from cairn restore --drill deletes nothing.";
-    if (table->role == TABLE_INHERITED && !keeps_files &&
-        !broker_setting_bool(&controller->settings, TABLE_DELETE_RESTORED))
-        return "The table may belong to the cluster that this one was restored from, or to another copy of "
-               "its disks. If that cluster is gone for good, set " TABLE_DELETE_RESTORED
-               "=true for all brokers.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 
@@ -321,9 +322,6 @@ static const char *why_not_dropped(const struct controller *controller, const st
 
 static const char *why_not_confirmed(const struct table_record *table)
 {
-    if (table->role == TABLE_INHERITED)
-        return "A table with the status before-restore takes no confirmation. Its drop "
-               "needs " TABLE_DELETE_RESTORED "=true instead.";
     return table->role == TABLE_DROPPING ? "The table is already being dropped." : NULL;
 }
 
@@ -335,8 +333,7 @@ static int16_t check_request(const struct controller *controller, const struct d
                         ? find_table(controller, request, table, &reason)
                         : KE_TOPIC_AUTHORIZATION_FAILED;
     if (!error)
-        reason = request->only_confirms ? why_not_confirmed(table)
-                                        : why_not_dropped(controller, table, request->keeps_files);
+        reason = request->only_confirms ? why_not_confirmed(table) : why_not_dropped(controller, table);
     if (reason) {
         buf_printf(why, "%s", reason);
         return error ? error : KE_POLICY_VIOLATION;

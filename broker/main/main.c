@@ -88,7 +88,7 @@ const struct command commands[] = {
     {"table drop", cli_table_drop, "TOPIC [--id ID] [--keep-files] [--yes]",
      "Delete the files of a table that is no longer written"},
     {"table confirm", cli_table_confirm, "TOPIC [--id ID] [--yes]",
-     "After all brokers have rebooted or moved: confirm that no other copy of the cluster needs a table"},
+     "Confirm that no other copy of the cluster needs a table's rows, if a drop or a retention asks for it"},
     {"schema list", cli_schema_list, "[SUBJECT]",
      "List the schema registry's subjects with their latest version, or all versions of SUBJECT"},
     {"schema get", cli_schema_get, "[SUBJECT] [--version N] [--id ID]",

@@ -19,7 +19,6 @@
 #define TABLE_INTERVAL "iceberg.commit.interval.ms"
 #define TABLE_RETENTION "iceberg.retention.ms"
 #define TABLE_SNAPSHOT_RETENTION "iceberg.snapshot.retention.ms"
-#define TABLE_DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
 enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640 };
 
@@ -38,7 +37,8 @@ struct table_record {
     struct uuid id, topic_id;
     enum table_role role;
     bool was_inherited; /* Of one that is dropping. */
-    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. */
+    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. -1: it was
+     * inherited since. */
     int64_t owned_offset;
     struct table_commit commit;
     char first_name[TOPIC_NAME_MAX + 1]; /* Of its topic. It is a part of the table's location. */
@@ -47,6 +47,12 @@ struct table_record {
 static inline bool table_has_own_commits(const struct table_record *table)
 {
     return table->commit.sequence > 0 && table->role != TABLE_INHERITED && !table->was_inherited;
+}
+
+static inline void table_inherit(struct table_record *table)
+{
+    table->role = TABLE_INHERITED;
+    table->owned_offset = -1;
 }
 
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT]);

@@ -40,7 +40,7 @@ void restore_tables_renew(const struct restore *restore, struct restore_draft *d
 
     restore_image_set(draft->image, RESOURCE_TABLE, TABLE_CLAIM_NAME, TABLE_CLAIM_NAME, NULL);
     for (size_t at = 0; image_next_table(draft->source->set.metadata->image, &at, &table);) {
-        table.role = TABLE_INHERITED;
+        table_inherit(&table);
         set_record(draft->image, &table);
     }
 

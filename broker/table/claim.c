@@ -326,8 +326,7 @@ enum claim_verdict claim_verdict_on(const struct tables *tables, const struct ta
     bool is_allowed = !claim.number || is_after_start(tables, claim.confirmed_offset);
 
     if (record->was_inherited) {
-        if (self->watch.has_live_other ||
-            !broker_setting_bool(&tables->view->settings, TABLE_DELETE_RESTORED))
+        if (self->watch.has_live_other)
             return CLAIM_FORBIDS;
         is_allowed = now_of(tables) < self->watch.quiet_until_ms && !self->trouble;
     }

@@ -190,7 +190,7 @@ enum err objects_examine(struct table_access *access, bool *is_published)
         &access->why,
         "the store has a commit of this table that the cluster does not know. Another copy of the cluster "
         "writes it, or this one was started from old disks. To begin a new table and leave those files "
-        "alone, set " TABLE_ENABLE "=false, run cairn table drop, and set it to true again");
+        "alone, set " TABLE_ENABLE "=false, run cairn table drop --keep-files, and set it to true again");
     return ERR_EXISTS;
 }
 

@@ -42,7 +42,7 @@ static void on_deleted(struct job *job)
     if (run->access.is_shared) {
         cancel(run,
                "cancelling the drop of a table: another copy of the cluster has used the store. If that copy "
-               "is gone for good, set " TABLE_DELETE_RESTORED "=true and drop it again");
+               "is gone for good, run cairn table confirm and drop it again");
         return;
     }
 
@@ -59,10 +59,7 @@ void run_drop(struct table_run *run)
     if (run_ends_without_claim(run))
         return;
     if (claim_verdict_on(run->tables, &run->access.record) == CLAIM_FORBIDS) {
-        cancel(run, run->tables->claimer.watch.has_live_other
-                        ? "cancelling the drop of a table: another copy of the cluster still uses the store"
-                        : "cancelling the drop of a table: " TABLE_DELETE_RESTORED
-                          " is not true on this broker");
+        cancel(run, "cancelling the drop of a table: another copy of the cluster still uses the store");
         return;
     }
 

@@ -60,15 +60,15 @@ def wait_for_status(cluster, table, status):
 def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, original, tmp_path):
     table = start_table(original)
     switch(original, "t", "false")
-    original.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
     files = files_of(table)
     copy = snapshot_of(clusters, original, tmp_path).start()
 
-    # The confirmation and the first drop may come before the copy has noticed the original.
+    # The first drop may come before the copy has noticed the original, or be the one that is cancelled.
     copy.run("table", "confirm", "t")
-    copy.cairn("table", "drop", "t")
+    copy.run("table", "drop", "t")
     wait_for(lambda: "another copy of the cluster has claimed the tables" in copy.nodes[1].log(), "the warning")
-    copy.cairn("table", "drop", "t")
+    copy.run("table", "confirm", "t")
+    copy.run("table", "drop", "t")
     wait_for(lambda: "another copy of the cluster still uses the store" in copy.nodes[1].log(), "the drop to be cancelled")
     wait_for_status(copy, table, ["before-restore"])
     assert files_of(table) == files
@@ -117,7 +117,7 @@ def test_a_copy_that_has_started_first_does_not_drop_a_table_that_the_original_h
     copy.cairn("table", "confirm", "t")
     copy.cairn("table", "drop", "t")
     wait_for_status(copy, table, ["before-restore"])
-    assert DELETE_RESTORED in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
+    assert "cairn table confirm" in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
 
 
 def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters, original, tmp_path):
@@ -201,6 +201,8 @@ def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, o
 
 def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_told_to(clusters, original, tmp_path):
     old = start_table(original, iceberg_snapshot_retention_ms=1000)
+    original.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
+    original.cairn("table", "confirm", "t")
     copy = snapshot_of(clusters, original, tmp_path)
     write(original, "t", ["more"])
     wait_for_rows(original, "t", 4)
@@ -212,14 +214,11 @@ def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_to
     new = wait_for_rows(copy, "t", 3)
     assert new["id"] != old["id"] and published_rows(old) == 4 and files_of(old) == files
 
-    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
-    copy.cairn("table", "drop", "t", "--id", old["id"])
-    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED.replace("true", "false"))
-    wait_for(lambda: "cancelling the drop" in copy.nodes[1].log(), "the drop to be cancelled")
-    wait_for_status(copy, old, ["before-restore"])
-    assert files_of(old) == files
+    # Neither the config of tiered storage nor the original's confirmation counts.
+    assert "cairn table confirm" in copy.cairn("table", "drop", "t", "--id", old["id"], status=1)
+    assert "Several tables" in copy.cairn("table", "confirm", "t", status=1) and files_of(old) == files
 
-    copy.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
+    copy.cairn("table", "confirm", "t", "--id", old["id"])
     copy.cairn("table", "drop", "t", "--id", old["id"])
     wait_for_status(copy, old, [])
     assert not files_of(old) and published_rows(new) == 3

@@ -80,6 +80,21 @@ def test_a_copy_takes_a_shorter_retention_only_for_a_confirmed_table(clusters, t
     assert "cairn table confirm other" in copy.cairn("config", "set", "--topic", "other", HOUR, status=1)
 
 
+def test_a_copy_enables_a_table_with_a_retention_only_once_it_is_confirmed(clusters, tmp_path):
+    original = clusters(1, **table_settings(tmp_path))
+    start_table(original, "keeping")
+    start_table(original, "t", iceberg_retention_ms=3600000)
+    for topic in "keeping", "t":
+        switch(original, topic, "false")
+    copy = cold_copy(clusters, original, tmp_path)
+
+    switch(copy, "keeping", "true")
+    assert "cairn table confirm t" in copy.cairn("config", "set", "--topic", "t", "iceberg.enable=true", status=1)
+    copy.cairn("table", "confirm", "t")
+    switch(copy, "t", "true")
+    wait_for_rows(copy, "t", 3)
+
+
 def test_a_confirmation_does_not_hold_in_a_later_copy(clusters, tmp_path):
     cluster = clusters(1, **table_settings(tmp_path))
     table = start_table(cluster)

@@ -43,7 +43,7 @@ struct checked_table {
     int64_t published_sequence; /* The highest that has had a metadata.json. */
     bool was_dropping;
     bool was_requested; /* The admin client has asked to drop or confirm it. */
-    bool needs_confirmation;
+    bool was_confirmed, needs_confirmation;
 
     struct arena arena;
     const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */

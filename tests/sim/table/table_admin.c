@@ -97,22 +97,23 @@ static void on_dropped(void *context, enum err err, void *body, struct arena *ar
         world_say(context, "admin: drop or confirm a table: %s", kafka_error_name(response->error_code));
 }
 
+static void drop_or_confirm(struct table_truth *self, const struct table_record *record, bool only_confirms)
+{
+    const struct drop_table_request request = {.name = table_name_of(brokers_image(self->world), record),
+                                               .table_id = record->id,
+                                               .only_confirms = only_confirms};
+    table_on_request(self->world, &request);
+    send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS}, &request);
+}
+
 static void drop_some(struct table_truth *self)
 {
     const struct image *image = brokers_image(self->world);
     struct table_record record;
 
-    for (size_t at = 0; image_next_table(image, &at, &record);) {
-        if (table_status_of(image, &record) == TABLE_ACTIVE || !prng_below(&self->prng, 2))
-            continue;
-
-        const struct drop_table_request request = {.name = table_name_of(image, &record),
-                                                   .table_id = record.id,
-                                                   .only_confirms =
-                                                       prng_below(&self->prng, CONFIRMED_ONE_IN) == 0};
-        table_on_request(self->world, &request);
-        send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS}, &request);
-    }
+    for (size_t at = 0; image_next_table(image, &at, &record);)
+        if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
+            drop_or_confirm(self, &record, prng_below(&self->prng, CONFIRMED_ONE_IN) == 0);
 }
 
 /* ---- what to do next ---- */
@@ -120,8 +121,15 @@ static void drop_some(struct table_truth *self)
 static void review_topic(struct table_truth *self, const char *topic, bool switches)
 {
     const struct image *image = brokers_image(self->world);
-    if (!image_topic(image, str_of(topic)))
+    const struct topic *found = image_topic(image, str_of(topic));
+    struct table_record record;
+    if (!found)
         return;
+
+    /* After all nodes have moved, a table with a retention is enabled only once it is confirmed. */
+    if (self->world->mended && !topic_wants_table(image, str_of(topic)) &&
+        image_current_table(image, found->id, &record))
+        drop_or_confirm(self, &record, true);
 
     if (!topic_wants_table(image, str_of(topic)))
         switch_table(self, topic, "true");

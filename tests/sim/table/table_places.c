@@ -1,7 +1,8 @@
 /*
  * table_places.c - when all nodes start in new places at once, the cluster might be a copy of its disks.
  *
- *   W7  after that, a table that had a commit is dropped only once the admin client has confirmed it
+ *   W7  after that, a table that had a commit is dropped only once the admin client has confirmed it, and so
+ *       is any table that the cluster has given up
  */
 #include "tests/sim/table/table.h"
 
@@ -42,11 +43,14 @@ void table_on_request(const struct world *world, const struct drop_table_request
     verify(table);
 
     table->was_requested = true;
+    table->was_confirmed |= request->only_confirms;
     table->needs_confirmation &= !request->only_confirms;
 }
 
 void table_check_dropped(const struct world *world, const struct checked_table *table)
 {
+    if (!table->was_confirmed && table->record.role == TABLE_INHERITED)
+        world_fail(world, "W7", "%s is dropped after it was given up, and was not confirmed", table->prefix);
     if (table->needs_confirmation && table->record.role == TABLE_CURRENT)
         world_fail(world, "W7", "%s is dropped after all nodes have moved, and was not confirmed",
                    table->prefix);

@@ -119,6 +119,13 @@ Test(table_places, what_deletes_no_rows_needs_no_confirmation)
     cr_assert_eq(ask((struct drop_table_request){.keeps_files = true}), KE_NONE);
 }
 
+Test(table_places, a_disabled_table_with_a_retention_is_not_enabled_after_a_move)
+{
+    cr_assert(can_shorten());
+    move_all(10);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", TABLE_ENABLE, CONFIG_SET, "true"), KE_POLICY_VIOLATION);
+}
+
 Test(table_places, a_controller_that_has_had_no_heartbeat_refuses)
 {
     replace_controller();
