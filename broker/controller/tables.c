@@ -11,8 +11,6 @@
 
 #include <stdlib.h>
 
-enum { RETENTION_MS_MIN = 3600000 };
-
 static void set_claim(struct controller *controller, const char *key, const struct table_claim *claim)
 {
     char text[TABLE_CLAIM_TEXT];
@@ -96,7 +94,7 @@ static int16_t check_retention(const struct controller *controller, const struct
 {
     const struct image *image = controller->image;
     int64_t ms = retention_of(configs->get(configs, TABLE_RETENTION));
-    if (ms < RETENTION_MS_MIN) {
+    if (ms < TABLE_RETENTION_MS_MIN) {
         buf_printf(why,
                    TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
                    (long long)ms);

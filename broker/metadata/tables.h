@@ -20,7 +20,7 @@
 #define TABLE_RETENTION "iceberg.retention.ms"
 #define TABLE_SNAPSHOT_RETENTION "iceberg.snapshot.retention.ms"
 
-enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640 };
+enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640, TABLE_RETENTION_MS_MIN = 3600000 };
 
 enum table_role { TABLE_CURRENT = 'c', TABLE_INHERITED = 'i', TABLE_DROPPING = 'd' };
 

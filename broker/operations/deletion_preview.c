@@ -128,6 +128,7 @@ static void take_topic(struct deletion_preview *self, const struct metadata_resp
         return;
     }
 
+    self->table_ms = retention_of_table(self->changes, configs);
     if (!retention_effect_of(self->changes, configs, broker, &effect)) {
         note_error(self, "default retention", metadata->name,
                    broker && broker->error_code ? broker->error_code : (int16_t)KE_UNKNOWN_SERVER_ERROR);
@@ -433,6 +434,10 @@ static void finish(struct deletion_preview *self)
     if (!str_empty(self->problem))
         buf_printf(&text, "%s that cannot be counted: %.*s",
                    most ? ", and may delete more" : "this change may delete records", STR_ARG(self->problem));
+    if (self->table_ms > 0)
+        buf_printf(&text,
+                   "%s lets the topic's table drop, for good, the rows that are older than %lld milliseconds",
+                   text.size ? ". It also" : "this change", (long long)self->table_ms);
 
     if (text.size)
         self->warning = arena_str(self->arena, (struct str){(char *)text.data, (int32_t)text.size});

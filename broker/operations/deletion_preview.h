@@ -53,6 +53,7 @@ struct deletion_preview {
     enum { PREVIEW_BEGIN, PREVIEW_TOPICS, PREVIEW_CONFIGS, PREVIEW_OFFSETS, PREVIEW_DONE } step;
     struct preview_request *requests, **last_request;
     struct previewed_topic *topics;
+    int64_t table_ms; /* See retention_of_table(). */
 };
 
 /* The first three fields are set, and the others zero. NULL: the result is there. */

@@ -2,6 +2,7 @@
 #include "broker/operations/retention.h"
 
 #include "broker/metadata/settings.h"
+#include "broker/metadata/tables.h"
 
 #include <stdlib.h>
 
@@ -31,6 +32,15 @@ static const struct topic_option *option_of(enum retention_key key)
 
 /* ---- the change ---- */
 
+static const struct incremental_alter_configs_request_config *find_change(const config_changes *changes,
+                                                                          const char *name)
+{
+    for (int32_t i = 0; i < changes->configs.count; i++)
+        if (str_is(changes->configs.items[i].name, name))
+            return &changes->configs.items[i];
+    return NULL;
+}
+
 static const struct incremental_alter_configs_request_config *change_of(const config_changes *changes,
                                                                         enum retention_key key)
 {
@@ -38,11 +48,7 @@ static const struct incremental_alter_configs_request_config *change_of(const co
         changes->resource_type == RESOURCE_TOPIC ? key_names[key] : option_of(key)->broker_name;
     if (changes->resource_type != RESOURCE_TOPIC && changes->resource_type != RESOURCE_BROKER)
         return NULL;
-
-    for (int32_t i = 0; i < changes->configs.count; i++)
-        if (str_is(changes->configs.items[i].name, name))
-            return &changes->configs.items[i];
-    return NULL;
+    return find_change(changes, name);
 }
 
 static enum setting_source source_of(const config_changes *changes)
@@ -57,7 +63,7 @@ bool retention_may_delete(const config_changes *changes)
     for (enum retention_key key = 0; key < KEYS; key++)
         if (change_of(changes, key) && !str_is(change_of(changes, key)->value, "-1"))
             return true;
-    return false;
+    return changes->resource_type == RESOURCE_TOPIC && find_change(changes, TABLE_RETENTION);
 }
 
 bool retention_needs_broker(const config_changes *changes)
@@ -69,12 +75,16 @@ bool retention_needs_broker(const config_changes *changes)
 
 struct describe_configs_request_resource retention_topic_query(struct arena *arena, struct str topic)
 {
-    struct str *names = arena_alloc(arena, (KEYS + 1) * sizeof *names);
+    static const char *const others[] = {TIERED_KEY, TABLE_ENABLE, TABLE_RETENTION};
+    enum { COUNT = KEYS + countof(others) };
+
+    struct str *names = arena_alloc(arena, COUNT * sizeof *names);
     for (enum retention_key key = 0; key < KEYS; key++)
         names[key] = str_of(key_names[key]);
-    names[KEYS] = STR(TIERED_KEY);
+    for (size_t i = 0; i < countof(others); i++)
+        names[KEYS + i] = str_of(others[i]);
 
-    return (struct describe_configs_request_resource){RESOURCE_TOPIC, topic, {names, KEYS + 1}};
+    return (struct describe_configs_request_resource){RESOURCE_TOPIC, topic, {names, COUNT}};
 }
 
 struct describe_configs_request_resource retention_broker_query(struct arena *arena, int32_t broker)
@@ -214,4 +224,19 @@ bool retention_effect_of(const config_changes *changes, const struct describe_co
                                         .was_compacted = before.compacts,
                                         .is_tiered = tiered && str_is_any_case(tiered->value, "true")};
     return true;
+}
+
+/* A topic whose iceberg.enable is set, also to false, may have a table. */
+int64_t retention_of_table(const config_changes *changes,
+                           const struct describe_configs_response_result *topic)
+{
+    const struct incremental_alter_configs_request_config *change = find_change(changes, TABLE_RETENTION);
+    const described *enable = find_config(topic, TABLE_ENABLE), *old = find_config(topic, TABLE_RETENTION);
+    int64_t before = -1, after = -1;
+    if (!change || !old || !enable || enable->config_source != SETTING_TOPIC)
+        return -1;
+
+    bool is_valid = parse_limit((struct value){old->value, 1}, &before) &&
+                    parse_limit((struct value){change->value, 1}, &after) && after >= TABLE_RETENTION_MS_MIN;
+    return is_valid ? if_stricter(before, after) : -1;
 }

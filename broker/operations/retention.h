@@ -38,6 +38,10 @@ bool retention_effect_of(const config_changes *changes, const struct describe_co
                          const struct describe_configs_response_result *broker,
                          struct retention_effect *effect);
 
+/* The new iceberg.retention.ms; -1: the topic's table drops no more rows than before. */
+int64_t retention_of_table(const config_changes *changes,
+                           const struct describe_configs_response_result *topic);
+
 static inline bool retention_deletes(const struct retention_effect *effect)
 {
     return effect->ms >= 0 || effect->bytes >= 0 || effect->compacts;

@@ -250,6 +250,20 @@ def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tm
     assert "restored from" in cluster.cairn("table", "drop", "t", "--id", old["id"], status=1)
 
 
+def test_only_a_shorter_retention_of_a_table_gets_a_warning(clusters, tmp_path):
+    cluster = clusters(1, **table_settings(tmp_path))
+    start_table(cluster)
+    cluster.create("plain")
+
+    def warns(topic, hours):
+        ms = max(int(hours * 3600000), -1)
+        printed = cluster.run("config", "set", "--topic", topic, f"iceberg.retention.ms={ms}").stderr
+        return f"the rows that are older than {ms} milliseconds" in printed
+
+    assert [warns("t", hours) for hours in (3, 3, 4, 2, 0.5, -1, 5)] == [True, False, False, True, False, False, True]
+    assert not warns("plain", 1)
+
+
 @pytest.mark.parametrize("topic, config, complaint", [
     ("t", "iceberg.retention.ms=7", "less than an hour"), ("t", "iceberg.commit.interval.ms=1", "100"),
     ("t", "iceberg.enable=yes", "true"), ("__transaction_state", "iceberg.enable=true", "internal topic")])
