@@ -1,6 +1,7 @@
 /* config_values.c - see config_values.h. */
 #include "broker/controller/config_values.h"
 
+#include "broker/controller/tables.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/levels.h"
@@ -49,6 +50,8 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
         return KE_INVALID_CONFIG;
     }
     if (!option_check(&option->option, value, why))
+        return KE_INVALID_CONFIG;
+    if (str_is(key, TABLE_RETENTION) && !controller_is_table_retention(value, why))
         return KE_INVALID_CONFIG;
     return KE_NONE;
 }

@@ -54,13 +54,19 @@ static void add_table(struct controller *controller, struct uuid topic_id, struc
 }
 
 /* The table may be the only copy of its older rows, and may belong to a cluster that is stopped. */
+static bool needs_confirmation(const struct controller *controller, const struct table_record *table)
+{
+    bool has_rows =
+        table->role == TABLE_INHERITED || (table->role == TABLE_CURRENT && table->commit.sequence > 0);
+    return has_rows && table->owned_offset < controller->sole_offset;
+}
+
 static bool may_delete_rows(const struct controller *controller, const struct table_record *table,
                             struct buf *why)
 {
     char id[UUID_TEXT];
     bool is_inherited = table->role == TABLE_INHERITED;
-    bool has_rows = is_inherited || (table->role == TABLE_CURRENT && table->commit.sequence > 0);
-    if (!has_rows || table->owned_offset >= controller->sole_offset)
+    if (!needs_confirmation(controller, table))
         return true;
 
     if (controller->sole_offset == INT64_MAX) {
@@ -89,18 +95,21 @@ static int64_t retention_of(struct str value)
     return value.size < 0 || ms < 0 ? INT64_MAX : ms;
 }
 
+bool controller_is_table_retention(struct str value, struct buf *why)
+{
+    int64_t ms = retention_of(value);
+    if (ms < TABLE_RETENTION_MS_MIN)
+        buf_printf(why,
+                   TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
+                   (long long)ms);
+    return ms >= TABLE_RETENTION_MS_MIN;
+}
+
 static int16_t check_retention(const struct controller *controller, const struct topic_configs *configs,
                                struct buf *why)
 {
     const struct image *image = controller->image;
     int64_t ms = retention_of(configs->get(configs, TABLE_RETENTION));
-    if (ms < TABLE_RETENTION_MS_MIN) {
-        buf_printf(why,
-                   TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
-                   (long long)ms);
-        return KE_INVALID_CONFIG;
-    }
-
     const struct topic *topic = image_topic(image, configs->topic);
     struct table_record table;
     bool applies = topic_wants_table(image, configs->topic);
@@ -157,6 +166,16 @@ void controller_review_table(struct controller *controller, struct str topic)
     if (found && topic_wants_table(controller->image, topic) && !image_is_drill(controller->image) &&
         !image_current_table(controller->image, found->id, &table))
         add_table(controller, found->id, topic);
+}
+
+void controller_resume_table(struct controller *controller, struct uuid topic_id)
+{
+    struct table_record table;
+    if (!image_current_table(controller->image, topic_id, &table) || !needs_confirmation(controller, &table))
+        return;
+
+    table.owned_offset = TABLE_NOT_OWNED;
+    set_record(controller, table.id, &table);
 }
 
 /* ---- the claim ---- */

@@ -5,11 +5,14 @@
 #include "broker/controller/tiers.h"
 #include "broker/metadata/tables.h"
 
+bool controller_is_table_retention(struct str value, struct buf *why);
 /* For a topic that is created or altered. Returns Kafka's error code. */
 int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
                                struct buf *why);
 /* After a topic's configs are decided: adds its table if it needs one. */
 void controller_review_table(struct controller *controller, struct str topic);
+/* An undelete never waits for a table. So the retention of one that needs a confirmation is suspended. */
+void controller_resume_table(struct controller *controller, struct uuid topic_id);
 
 /* A commit is taken only from the table's writer, and only with the next sequence number. */
 int16_t controller_update_table(struct controller *controller, const struct update_table_request *request);

@@ -22,6 +22,9 @@
 
 enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640, TABLE_RETENTION_MS_MIN = 3600000 };
 
+/* The owned_offset of a table that may be another cluster's, and loses no rows until it is confirmed. */
+enum { TABLE_NOT_OWNED = -1 };
+
 enum table_role { TABLE_CURRENT = 'c', TABLE_INHERITED = 'i', TABLE_DROPPING = 'd' };
 
 struct table_commit { /* All zero: there has been none. */
@@ -37,8 +40,7 @@ struct table_record {
     struct uuid id, topic_id;
     enum table_role role;
     bool was_inherited; /* Of one that is dropping. */
-    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. -1: it was
-     * inherited since. */
+    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. */
     int64_t owned_offset;
     struct table_commit commit;
     char first_name[TOPIC_NAME_MAX + 1]; /* Of its topic. It is a part of the table's location. */
@@ -52,7 +54,7 @@ static inline bool table_has_own_commits(const struct table_record *table)
 static inline void table_inherit(struct table_record *table)
 {
     table->role = TABLE_INHERITED;
-    table->owned_offset = -1;
+    table->owned_offset = TABLE_NOT_OWNED;
 }
 
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT]);

@@ -168,7 +168,7 @@ static struct table_ages ages_of(const struct table_run *run)
         !image_visible_topic(tables->view->image, run->access.record.topic_id))
         return ages;
 
-    if (retention_ms >= 0)
+    if (retention_ms >= 0 && run->table->record.owned_offset != TABLE_NOT_OWNED)
         ages.files_before_ms = wall_clock_for_retention(tables->replicas, retention_ms) - retention_ms;
     ages.snapshots_before_ms = wall_clock_for_retention(tables->replicas, snapshot_ms) - snapshot_ms;
     return ages;

@@ -12,9 +12,6 @@ HOUR = "iceberg.retention.ms=3600000"
 
 
 def cold_copy(clusters, original, tmp_path):
-    for node in original.nodes.values():
-        node.stop()
-
     copy = clusters(1, start=False, **table_settings(tmp_path))
     shutil.copytree(original.nodes[1].disks[0], copy.nodes[1].disks[0])
     return copy.start()
@@ -26,6 +23,12 @@ def move_disk(node):
     shutil.move(disk, f"{disk}.old")
     shutil.copytree(f"{disk}.old", disk)
     shutil.rmtree(f"{disk}.old")
+
+
+def write_old_record(cluster, topic):
+    producer = KafkaProducer(bootstrap_servers=cluster.bootstrap)
+    producer.send(topic, b"old", timestamp_ms=int(time.time() - 2 * 3600) * 1000).get()
+    producer.close()
 
 
 def data_files(table):
@@ -42,6 +45,7 @@ def test_a_copy_drops_no_table_of_the_stopped_original(clusters, tmp_path):
     original = clusters(1, **table_settings(tmp_path))
     table = start_table(original)
     files = data_files(table)
+    original.nodes[1].stop()
     copy = cold_copy(clusters, original, tmp_path)
 
     switch(copy, "t", "false")
@@ -63,10 +67,9 @@ def test_a_copy_takes_a_shorter_retention_only_for_a_confirmed_table(clusters, t
     original = clusters(1, **table_settings(tmp_path))
     start_table(original, "other")
     original.create("t", iceberg_enable="true", iceberg_snapshot_retention_ms=1000)
-    producer = KafkaProducer(bootstrap_servers=original.bootstrap)
-    producer.send("t", b"old", timestamp_ms=int(time.time() - 2 * 3600) * 1000).get()
-    producer.close()
+    write_old_record(original, "t")
     old_file, = data_files(wait_for_rows(original, "t", 1))
+    original.nodes[1].stop()
     copy = cold_copy(clusters, original, tmp_path)
 
     assert "cairn table confirm t" in copy.cairn("config", "set", "--topic", "t", HOUR, status=1)
@@ -86,6 +89,7 @@ def test_a_copy_enables_a_table_with_a_retention_only_once_it_is_confirmed(clust
     start_table(original, "t", iceberg_retention_ms=3600000)
     for topic in "keeping", "t":
         switch(original, topic, "false")
+    original.nodes[1].stop()
     copy = cold_copy(clusters, original, tmp_path)
 
     switch(copy, "keeping", "true")
@@ -93,6 +97,32 @@ def test_a_copy_enables_a_table_with_a_retention_only_once_it_is_confirmed(clust
     copy.cairn("table", "confirm", "t")
     switch(copy, "t", "true")
     wait_for_rows(copy, "t", 3)
+
+
+def test_a_copy_that_undeletes_a_topic_expires_no_rows_until_it_is_confirmed(clusters, tmp_path):
+    original = clusters(1, **table_settings(tmp_path))
+    original.create("t", iceberg_enable="true")
+    write_old_record(original, "t")
+    table = wait_for_rows(original, "t", 1)
+
+    # Without its store the original cannot apply the retention before the topic is deleted.
+    (tmp_path / "tables").rename(tmp_path / "away")
+    original.cairn("config", "set", "--topic", "t", HOUR)
+    original.cairn("topic", "delete", "t")
+    original.nodes[1].stop()
+    (tmp_path / "away").rename(tmp_path / "tables")
+    copy = cold_copy(clusters, original, tmp_path)
+
+    copy.cairn("topic", "undelete", "t")
+    for rows in 2, 3:
+        write(copy, "t", ["new"])
+        wait_for(lambda rows=rows: published_rows(table) == rows, f"{rows} rows")
+    assert "suspended until: cairn table confirm t" in tables(copy)[0]["problem"]
+    assert "the retention of table t is suspended" in copy.run("doctor").stdout
+
+    copy.cairn("table", "confirm", "t")
+    wait_for(lambda: published_rows(table) == 2, "the old row to expire")
+    assert "suspended" not in copy.run("doctor").stdout
 
 
 def test_a_confirmation_does_not_hold_in_a_later_copy(clusters, tmp_path):

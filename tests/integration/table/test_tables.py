@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from support.backup_tools import backup_settings, delete_records
 from support.cluster import GUARD_S, wait_for
-from support.restoring import TIERED, lose, restore, values_of, wait_for_cut, write
+from support.restoring import TIERED, lose, refusal, restore, values_of, wait_for_cut, write
 from support.tables import (
     ENABLED,
     describe,
@@ -243,6 +243,7 @@ def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tm
     wait_for_cut(cluster.nodes[1])
     lose(cluster)
 
+    assert "less than an hour" in refusal(cluster.nodes[1], "--new", "--topic-config", "t:iceberg.retention.ms=1")
     assert "begins a new Iceberg table" in str(restore(cluster.nodes[1], "--new")["differences"])
     cluster.start()
     new = wait_for_rows(cluster, "t", 3)
