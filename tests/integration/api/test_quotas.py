@@ -50,7 +50,8 @@ def test_a_consumer_that_had_too_much_gets_nothing_and_pauses(clusters):
     empty = next(answer for answer, _ in answers if len(answer) <= 900000)
     later, then = next(answers)
     throttle_ms, = struct.unpack(">i", empty[:4])
-    assert len(empty) < 100 and 0 < throttle_ms < 1100 and then > throttle_ms / 1000 and len(later) > 900000
+    assert len(empty) < 100 and 0 < throttle_ms < 1100 and len(later) > 900000
+    assert then > (throttle_ms - 1) / 1000  # The node's clock counts whole milliseconds.
 
 
 def test_a_consumer_does_not_wait_for_more_than_its_quota_allows(clusters):
