@@ -1,5 +1,6 @@
 """Test helpers for compaction in topics with a backup."""
 import itertools
+import os
 import pathlib
 
 from support.backup_tools import holding, produce
@@ -14,8 +15,15 @@ def local_segments(cluster, topic):
 
 def compact_away(cluster, topic, text):
     """Writes on until the local log no longer has the text."""
+    folder = pathlib.Path(cluster.nodes[1].disks[0], f"{topic}-0")
+
+    def listing():
+        return {folder / entry.name: entry.inode() for entry in os.scandir(folder) if entry.name.endswith((".log", ".log.swap"))}
+
+    # While a compacted segment replaces others, its records are only in a file with the ending .swap.
     def is_gone():
         produce(cluster, topic, [("filler", str(next(FILLERS)))])
-        return not holding(local_segments(cluster, topic), text)
+        files = listing()
+        return not holding(files, text) and listing() == files
 
     wait_for(is_gone, "compaction")
