@@ -58,12 +58,6 @@ static void list_stops(struct share_round *round, const struct partition_set *pa
     }
 }
 
-static void send(struct share_round *round)
-{
-    const struct group *group = round->context;
-    share_round_send(round, str_of(group->id), group->share->epoch);
-}
-
 static void on_sure(struct shard_wait *wait, int16_t error)
 {
     struct share_round *round = container_of(wait, struct share_round, sure);
@@ -71,7 +65,7 @@ static void on_sure(struct shard_wait *wait, int16_t error)
     mark_if(error || group->groups->shard->lost, "share-groups",
             "a share group's partition metadata is not committed");
     if (!error && !group->groups->shard->lost)
-        send(round);
+        share_round_send(round, str_of(group->id), round->sure_epoch);
 }
 
 /*
@@ -83,6 +77,7 @@ static void send_when_sure(struct share_round *round)
 {
     struct group *group = round->context;
     share_put_ledgers(group);
+    round->sure_epoch = group->share->epoch;
     round->sure.done = on_sure;
     coordinator_wait(group->groups->shard, &round->sure);
 }

@@ -30,6 +30,7 @@ struct share_round {
     int16_t key;
     struct timer timer;
     struct shard_wait sure; /* The owner's, for what has to be committed before it is sent. */
+    int32_t sure_epoch;     /* The group's epoch that is committed then. A later one may not be. */
     void (*done)(struct share_round *round); /* The round is freed behind it. */
     void (*lost)(struct share_round *round); /* It was dropped before. May be NULL. */
     void *context, *caller;
