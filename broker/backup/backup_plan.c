@@ -47,7 +47,7 @@ static bool may_need_inherited(const struct backup_work *work)
     const struct restore_point point = image_restore_point(work->backups->view->image);
     struct tier_generations generations;
     return (!point.cut_ms || point.uncovered) &&
-           remote_sweep_generations(work->base.remote, &generations) > 1;
+           remote_sweep_generations(work->base.remote, work->base.partition->topic_id, &generations) > 1;
 }
 
 /* The last leader's final uploads are in no state, and a restore needs them until this one has caught up. */
@@ -449,12 +449,13 @@ static bool plan_uploads(struct backup_work *work, struct backup_task *task,
 static void plan_sweep(struct backup_work *work, struct backup_task *task)
 {
     task->kind = BACKUP_SWEEP;
-    task->sweep = (struct backup_sweep){.state = *backup_state_of(work),
-                                        .generation_count =
-                                            remote_sweep_generations(work->base.remote, &task->generations),
-                                        .generations = task->generations.ids,
-                                        .leader_epoch = work->base.leader_epoch,
-                                        .removes = may_remove(work)};
+    task->sweep =
+        (struct backup_sweep){.state = *backup_state_of(work),
+                              .generation_count = remote_sweep_generations(
+                                  work->base.remote, work->base.partition->topic_id, &task->generations),
+                              .generations = task->generations.ids,
+                              .leader_epoch = work->base.leader_epoch,
+                              .removes = may_remove(work)};
 
     int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
                                                     work->base.partition->index);

@@ -273,6 +273,7 @@ static void start_writing(struct backups *backups)
     checkpoint_free(&state);
 
     round->prunes = fence_may_delete(backups->remote);
+    round->has_holds = backups->remote->has_holds;
     round->now_ms = env_now(env);
     round->delay_ms = backup_delete_delay_ms(&backups->view->settings);
     round->point_ms = image_restore_point(image).cut_ms;

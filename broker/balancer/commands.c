@@ -9,6 +9,7 @@
 
 #include "broker/controller/maintenance.h"
 #include "broker/controller/owners.h"
+#include "broker/controller/store_holds.h"
 #include "broker/controller/unverified.h"
 #include "broker/metadata/levels.h"
 #include "common/marks.h"
@@ -349,6 +350,12 @@ static void confirm_recovery(const struct command *command)
         command->response->warning = STR("There is no recovery to confirm.");
 }
 
+static void confirm_store(const struct command *command)
+{
+    if (!holds_confirm(command->controller))
+        command->response->warning = STR("Nothing in the remote store needs a confirmation.");
+}
+
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)
 {
     int32_t factor = command->request->replication_factor;
@@ -473,7 +480,8 @@ void balancer_alter(struct balancer *balancer, const struct balancer_call *call,
         [BALANCER_CANCEL_ALL] = cancel_all,
         [BALANCER_RESUME] = resume,
         [BALANCER_RELEASE_ID] = release_id,
-        [BALANCER_CONFIRM_RECOVERY] = confirm_recovery};
+        [BALANCER_CONFIRM_RECOVERY] = confirm_recovery,
+        [BALANCER_CONFIRM_STORE] = confirm_store};
     const struct command command = {balancer, balancer->controller, call, request, response};
 
     if (request->action < 0 || request->action >= BALANCER_ACTIONS)

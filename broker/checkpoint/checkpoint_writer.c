@@ -194,6 +194,16 @@ static void note_deletion(struct checkpoint_writer *writer, const struct checkpo
     vec_push(&writer->deletions, writer->sequence);
 }
 
+/* Held objects can be restored only by the checkpoints that list them. After the round has got its sequence.
+ */
+static void note_holds(struct checkpoint_writer *writer, const struct checkpoint_round *round)
+{
+    if (!round->has_holds)
+        writer->held_sequence = 0;
+    else if (!writer->held_sequence)
+        writer->held_sequence = writer->sequence;
+}
+
 /* `cairn backup read` finds a deleted topic by the last objects that have it. */
 static bool precedes_deletion(const struct checkpoint_writer *writer, int64_t sequence, int64_t successor)
 {
@@ -255,7 +265,7 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
         bool is_needed = is_wanted && delayed[name->kind]++ < DELAYED_MAX;
         successors[name->kind] = name->sequence;
         if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] || is_needed ||
-            is_current(writer, name) || is_milestone(writer, i))
+            name->sequence < writer->held_sequence || is_current(writer, name) || is_milestone(writer, i))
             continue;
         vec_push(&keys, mem_alloc(STORE_KEY_MAX));
         checkpoint_key(writer->prefix, name, vec_last(&keys));
@@ -326,6 +336,7 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
     advance_histories(writer, round);
     writer->sequence++;
     note_deletion(writer, round);
+    note_holds(writer, round);
     if (!err && round->schemas) /* First, so that no other object of the round is without them. */
         err = put_schemas(writer, round);
     if (!err && round->image) {

@@ -49,7 +49,8 @@ struct checkpoint_writer {
     struct point_proof proof;
     VEC(int64_t) deletions; /* The sequences of the latest rounds that followed the deletion of a topic. */
     struct checkpoint_changes changes;
-    int encrypted_count; /* Metadata objects that this process has written with its key. */
+    int64_t held_sequence; /* The objects before it stay while the metadata has holds; 0: it has none. */
+    int encrypted_count;   /* Metadata objects that this process has written with its key. */
 };
 
 struct checkpoint_round {
@@ -57,6 +58,7 @@ struct checkpoint_round {
     uint64_t id;         /* For the names; not 0. */
     struct buf state;    /* Encoded. */
     bool prunes;         /* Old objects may be deleted. */
+    bool has_holds;      /* See metadata/store_holds.h. */
     bool is_written;     /* The result: its objects are in the store, even if the deletion has failed. */
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */

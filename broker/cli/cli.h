@@ -111,6 +111,7 @@ int cli_broker_release(const struct args *args);
 int cli_broker_maintenance(const struct args *args);
 int cli_cluster_describe(const struct args *args);
 int cli_cluster_confirm_recovery(const struct args *args);
+int cli_cluster_confirm_store(const struct args *args);
 int cli_quorum_describe(const struct args *args);
 int cli_quorum_add(const struct args *args);
 int cli_quorum_update(const struct args *args);

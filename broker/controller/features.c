@@ -14,6 +14,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/share_waits.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/metadata/tables.h"
 #include "broker/metadata/tier_claim.h"
 #include "broker/metadata/validation.h"
@@ -179,7 +180,7 @@ static int32_t level_in_use(const struct image *image)
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
     if (image_has_delete_protection(image) || image->deleted.count > 0 || image_has_share_waits(image) ||
-        image_table_count(image) > 0)
+        image_table_count(image) > 0 || image_store_holds(image))
         return CAIRN_NODE_CHECKS;
     if (image_has_backup_records(image))
         return CAIRN_BACKUP;
@@ -223,7 +224,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
               "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
-              "tables or deleted topics are kept, which need the present level.";
+              "tables, deleted topics or unconfirmed deletions in the remote store are kept, which need the "
+              "present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

@@ -1,40 +1,24 @@
 /* places.c - see places.h. */
 #include "broker/controller/places.h"
 
+#include "broker/controller/store_holds.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/metadata/tables.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-
-struct place_record { /* The text is the two numbers, with a space between them. */
-    int64_t place, sole_offset;
-};
-
-/* Its place is 0 if the broker has no record. */
-static struct place_record find_record(const struct image *image, int32_t broker_id)
-{
-    char key[NUMBER_TEXT], *end = NULL;
-    (void)snprintf(key, sizeof key, "%d", broker_id);
-    const char *text = image_config(image, RESOURCE_TABLE, STR(PLACES_NAME), key);
-    if (!text)
-        return (struct place_record){0};
-
-    int64_t place = strtoll(text, &end, 10);
-    return (struct place_record){place, strtoll(end, NULL, 10)};
-}
 
 static void set_record(struct controller *controller, int32_t broker_id, struct place_record record)
 {
-    struct place_record old = find_record(controller->image, broker_id);
+    struct place_record old = image_place(controller->image, broker_id);
     char key[NUMBER_TEXT], text[2 * NUMBER_TEXT];
     if (old.place == record.place && old.sole_offset <= record.sole_offset)
         return;
 
     (void)snprintf(key, sizeof key, "%d", broker_id);
     (void)snprintf(text, sizeof text, "%lld %lld", (long long)record.place, (long long)record.sole_offset);
-    controller_set_config(controller, RESOURCE_TABLE, STR(PLACES_NAME), str_of(key),
+    controller_set_config(controller, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), str_of(key),
                           record.place ? str_of(text) : STR_NULL);
 }
 
@@ -45,7 +29,7 @@ void places_forget(struct controller *controller, int32_t broker_id)
 
 static void review_broker(struct controller *controller, const struct live_broker *live)
 {
-    if (image_table_count(controller->image) == 0)
+    if (image_table_count(controller->image) == 0 && !holds_watch_topics(controller->image))
         places_forget(controller, live->id);
     else if (live->place)
         set_record(controller, live->id, (struct place_record){live->place, controller->sole_offset});
@@ -79,13 +63,17 @@ void places_on_heartbeat(struct controller *controller, const struct broker_hear
     struct live_broker *live = map_get_int(&controller->live, request->broker_id);
     verify(broker && live);
 
-    struct place_record record = find_record(controller->image, broker->id);
+    struct place_record record = image_place(controller->image, broker->id);
     live->place = place_of(broker, request->place_crc);
     bool has_stayed = record.place == live->place || (record.place && has_bug(BUG_TABLE_MOVE_UNNOTICED));
 
+    int64_t before = controller->sole_offset;
     if (broker->epoch < controller->sole_offset)
         controller->sole_offset = broker->epoch;
     if (has_stayed && record.sole_offset < controller->sole_offset)
         controller->sole_offset = record.sole_offset;
+
+    if (controller->sole_offset < before)
+        holds_release(controller);
     review_broker(controller, live);
 }

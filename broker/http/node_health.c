@@ -147,6 +147,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     directory_health_describe(admin, arena, response);
     aside_health_describe(admin, arena, response);
     node_backup_add_findings(admin, arena, response);
+    store_hold_health_describe(admin, arena, response);
     registry_health_describe(admin, arena, response);
     queue_health_describe(admin, arena, response);
     table_health_describe(admin, arena, response);

@@ -21,6 +21,10 @@ void node_health_add_finding(struct arena *arena, struct describe_node_response 
 void directory_health_describe(const struct admin *admin, struct arena *arena,
                                struct describe_node_response *response);
 
+/* ---- store_hold_health.c ---- */
+void store_hold_health_describe(const struct admin *admin, struct arena *arena,
+                                struct describe_node_response *response);
+
 /* ---- clock_health.c ---- */
 void clock_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response);

@@ -64,12 +64,13 @@ enum resource_type {
     RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
     RESOURCE_DELETED_TOPIC = 121, /* In the metadata only: see deleted_topics.h. */
     RESOURCE_TABLE = 122,         /* The same: see tables.h. */
+    RESOURCE_STORE_HOLDS = 123,   /* The same: see store_holds.h and controller/places.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 static inline bool resource_needs_node_checks(int32_t type)
 {
-    return type >= RESOURCE_DIRECTORIES && type <= RESOURCE_CLOCKS;
+    return (type >= RESOURCE_DIRECTORIES && type <= RESOURCE_CLOCKS) || type == RESOURCE_STORE_HOLDS;
 }
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

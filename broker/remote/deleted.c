@@ -4,10 +4,13 @@
  * One broker sweeps them: at once, and again at growing intervals, because an upload that was under way may
  * still arrive. After a sweep that began GRACE_MS after the first, the controller forgets the topic. With a
  * backup, the first sweep waits for a metadata checkpoint that has the deletion, and for the delete delay.
+ * It also waits for the end of a hold (metadata/store_holds.h).
  */
 #include "broker/metadata/encryption.h"
 #include "broker/metadata/remote_deletions.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/remote/task.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 
 #include <stdlib.h>
@@ -93,7 +96,7 @@ static void start_sweep(struct remote_store *remote, struct str id, const struct
     tier_access_init(&self->access, remote->store, &place, &(struct tier_state){0});
     self->sweep.leader_epoch = (int32_t)strtol(deletion->text, NULL, 10);
     self->sweep.partition_count = partition_count_of(deletion->text);
-    remote_sweep_generations(remote, &self->generations);
+    remote_sweep_generations(remote, topic_id, &self->generations);
     self->slot = tier_slot_take(&remote->slots, &self->job);
     remote->is_deleting = true;
     remote->runtime->env->ops->submit(remote->runtime->env, &self->job);
@@ -122,7 +125,9 @@ bool deletions_are_pending(const struct remote_store *remote)
 int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id, int32_t index)
 {
     const char *text = image_deletion_of(remote->view->image, topic_id);
-    bool is_delayed = text && strstr(text, DELETION_OF_BACKUP) && index < partition_count_of(text);
+    bool is_delayed =
+        text && index < partition_count_of(text) &&
+        (strstr(text, DELETION_OF_BACKUP) || image_holds_deletion(remote->view->image, topic_id));
     return is_delayed ? (int32_t)strtol(text, NULL, 10) : 0;
 }
 
@@ -130,6 +135,20 @@ static bool is_still_needed(const struct image *image, struct str id)
 {
     struct uuid topic_id;
     return uuid_parse(id, &topic_id) && image_needs_former_backup(image, image_topic_by_id(image, topic_id));
+}
+
+static bool is_held(const struct image *image, struct str id)
+{
+    struct uuid topic_id;
+    return uuid_parse(id, &topic_id) && image_holds_deletion(image, topic_id) && !has_bug(BUG_HOLD_SWEPT);
+}
+
+void deletions_watch_holds(struct remote_store *remote)
+{
+    bool had_holds = remote->has_holds;
+    remote->has_holds = image_store_holds(remote->view->image) != NULL;
+    if (had_holds && !remote->has_holds)
+        tasks_look_again(remote, LOOK_FOR_GARBAGE);
 }
 
 void deletions_review(struct remote_store *remote)
@@ -145,11 +164,11 @@ void deletions_review(struct remote_store *remote)
     if (!remote->store || sweeper != remote->runtime->id)
         set = NULL;
     for (size_t at = 0; map_next_key(&remote->deletions, &at, &id, &deletion);)
-        if (!set || !str_is(str_of(deletion->text), map_get_str(&set->values, id)))
+        if (!set || !str_is(str_of(deletion->text), map_get_str(&set->values, id)) || is_held(image, id))
             forget(remote, id);
     for (size_t at = 0; set && map_next_key(&set->values, &at, &id, &text);) {
         deletion = map_get_str(&remote->deletions, id);
-        if (!deletion && is_still_needed(image, id))
+        if (!deletion && (is_still_needed(image, id) || is_held(image, id)))
             continue;
         if (!deletion) {
             deletion = mem_alloc(sizeof *deletion);

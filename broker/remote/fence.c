@@ -187,7 +187,7 @@ static void watch_inherited(struct remote_store *remote)
         return;
 
     /* The sweeps so far have left the inherited generations out. */
-    tasks_look_again(remote, LOOK_AT_INHERITED);
+    tasks_look_again(remote, LOOK_FOR_GARBAGE);
 }
 
 static void take_listing(struct remote_store *remote)

@@ -1,6 +1,7 @@
 /* remote.c - see remote.h. */
 #include "broker/remote/remote.h"
 #include "broker/metadata/drill.h"
+#include "broker/metadata/store_holds.h"
 
 enum { PASS_MS_MIN = 50, PASS_MS_MAX = 1000, COPIERS = 4, COMPLAIN_MS = 30000 };
 
@@ -57,11 +58,13 @@ void remote_describe_error(enum err err, const struct buf *why, struct buf *out)
         buf_printf(out, "%s", err_text(err));
 }
 
-int remote_sweep_generations(const struct remote_store *remote, struct tier_generations *generations)
+/* The leader epochs that set a held deletion's objects apart say nothing of inherited ones. */
+int remote_sweep_generations(const struct remote_store *remote, struct uuid topic_id,
+                             struct tier_generations *generations)
 {
     *generations = image_tier_generations(remote->view->image);
     if (generations->count > 1 &&
-        (!remote->fence.view.inherited_is_idle ||
+        (!remote->fence.view.inherited_is_idle || image_holds_deletion(remote->view->image, topic_id) ||
          !broker_setting_bool(&remote->view->settings, "remote.log.storage.delete.restored.enable")))
         generations->count = 1;
     return generations->count;

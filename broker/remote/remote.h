@@ -111,6 +111,7 @@ struct remote_store {
 
     struct map deletions; /* Topic id -> struct tier_deletion */
     bool is_deleting;
+    bool has_holds; /* The metadata had any, when it last changed. */
 };
 
 /* ---- remote.c ---- */
@@ -137,7 +138,7 @@ void remote_arm_pass(
     struct remote_store *remote); /* Passes follow one another while there is anything to look at. */
 void remote_pass_now(
     struct remote_store *remote); /* Looks at all partitions without waiting for the next pass. */
-int remote_sweep_generations(const struct remote_store *remote,
+int remote_sweep_generations(const struct remote_store *remote, struct uuid topic_id,
                              struct tier_generations *generations); /* How many. */
 
 /* ---- uploads.c: what tiered storage and the backup share ---- */
@@ -153,9 +154,10 @@ void remote_on_local_fault(struct partition *partition, enum err err, int64_t of
 
 void remote_report(struct remote_store *remote);
 bool deletions_are_pending(const struct remote_store *remote);
-/* The partition's objects from before this leader epoch wait for the delete delay, and are no orphans. */
+/* The partition's objects from before this leader epoch are delayed or held, and are no orphans. */
 int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id, int32_t index);
 void deletions_review(struct remote_store *remote);
+void deletions_watch_holds(struct remote_store *remote); /* They may have changed. */
 void deletions_put_swept(struct remote_store *remote, struct arena *arena,
                          struct update_tier_request *request);
 void deletions_free(struct remote_store *remote);

@@ -1,6 +1,7 @@
 /* work.c - a partition's tasks: which is due, its job, and what comes of it; see work.h. */
 #include "broker/tier/task.h"
 
+#include "broker/metadata/store_holds.h"
 #include "broker/replica/ownership.h"
 #include "broker/tier/lag.h"
 #include "common/bugs.h"
@@ -110,6 +111,7 @@ static void take_upload(struct tier_work *work, struct task *task)
     if (work->base.failures[TASK_UPLOAD].backoff_ms && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
         work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     work->proposed = upload->next;
+    work->proposed_expired_ms = -1;
     if (tier_segment_count(&upload->next) == 1 || tier_age_ms(&upload->next.head) > work->newest_ms)
         work->newest_ms = tier_age_ms(&upload->next.head);
     if (upload->next.head.end == upload->limit)
@@ -121,12 +123,14 @@ static void take_sweep(struct tier_work *work, const struct task *task)
 {
     if (task->base.err || task->sweep.more)
         return;
-    if (task->sweep.from == 0 && task->released.sequence) {
+    if (task->sweep.from <= task->held_end && !task->holds_orphans && task->released.sequence) {
         work->swept_base = task->released.base;
         work->swept_sequence = task->released.sequence;
         work->swept_bytes = task->released.bytes_before;
     }
     work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
+    if (task->kind == TASK_ORPHANS)
+        work->has_held_orphans = task->holds_orphans;
     if (task->kind == TASK_ORPHANS && !work->base.failures[TASK_UPLOAD].backoff_ms)
         work->orphans_from = INT64_MAX;
 }
@@ -176,6 +180,42 @@ static void count_result(const struct partition *partition, const struct remote_
 
 /* ---- which task is due. Each yields false, or has filled in the task. ---- */
 
+static bool holds_orphans(const struct tier_work *work)
+{
+    const struct image *image = work->tiers->view->image;
+    const struct partition *partition = work->base.partition;
+    return image_holds_orphans(image, partition->topic_id, work->tiers->runtime->id) ||
+           image_store_hold(image, partition->topic_id, partition->index).made_offset > 0;
+}
+
+bool work_may_sweep_held_orphans(const struct tier_work *work)
+{
+    return work->has_held_orphans && !holds_orphans(work);
+}
+
+/* See controller/store_holds.h. */
+static void leave_held_objects(const struct tier_work *work, struct task *task)
+{
+    const struct partition *partition = work->base.partition;
+    struct store_hold hold =
+        image_store_hold(work->tiers->view->image, partition->topic_id, partition->index);
+    if (has_bug(BUG_HOLD_SWEPT))
+        return;
+
+    task->held_end = hold.end;
+    if (task->sweep.from < hold.end)
+        task->sweep.from = hold.end;
+
+    /* A sweep that leaves out earlier epochs would not delete expired segments oldest first. */
+    task->holds_orphans = task->kind == TASK_ORPHANS && holds_orphans(work);
+    if (task->holds_orphans && task->sweep.from < partition->tier->state.first_base)
+        task->sweep.from = partition->tier->state.first_base;
+
+    int32_t first_epoch = task->holds_orphans ? work->base.leader_epoch : hold.leader_epoch;
+    if (task->sweep.first_epoch < first_epoch)
+        task->sweep.first_epoch = first_epoch;
+}
+
 static bool plan_sweep(struct tier_work *work, struct task *task)
 {
     bool orphans = task->kind == TASK_ORPHANS;
@@ -194,7 +234,10 @@ static bool plan_sweep(struct tier_work *work, struct task *task)
     int64_t first_base = work->base.partition->tier->state.first_base;
     if (orphans && task->released.base < first_base && task->sweep.from < first_base)
         task->sweep.from = first_base;
-    return remote_sweep_generations(work->base.remote, &task->generations) > 0;
+
+    leave_held_objects(work, task);
+    return remote_sweep_generations(work->base.remote, work->base.partition->topic_id, &task->generations) >
+           0;
 }
 
 int64_t work_upload_wait_ms(const struct tier_work *work)
@@ -351,6 +394,11 @@ void work_start_task(struct tier_work *work)
 
     if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base)
         work->due_ms[TASK_EXPIRED] = now_of(work) + span_of(partition_delete_delay_ms(partition));
+    if (work_may_sweep_held_orphans(work)) {
+        work->has_held_orphans = false;
+        work->orphans_from = 0;
+        work->due_ms[TASK_ORPHANS] = now_of(work);
+    }
     task_start(&work->base);
 }
 
@@ -379,6 +427,7 @@ static void put_partition(struct tier_work *work, struct arena *arena,
     out->start = window_allowed_start(work);
     if (work->proposed.version <= partition->tier->state.version)
         return;
+    out->expired_ms = work->proposed_expired_ms;
     tier_state_print(&work->proposed, &text);
     out->state = arena_str(arena, (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
@@ -416,7 +465,7 @@ static void make_due(struct remote_work *base)
 static void look_again(struct remote_work *base, enum look_again reason)
 {
     struct tier_work *work = tier_work_of(base);
-    if (reason == LOOK_AT_INHERITED) {
+    if (reason == LOOK_FOR_GARBAGE) {
         work->due_ms[TASK_EXPIRED] = now_of(work);
     } else {
         work->suspects_newest = true;

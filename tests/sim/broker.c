@@ -13,6 +13,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/node/mistakes.h"
+#include "tests/sim/node/moves.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
@@ -355,7 +356,7 @@ void broker_start(struct machine *machine)
     world_say(world, "%s starts", machine->host);
     deletions_watch_disk(machine);
     balancer_disks_attach(machine);
-    table_on_node_start(machine);
+    moves_on_node_start(machine);
     process_start(&broker->process, machine, &ops);
     broker_settings(machine, &settings);
     enum err err =

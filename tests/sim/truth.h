@@ -129,6 +129,7 @@ struct truth {
     struct deletions *deletions;         /* See deletions.h. */
     struct markers *markers;             /* See markers.h. */
     struct mirror_truth *mirror;         /* See mirror.h. */
+    struct tier_holds *holds;            /* See tier_holds.h. */
     struct tier_truth *tier;             /* See tier.h. */
     struct backup_truth *backup;         /* See backup.h; NULL: the seed lacks the feature. */
     struct schemas *schemas;             /* See schemas.h. */

@@ -103,6 +103,7 @@ struct machine {
     void (*on_end)(struct machine *machine); /* Its process is gone. */
     struct timer start;                      /* When the next one, or the power, comes. */
     struct sim_disk disk, other_disk;        /* The latter lies on a shelf. */
+    uint32_t reboots_at_start;               /* Of its disk, when its node last started. */
     bool stays_down;                         /* No process starts on it. */
     bool keeps_flaw;                         /* faults_end() does not mend its disk. */
     bool given_id;                           /* Its next process finds cluster.id among its settings. */

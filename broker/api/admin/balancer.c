@@ -16,7 +16,8 @@ static void audit(const struct request *request)
         [BALANCER_CANCEL_ALL] = "balancer moves cancelled",
         [BALANCER_RESUME] = "balancer resumed",
         [BALANCER_RELEASE_ID] = "node id released",
-        [BALANCER_CONFIRM_RECOVERY] = "recovery confirmed"};
+        [BALANCER_CONFIRM_RECOVERY] = "recovery confirmed",
+        [BALANCER_CONFIRM_STORE] = "remote store confirmed"};
     const struct alter_balancer_request *asked = request->body;
     const char *event = events[asked->action];
 
@@ -27,7 +28,7 @@ static void audit(const struct request *request)
         audit_request(request, AUDIT_CHANGE, event, "broker=%d duration_ms=%lld force=%s", asked->broker_id,
                       (long long)asked->duration_ms, asked->force ? "true" : "false");
     else if (asked->action == BALANCER_CANCEL_ALL || asked->action == BALANCER_RESUME ||
-             asked->action == BALANCER_CONFIRM_RECOVERY)
+             asked->action == BALANCER_CONFIRM_RECOVERY || asked->action == BALANCER_CONFIRM_STORE)
         audit_request(request, AUDIT_CHANGE, event, "resource_type=%s", "CLUSTER");
     else
         audit_request(request, AUDIT_CHANGE, event, "broker=%d", asked->broker_id);

@@ -104,6 +104,7 @@ static void put_store_problems(const struct remote_store *remote, struct buf *ou
         {"other_store", remote->fence.view.state == FENCE_OTHER_STORE},
         {"other_copy", remote->fence.view.state == FENCE_OTHER_COPY},
         {"source_running", remote->fence.view.inherited_is_live},
+        {"deletions_held", remote->has_holds},
         {"unreadable", others.readback != NULL},
         {"checkpoint_failed", others.checkpoint || others.keys},
     };

@@ -1,10 +1,13 @@
 /* backup_ending.c - what the backup of a healed cluster has to achieve; see backup.h. */
+#include "broker/metadata/store_holds.h"
 #include "broker/node/node_remote.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/tier/store.h"
+#include "tests/sim/tier/tier.h"
+#include "tests/sim/tier/tier_holds.h"
 
 enum { STEP_US = 200000, APART_US = 5000, WRITING_US = 1500000, PATIENCE_US = 120000000 };
 enum { SEGMENT_BYTES_MIN = 1000, LAST_PROGRESS_MS = 1000 };
@@ -122,6 +125,9 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
     if (!world->truth->backup)
         return;
 
+    if (image_store_holds(brokers_image(world)))
+        tier_holds_confirm(world);
+
     int64_t end_sum = sum_over_leaders(world, user_log_end);
     world_say(world, "--- the backup has to catch up");
     for (; !has_caught_up(world, wanted_ms, &why); why.size = 0) {
@@ -232,7 +238,7 @@ void backup_ending(struct world *world, void (*get_well)(struct world *world))
 
     if (world->plan.backup.shuts_down) {
         shut_down(world, &truth->prng);
-        get_well(world);
+        tier_expect_sweep(world, get_well);
     }
     backup_catch_up(world, get_well);
 }

@@ -25,6 +25,9 @@ static int16_t error_of(int16_t key, const void *body)
     case API_ASSIGN_REPLICAS_TO_DIRS:
         return ((const struct assign_replicas_to_dirs_response *)body)->error_code;
     case API_ELECT_LEADERS: return ((const struct elect_leaders_response *)body)->error_code;
+    case API_ALTER_BALANCER: return ((const struct alter_balancer_response *)body)->error_code;
+    case API_INCREMENTAL_ALTER_CONFIGS:
+        return ((const struct incremental_alter_configs_response *)body)->responses.items[0].error_code;
     case API_VOTE: return ((const struct vote_response *)body)->error_code;
     case API_END_QUORUM_EPOCH: return ((const struct end_quorum_epoch_response *)body)->error_code;
     case API_FETCH: return ((const struct fetch_response *)body)->error_code;

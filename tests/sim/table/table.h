@@ -56,7 +56,6 @@ struct table_truth {
     struct map objects; /* Key -> struct named_object. */
     struct prng prng;   /* Of the admin client. */
     struct timer change;
-    uint32_t reboots[MACHINES_MAX + 1]; /* Of each node's machine, at its last start. */
 
     char claim_key[STORE_KEY_MAX]; /* The last one that was put. */
     bool has_other_copy;           /* The store has got a claim that the cluster has not made... */
@@ -86,7 +85,7 @@ bool table_claim_is_well(const struct world *world, struct buf *why);
 
 /* ---- table_places.c ---- */
 
-void table_on_node_start(const struct machine *machine); /* Before its process exists. */
+void table_on_move(const struct world *world); /* All nodes are about to start in new places. */
 void table_on_request(const struct world *world, const struct drop_table_request *request);
 void table_check_dropped(const struct world *world, const struct checked_table *table);
 

@@ -6,33 +6,12 @@
  */
 #include "tests/sim/table/table.h"
 
-/* Without WITH_WRONG_VOLUMES a machine cannot identify its files, so each start is in a new place. */
-static bool has_new_place(const struct world *world, const struct machine *machine)
-{
-    return !plan_has(&world->plan, WITH_WRONG_VOLUMES) ||
-           machine->disk.reboots != world->truth->tables->reboots[machine->number];
-}
-
-static bool have_all_moved(const struct world *world)
-{
-    for (int i = 1; i <= world->plan.nodes; i++)
-        if (world->machines[i].process || !has_new_place(world, &world->machines[i]))
-            return false;
-    return true;
-}
-
 /* A request from before the move may be committed after it. */
-void table_on_node_start(const struct machine *machine)
+void table_on_move(const struct world *world)
 {
-    const struct world *world = machine->world;
     struct table_truth *self = world->truth->tables;
     struct checked_table *table;
-    if (!self)
-        return;
-
-    bool has_moved = have_all_moved(world);
-    self->reboots[machine->number] = machine->disk.reboots;
-    for (size_t at = 0; has_moved && map_next(&self->tables, &at, (void *)&table);)
+    for (size_t at = 0; self && map_next(&self->tables, &at, (void *)&table);)
         table->needs_confirmation |= table->record.commit.sequence > 0 && !table->was_requested;
 }
 

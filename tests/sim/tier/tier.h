@@ -1,5 +1,5 @@
 /*
- * tier.h - what must hold for tiered topics (O1 to O6).
+ * tier.h - what must hold for tiered topics (O1 to O7).
  *
  * Each remote segment is compared with the committed batches when the metadata commits it. The checker keeps
  * a list of its own, and the keys that this refers to.
@@ -33,8 +33,9 @@ void tier_watch_unclean(const struct machine *machine, const struct partition *p
 
 /* The first offset that must be readable; without tiered storage `local_start`. */
 int64_t tier_start(const struct world *world, struct place place, int64_t local_start);
-int64_t tier_remote_end(const struct world *world, struct place place); /* As it is committed. */
-bool tier_is_disabled(const struct image *image, const char *topic);    /* It has been switched off. */
+int64_t tier_remote_end(const struct world *world, struct place place);   /* As it is committed. */
+int64_t tier_retention_ms(const struct world *world, struct place place); /* The same. */
+bool tier_is_disabled(const struct image *image, const char *topic);      /* It has been switched off. */
 
 /* The replicas of this partition are about to lose their logs... */
 void tier_note_loss(struct world *world, struct place place);
@@ -48,7 +49,8 @@ void tier_check_read(const struct world *world, struct place place, const struct
 
 /* Uploads have caught up, and local logs have shrunk. If so, each list is walked through the store. */
 bool tier_is_well(struct world *world, struct buf *why);
-void tier_expect_sweep(struct world *world); /* From now on that also needs a store without garbage. */
+/* After all nodes have started. The operator confirms the store, which must have no garbage from then on. */
+void tier_expect_sweep(struct world *world, void (*get_well)(struct world *world));
 
 /* ---- tier_pruning.c ---- */
 
@@ -58,7 +60,7 @@ void tier_check_delayed(const struct world *world, const char *key, const struct
 
 /* ---- tier_ending.c ---- */
 
-/* A dead store, the loss of all replicas of a partition, and the sweeps. `get_well` is called after each. */
+/* A dead store, the loss of all replicas of a partition, a move, and the sweeps. `get_well` follows each. */
 void tier_ending(struct world *world, void (*get_well)(struct world *world));
 
 /* ---- tier_client.c ---- */

@@ -7,6 +7,7 @@
 #include "tests/sim/replica/log_dirs.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/tier/tier.h"
+#include "tests/sim/tier/tier_holds.h"
 
 #include <stdio.h>
 
@@ -160,6 +161,11 @@ void tier_ending(struct world *world, void (*get_well)(struct world *world))
     world_say(world, "--- all nodes are killed, and have to sweep the store");
     kill_all(world);
     store_settle(world);
-    tier_expect_sweep(world);
-    get_well(world);
+
+    bool may_shorten = world->plan.tier.is_tiered && world->plan.trim;
+    if (may_shorten && world_draw(world, 3) == 0) {
+        get_well(world);
+        tier_holds_shorten_retention(world);
+    }
+    tier_expect_sweep(world, get_well);
 }

@@ -23,6 +23,7 @@
 #include "tests/sim/tier/store.h"
 #include "tests/sim/tier/tier.h"
 #include "tests/sim/tier/tier_expiry.h"
+#include "tests/sim/tier/tier_holds.h"
 
 #include <stdlib.h>
 
@@ -48,8 +49,11 @@ static const char *const endings[] = {".log", ".index"};
 void tier_begin(struct world *world)
 {
     store_begin(world);
-    if (world->store)
-        world->truth->tier = mem_zalloc(sizeof *world->truth->tier);
+    if (!world->store)
+        return;
+
+    world->truth->tier = mem_zalloc(sizeof *world->truth->tier);
+    tier_holds_begin(world);
 }
 
 void tier_end(struct world *world)
@@ -67,6 +71,7 @@ void tier_end(struct world *world)
     map_free(&truth->remotes);
     map_free(&truth->referenced);
     mem_free(truth);
+    tier_holds_end(world);
 }
 
 static struct remote_log *remote_of(const struct world *world, struct place place)
@@ -97,6 +102,11 @@ int64_t tier_start(const struct world *world, struct place place, int64_t local_
 int64_t tier_remote_end(const struct world *world, struct place place)
 {
     return remote_of(world, place)->state.head.end;
+}
+
+int64_t tier_retention_ms(const struct world *world, struct place place)
+{
+    return tier_expiry_retention_ms(remote_of(world, place)->expiry);
 }
 
 void tier_note_loss(struct world *world, struct place place)
@@ -139,10 +149,12 @@ static void set_referenced(const struct world *world, struct remote_log *remote,
         if (referenced && !store_peek(world, key))
             world_fail(world, "O2", "%s: the metadata refers to %s, which is not in the store",
                        truth_name(world, remote->place), key);
-        if (referenced)
+        if (referenced) {
             map_put_str(&world->truth->tier->referenced, str_of(key), remote);
-        else
+        } else {
             map_remove_str(&world->truth->tier->referenced, str_of(key));
+            tier_holds_on_given_up(world, remote->place, segment, key);
+        }
     }
 }
 
@@ -162,6 +174,7 @@ void tier_on_object_lost(const struct world *world, const char *key, int machine
     if (remote)
         world_fail(world, "O2", "%s: n%d deletes %s, which the metadata refers to",
                    truth_name(world, remote->place), machine, key);
+    tier_holds_check_removal(world, key, machine);
     tier_check_pruned(world, key, machine);
     backup_check_removal(world, key, machine);
 }
@@ -289,6 +302,8 @@ void tier_note(struct world *world, const struct meta_record *record)
 {
     const struct image *image = brokers_image(world);
     char key[TIER_INDEX_KEY];
+    if (world->plan.tier.is_tiered)
+        tier_holds_on_metadata(world, record);
     if (world->plan.tier.is_tiered && record->type == META_TOPIC_GONE)
         for (int32_t i = 0; i < image_topic_by_id(image, record->topic.id)->partition_count; i++)
             give_up(world, remote_of(world, (struct place){record->topic.id, i}));
@@ -544,7 +559,12 @@ bool tier_is_well(struct world *world, struct buf *why)
     return true;
 }
 
-void tier_expect_sweep(struct world *world)
+void tier_expect_sweep(struct world *world, void (*get_well)(struct world *world))
 {
+    world->truth->tier->expects_sweep = false;
+    get_well(world);
+
+    tier_holds_confirm(world);
     world->truth->tier->expects_sweep = true;
+    get_well(world);
 }

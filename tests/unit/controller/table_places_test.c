@@ -1,6 +1,7 @@
 /* table_places_test.c - a cluster that may be a copy of another one's disks deletes no rows of its tables. */
 #include "broker/controller/places.h"
 #include "broker/controller/tables.h"
+#include "broker/metadata/store_holds.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>
@@ -139,12 +140,12 @@ Test(table_places, records_go_with_their_broker_and_with_the_last_table)
 {
     const struct image *image = cluster.controller->image;
     cr_assert_eq(controller_unregister(cluster.controller, 3), KE_NONE);
-    cr_assert_null(image_config(image, RESOURCE_TABLE, STR(PLACES_NAME), "3"));
-    cr_assert_not_null(image_config(image, RESOURCE_TABLE, STR(PLACES_NAME), "1"));
+    cr_assert_null(image_config(image, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "3"));
+    cr_assert_not_null(image_config(image, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "1"));
 
     cr_assert_eq(ask((struct drop_table_request){.keeps_files = true}), KE_NONE);
     beat(1);
-    cr_assert_null(image_config(image, RESOURCE_TABLE, STR(PLACES_NAME), "1"));
+    cr_assert_null(image_config(image, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "1"));
 }
 
 /* Returns whether the broker is known to be where it was. */

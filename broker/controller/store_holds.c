@@ -1,0 +1,202 @@
+/* store_holds.c - see store_holds.h. */
+#include "broker/controller/store_holds.h"
+
+#include "broker/controller/places.h"
+#include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/drill.h"
+#include "broker/metadata/levels.h"
+#include "broker/metadata/mirrors.h"
+#include "broker/metadata/store_holds.h"
+#include "broker/metadata/tiers.h"
+#include "common/bugs.h"
+
+#include <stdio.h>
+
+static int64_t larger(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void set_record(struct controller *controller, const char *name, const char *key, struct str value)
+{
+    controller_set_config(controller, RESOURCE_STORE_HOLDS, str_of(name), str_of(key), value);
+}
+
+/* ---- which topics are unconfirmed ---- */
+
+bool holds_watch_topics(const struct image *image)
+{
+    return image_config_set(image, RESOURCE_STORE_HOLDS, STR(OWNERSHIPS_NAME)) != NULL;
+}
+
+static bool is_unconfirmed(const struct controller *controller, int64_t owned_offset)
+{
+    return image_is_unconfirmed(controller->image, owned_offset, controller->sole_offset);
+}
+
+/* Retention pauses while a topic is deleted or mirrored. */
+static int64_t retention_of(const struct controller *controller, const struct topic *topic)
+{
+    struct str name = str_of(topic->name);
+    struct mirrored_topic mirrored = image_mirrored_topic(controller->image, name);
+    int64_t ms = topic_setting_int(&controller->settings, name, "retention.ms");
+
+    bool is_paused = image_is_deleted(controller->image, topic->id) || mirrored_is_read_only(&mirrored);
+    bool expires = ms >= 0 && topic_setting_has(&controller->settings, name, "cleanup.policy", "delete");
+    return expires && !is_paused ? ms : INT64_MAX;
+}
+
+static bool uses_store(const struct image *image, const struct topic *topic)
+{
+    return image_checks_nodes(image) && !image_is_drill(image) &&
+           (image_is_tiered(image, str_of(topic->name)) ||
+            image_config_set(image, RESOURCE_BACKUP, str_of(topic->name)));
+}
+
+static struct ownership next_ownership(const struct controller *controller, const struct topic *topic,
+                                       struct ownership old)
+{
+    if (!old.offset && controller->has_moved_at_upgrade)
+        return (struct ownership){1, INT64_MAX};
+
+    int64_t ms = retention_of(controller, topic);
+    if (!old.offset)
+        return (struct ownership){controller->image->next_offset, ms};
+
+    bool may_fall = !is_unconfirmed(controller, old.offset) || has_bug(BUG_COPY_SHORTENS_RETENTION);
+    return (struct ownership){old.offset, may_fall ? ms : larger(ms, old.retention_ms)};
+}
+
+void holds_review_topic(struct controller *controller, const struct topic *topic)
+{
+    char key[UUID_TEXT], text[2 * NUMBER_TEXT];
+    if (!topic || !uses_store(controller->image, topic))
+        return;
+
+    struct ownership old = image_ownership(controller->image, topic->id);
+    struct ownership next = next_ownership(controller, topic, old);
+    if (next.offset == old.offset && next.retention_ms == old.retention_ms)
+        return;
+
+    bool is_first = !holds_watch_topics(controller->image);
+    (void)snprintf(text, sizeof text, "%lld %lld", (long long)next.offset, (long long)next.retention_ms);
+    set_record(controller, OWNERSHIPS_NAME, uuid_print(topic->id, key), str_of(text));
+    if (is_first)
+        places_review(controller);
+}
+
+void holds_review(struct controller *controller)
+{
+    const struct topic *topic;
+    for (size_t at = 0;
+         !controller_is_full(controller) && map_next(&controller->image->topics, &at, (void *)&topic);)
+        holds_review_topic(controller, topic);
+
+    controller->has_moved_at_upgrade &= !image_checks_nodes(controller->image);
+    holds_release(controller);
+}
+
+/* An older release has recorded no place, so its listeners are all that tells a copy from the original. */
+void holds_on_registration(struct controller *controller, const struct meta_broker *old,
+                           const struct meta_broker *next)
+{
+    controller->has_moved_at_upgrade |=
+        old && !image_checks_nodes(controller->image) &&
+        !meta_broker_has_endpoints(old, next->endpoints, next->endpoint_count);
+}
+
+void holds_forget_topic(struct controller *controller, struct uuid topic_id)
+{
+    char key[UUID_TEXT];
+    if (image_ownership(controller->image, topic_id).offset)
+        set_record(controller, OWNERSHIPS_NAME, uuid_print(topic_id, key), STR_NULL);
+}
+
+/* ---- holds ---- */
+
+static void add_hold(struct controller *controller, const struct topic *topic, int32_t index, int64_t end)
+{
+    char key[HOLD_KEY_TEXT];
+    struct buf text = {0};
+    const struct store_hold hold = {.owned_offset = image_ownership(controller->image, topic->id).offset,
+                                    .made_offset = controller->image->next_offset,
+                                    .end = end,
+                                    .leader_epoch =
+                                        index == HOLD_OF_TOPIC ? 0 : topic->partitions[index].leader_epoch,
+                                    .topic = topic_public_name(controller->image, topic)};
+    verify(is_unconfirmed(controller, hold.owned_offset));
+
+    log_event(controller->logger, LOG_WARN, "tier",
+              "objects stay in the remote store, as this cluster may be a copy of another one's disks. If no "
+              "other cluster needs them, run `cairn cluster confirm-store`",
+              "topic=%.*s partition=%d", STR_ARG(hold.topic), index);
+    store_hold_print(&hold, &text);
+    set_record(controller, HOLDS_NAME, store_hold_key(topic->id, index, key),
+               (struct str){(const char *)text.data, (int32_t)text.size});
+    buf_free(&text);
+}
+
+void holds_on_tier_change(struct controller *controller, const struct tier_change *change)
+{
+    const struct tier_state *before = change->before, *after = change->after;
+    struct ownership ownership = image_ownership(controller->image, change->topic->id);
+    bool gives_up = tier_segment_count(before) > 0 &&
+                    larger(after->start, after->first_base) > larger(before->start, before->first_base);
+    if (!gives_up || change->expired_ms >= ownership.retention_ms ||
+        !is_unconfirmed(controller, ownership.offset))
+        return;
+
+    /* A hold from before the last move lacks what was uploaded in between. */
+    struct store_hold old = image_store_hold(controller->image, change->topic->id, change->index);
+    if (old.made_offset < controller->sole_offset)
+        add_hold(controller, change->topic, change->index, before->head.end);
+}
+
+void holds_on_deletion(struct controller *controller, const struct topic *topic)
+{
+    if (is_unconfirmed(controller, image_ownership(controller->image, topic->id).offset) &&
+        !image_holds_deletion(controller->image, topic->id))
+        add_hold(controller, topic, HOLD_OF_TOPIC, 0);
+}
+
+void holds_release(struct controller *controller)
+{
+    const struct config_set *holds = image_store_holds(controller->image);
+    int64_t confirmed = image_confirmed_offset(controller->image);
+    VEC(const char *) keys = {0};
+    struct arena arena = {0};
+    const char *text;
+    struct str key;
+
+    for (size_t at = 0; holds && map_next_key(&holds->values, &at, &key, (void *)&text);) {
+        struct store_hold hold = store_hold_parse(text);
+        if (hold.made_offset < confirmed || !is_unconfirmed(controller, hold.owned_offset))
+            vec_push(&keys, arena_str(&arena, key).data);
+    }
+
+    for (size_t i = 0; i < keys.count && !controller_is_full(controller); i++)
+        set_record(controller, HOLDS_NAME, keys.items[i], STR_NULL);
+    vec_free(&keys);
+    arena_free(&arena);
+}
+
+static bool has_unconfirmed_topic(const struct controller *controller)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&controller->image->topics, &at, (void *)&topic);)
+        if (is_unconfirmed(controller, image_ownership(controller->image, topic->id).offset))
+            return true;
+    return false;
+}
+
+bool holds_confirm(struct controller *controller)
+{
+    char text[NUMBER_TEXT];
+    if (!image_store_holds(controller->image) && !has_unconfirmed_topic(controller))
+        return false;
+
+    (void)snprintf(text, sizeof text, "%lld", (long long)controller->image->next_offset);
+    set_record(controller, CONFIRMED_NAME, CONFIRMED_NAME, str_of(text));
+    holds_review(controller);
+    return true;
+}
