@@ -381,7 +381,8 @@ def test_a_controller_that_starts_with_damaged_metadata_fetches_it_anew(clusters
     if ending == ".checkpoint":
         wait_for(lambda: metadata_files(victim, ending), "a snapshot")
     victim.kill()  # What it has written last was flushed as well, and is no torn end.
-    damage_middle(metadata_files(victim, ending)[-1])
+    for path in metadata_files(victim, ending)[0 if ending == ".checkpoint" else -1:]:
+        damage_middle(path)  # A snapshot that was about to be deleted would stand in for the latest.
     leader.kill()
     victim.start()
     for node in (victim, other):
