@@ -224,7 +224,7 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
               "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
-              "tables, deleted topics or unconfirmed deletions in the remote store are kept, which need the "
+              "tables or deleted topics are kept, or the remote store needs a confirmation, which need the "
               "present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";

@@ -268,6 +268,7 @@ static void begin_generation(struct controller *controller)
     set_cluster_key(controller, TIER_KEY_GENERATION, next);
     set_cluster_key(controller, TIER_KEY_INHERITED, (const char *)text.data);
     set_cluster_key(controller, claim_key, NULL);
+    (void)holds_confirm(controller); /* No other copy has objects in the new one. */
     buf_free(&text);
 
     log_event(controller->logger, LOG_WARN, "tier",

@@ -15,7 +15,7 @@ from support.feature_levels import UNSUPPORTED_VERSION, levels
 from support.mirror_tools import Mirror
 from support.restoring import lose, offsets_of, restore, wait_for_cut
 from support.schemas import call
-from support.tiered_tools import EARLIEST, TieredCluster
+from support.tiered_tools import EARLIEST, TieredCluster, wait_claims
 from support.tls import Certificates
 
 OTHER = os.environ.get("OTHER")
@@ -83,6 +83,30 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
     wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
     wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
+
+
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_an_upgrade_at_other_addresses_holds_the_objects_of_the_release(clusters, is_copy):
+    cluster = original = clusters(1)
+    original.tiered("t")
+    original.write("t")
+    original.wait_offloaded("t")
+    objects = set(original.objects("t"))
+    assert original.nodes[1].stop() == 0
+    if is_copy:
+        cluster = clusters(1, start=False)
+        cluster.store = original.store
+        cluster.settings["remote.log.storage.url"] = original.settings["remote.log.storage.url"]
+        shutil.copytree(original.nodes[1].disks[0], cluster.nodes[1].disks[0])
+
+    cluster.nodes[1].binary = CAIRN
+    cluster.start().configure("t", retention_ms=1, local_retention_ms=1)
+    if is_copy:
+        wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
+        wait_claims(cluster.store, 12)
+        assert objects <= set(cluster.objects("t"))
+        cluster.cairn("cluster", "confirm-store")
+    wait_for(lambda: not objects & set(cluster.objects("t")), "the release's objects to be deleted")
 
 
 def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):
