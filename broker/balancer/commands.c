@@ -353,7 +353,8 @@ static void confirm_recovery(const struct command *command)
 static void confirm_store(const struct command *command)
 {
     if (!holds_confirm(command->controller))
-        command->response->warning = STR("Nothing in the remote store needs a confirmation.");
+        command->response->warning =
+            STR("No tiered or backed-up topic needs a confirmation. For a table, use `cairn table confirm`.");
 }
 
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)

@@ -1,6 +1,7 @@
 /* confirmations.c - `cairn cluster confirm-recovery` and `cairn cluster confirm-store`. */
 #include "broker/cli/balancer_client.h"
 #include "broker/cli/cli.h"
+#include "broker/cli/confirm_deletion.h"
 
 #include <stdio.h>
 
@@ -34,6 +35,11 @@ int cli_cluster_confirm_recovery(const struct args *args)
 /* See controller/store_holds.h. */
 int cli_cluster_confirm_store(const struct args *args)
 {
+    if (!confirm_on_terminal(args,
+                             STR("this lets the cluster delete objects in the remote store that another "
+                                 "copy of its disks may still need")))
+        return 1;
+
     return confirm(args, BALANCER_CONFIRM_STORE, STR("confirm the remote store"),
                    "The remote store is confirmed as this cluster's: deleted records leave it.");
 }

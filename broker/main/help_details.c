@@ -281,7 +281,7 @@ static const struct help_details details[] = {
      "cairn mirror delete old\n"},
     {"cluster describe", NULL, "", "cairn cluster describe\n"},
     {"cluster confirm-recovery", NULL, "", "cairn cluster confirm-recovery\n"},
-    {"cluster confirm-store", NULL, "", "cairn cluster confirm-store\n"},
+    {"cluster confirm-store", NULL, "--yes\tDo not ask on a terminal\n", "cairn cluster confirm-store\n"},
     {"quorum describe", NULL, "", "cairn quorum describe\n"},
     {"quorum add", NULL, "", "cairn quorum add 4@kafka4:9093\n"},
     {"quorum update", NULL, "", "cairn quorum update 3@kafka3:9093\n"},

@@ -188,7 +188,7 @@ const struct command commands[] = {
     {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
      "Accept that topics may have lost their last records when all their replicas crashed, as in a power\n"
      "      failure, or that the whole cluster was rolled back; `cairn doctor` fails until then"},
-    {"cluster confirm-store", cli_cluster_confirm_store, "",
+    {"cluster confirm-store", cli_cluster_confirm_store, "[--yes]",
      "Confirm that no other copy of the cluster's disks needs its objects in the remote store, after all\n"
      "      brokers have rebooted or moved at once; deleted records stay there until then"},
     {"quorum describe", cli_quorum_describe, "",

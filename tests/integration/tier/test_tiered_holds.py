@@ -1,9 +1,11 @@
 """A copy of the disks that runs while the original is stopped deletes none of its objects until a confirmation."""
+import pathlib
 import shutil
 import time
 
 import pytest
 from support import backup_reading
+from support.acls import AUTHORIZER
 from support.clients import delete_records
 from support.cluster import wait_for
 from support.restoring import checkpoints, wait_for_cut
@@ -224,6 +226,19 @@ def test_brokers_that_move_need_a_confirmation_only_if_all_do_at_once(clusters, 
     wait_for(lambda: not existing(objects), "the objects to go")
 
 
+def test_a_copy_that_is_unpacked_into_the_same_directory_counts_as_a_move(clusters, tmp_path):
+    cluster = filled(clusters(1))
+    objects, disk = cluster.objects("t", "*"), pathlib.Path(cluster.nodes[1].disks[0])
+    assert cluster.nodes[1].stop() == 0
+    for path in list(disk.iterdir()):
+        shutil.move(path, tmp_path / path.name)
+    shutil.copytree(tmp_path, disk, dirs_exist_ok=True)
+
+    cluster.start().cairn("topic", "delete", "t", "--permanent")
+    wait_sweeps(cluster)
+    assert is_held(cluster) and existing(objects) == objects
+
+
 def test_a_restart_in_place_needs_no_confirmation(clusters):
     cluster = filled(clusters(1))
     objects = cluster.objects("t", "*")
@@ -231,3 +246,21 @@ def test_a_restart_in_place_needs_no_confirmation(clusters):
 
     cluster.start().configure("t", retention_ms=1)
     wait_for(lambda: not existing(objects), "the objects to go")
+
+
+def test_a_user_needs_rights_to_see_held_topics_and_to_confirm(clusters):
+    settings = {**AUTHORIZER, "allow_everyone_if_no_acl_found": "true"}
+    original = filled(clusters(1, **settings))
+    objects = original.objects("t", "*")
+    copy = cold_copy(clusters, original, **settings)
+    copy.cairn("topic", "delete", "t", "--permanent")
+    wait_for(lambda: "until a confirmation: t" in copy.run("doctor").stdout, "the hold")
+
+    copy.cairn("acl", "add", "alice", "read", "--topic", "t")
+    done = copy.run("doctor")
+    assert done.returncode == 1 and "problems that you may not see" in done.stdout and ": t" not in done.stdout
+
+    copy.cairn("acl", "add", "ANONYMOUS", "all", "--cluster")
+    copy.cairn("acl", "add", "ANONYMOUS", "alter", "--cluster", "--deny")
+    assert "authoriz" in copy.cairn("cluster", "confirm-store", status=1).lower()
+    assert is_held(copy) and existing(objects) == objects
