@@ -194,7 +194,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Deleted records stay in the remote store, as all brokers have rebooted or moved at once. Run cairn doctor."
+          summary: "Deleted records stay in the remote store, as the cluster was upgraded or all brokers have rebooted or moved at once. Run cairn doctor."
 
       - alert: CairnBackupBehind
         # A broker that is cut off has an old point in its metadata, so one broker with a current point is enough.

@@ -14,7 +14,6 @@
 #include "broker/controller/replica_changes.h"
 #include "broker/controller/restored.h"
 #include "broker/controller/signers.h"
-#include "broker/controller/store_holds.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -356,7 +355,6 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .removing = marks.removing,
                    .repairs_held_until_ms = marks.repairs_held_until_ms}};
     memcpy(record.broker.directory_numbers, change.numbers, sizeof change.numbers);
-    holds_on_registration(controller, image_broker(controller->image, request->broker_id), &record.broker);
     controller_decide(controller, &record);
     begin_session(controller, live, now_ms);
     directories_review_replicas(controller, request->broker_id, &change);

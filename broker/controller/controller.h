@@ -78,7 +78,6 @@ struct controller {
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct id_list down_voters;  /* Those that have not fetched for a while. */
     int64_t sole_offset;         /* See places.h. INT64_MAX: no broker has sent a heartbeat yet. */
-    bool has_moved_at_upgrade;   /* A broker has changed its listeners before places are recorded. */
     struct deleting {            /* For deleted_topics.h. */
         int64_t stamp_ms;        /* The time of a deletion: no node's clock is known to be later. */
         int64_t expiry_ms;       /* The time by which one expires: the nodes agree that it has come. */

@@ -85,7 +85,7 @@ void node_checks_review(struct controller *controller)
     if (find_support(controller) == SUPPORTED && !is_held(controller)) {
         controller_raise_level(controller, CAIRN_NODE_CHECKS);
         login_rules_make_due(controller);
-        holds_review(controller);
+        holds_on_upgrade(controller);
         if (controller->has_seen_older_node)
             login_rules_on_upgrade(controller);
         else if (controller->image->topics.count == 0) /* The cluster is new. */
@@ -99,6 +99,6 @@ void node_checks_on_request(struct controller *controller)
     set_hold(controller, !image_checks_nodes(controller->image));
     if (image_checks_nodes(controller->image))
         login_rules_on_upgrade(controller);
-    holds_review(controller);
+    holds_on_upgrade(controller);
     directories_begin(controller);
 }

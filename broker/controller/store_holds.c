@@ -56,9 +56,6 @@ static bool uses_store(const struct image *image, const struct topic *topic)
 static struct ownership next_ownership(const struct controller *controller, const struct topic *topic,
                                        struct ownership old)
 {
-    if (!old.offset && controller->has_moved_at_upgrade)
-        return (struct ownership){1, INT64_MAX};
-
     int64_t ms = retention_of(controller, topic);
     if (!old.offset)
         return (struct ownership){controller->image->next_offset, ms};
@@ -67,22 +64,26 @@ static struct ownership next_ownership(const struct controller *controller, cons
     return (struct ownership){old.offset, may_fall ? ms : larger(ms, old.retention_ms)};
 }
 
-void holds_review_topic(struct controller *controller, const struct topic *topic)
+static void set_ownership(struct controller *controller, const struct topic *topic, struct ownership next)
 {
     char key[UUID_TEXT], text[2 * NUMBER_TEXT];
+    bool is_first = !holds_watch_topics(controller->image);
+
+    (void)snprintf(text, sizeof text, "%lld %lld", (long long)next.offset, (long long)next.retention_ms);
+    set_record(controller, OWNERSHIPS_NAME, uuid_print(topic->id, key), str_of(text));
+    if (is_first)
+        places_review(controller);
+}
+
+void holds_review_topic(struct controller *controller, const struct topic *topic)
+{
     if (!topic || !uses_store(controller->image, topic))
         return;
 
     struct ownership old = image_ownership(controller->image, topic->id);
     struct ownership next = next_ownership(controller, topic, old);
-    if (next.offset == old.offset && next.retention_ms == old.retention_ms)
-        return;
-
-    bool is_first = !holds_watch_topics(controller->image);
-    (void)snprintf(text, sizeof text, "%lld %lld", (long long)next.offset, (long long)next.retention_ms);
-    set_record(controller, OWNERSHIPS_NAME, uuid_print(topic->id, key), str_of(text));
-    if (is_first)
-        places_review(controller);
+    if (next.offset != old.offset || next.retention_ms != old.retention_ms)
+        set_ownership(controller, topic, next);
 }
 
 void holds_review(struct controller *controller)
@@ -92,17 +93,23 @@ void holds_review(struct controller *controller)
          !controller_is_full(controller) && map_next(&controller->image->topics, &at, (void *)&topic);)
         holds_review_topic(controller, topic);
 
-    controller->has_moved_at_upgrade &= !image_checks_nodes(controller->image);
     holds_release(controller);
 }
 
-/* An older release has recorded no place, so its listeners are all that tells a copy from the original. */
-void holds_on_registration(struct controller *controller, const struct meta_broker *old,
-                           const struct meta_broker *next)
+/* A retention that is not the topic's own may come from a file that the original does not have. */
+static int64_t inherited_retention(const struct controller *controller, const struct topic *topic)
 {
-    controller->has_moved_at_upgrade |=
-        old && !image_checks_nodes(controller->image) &&
-        !meta_broker_has_endpoints(old, next->endpoints, next->endpoint_count);
+    bool is_own = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), "retention.ms");
+    return is_own ? retention_of(controller, topic) : INT64_MAX;
+}
+
+void holds_on_upgrade(struct controller *controller)
+{
+    const struct topic *topic;
+    for (size_t at = 0;
+         !controller_is_full(controller) && map_next(&controller->image->topics, &at, (void *)&topic);)
+        if (uses_store(controller->image, topic))
+            set_ownership(controller, topic, (struct ownership){1, inherited_retention(controller, topic)});
 }
 
 void holds_forget_topic(struct controller *controller, struct uuid topic_id)

@@ -32,9 +32,8 @@ bool holds_watch_topics(const struct image *image); /* Does a topic have an owne
 void holds_review_topic(struct controller *controller, const struct topic *topic);
 void holds_review(struct controller *controller);  /* The same for all topics. */
 void holds_release(struct controller *controller); /* Ends the holds that the sole offset makes needless. */
-/* Before a registration replaces `old`, which may be NULL. */
-void holds_on_registration(struct controller *controller, const struct meta_broker *old,
-                           const struct meta_broker *next);
+/* With the level of these records. No place was recorded below it, so all topics are unconfirmed. */
+void holds_on_upgrade(struct controller *controller);
 
 struct tier_change {
     const struct topic *topic;

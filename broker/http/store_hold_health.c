@@ -37,8 +37,8 @@ void store_hold_health_describe(const struct admin *admin, struct arena *arena,
         arena, response,
         arena_printf(arena, "deleted records stay in the remote store until a confirmation: %.*s",
                      (int)topics.size, (const char *)topics.data),
-        STR("All brokers have rebooted or moved at once, so this cluster may be a copy of the disks of "
-            "another that still needs those objects."),
+        STR("The cluster was upgraded, or all brokers have rebooted or moved at once, so it may be a copy of "
+            "the disks of another that still needs those objects."),
         STR("if this is the original, or has replaced it for good: cairn cluster confirm-store"));
     buf_free(&topics);
 }

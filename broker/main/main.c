@@ -189,8 +189,8 @@ const struct command commands[] = {
      "Accept that topics may have lost their last records when all their replicas crashed, as in a power\n"
      "      failure, or that the whole cluster was rolled back; `cairn doctor` fails until then"},
     {"cluster confirm-store", cli_cluster_confirm_store, "[--yes]",
-     "Confirm that no other copy of the cluster's disks needs its objects in the remote store, after all\n"
-     "      brokers have rebooted or moved at once; deleted records stay there until then"},
+     "Confirm that no other copy of the cluster's disks needs its objects in the remote store, after an\n"
+     "      upgrade or after all brokers have rebooted or moved at once; deleted records stay until then"},
     {"quorum describe", cli_quorum_describe, "",
      "Show the voters and observers of the metadata quorum, and their lag"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",

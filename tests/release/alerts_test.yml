@@ -508,7 +508,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka}
             exp_annotations:
-              summary: "Deleted records stay in the remote store, as all brokers have rebooted or moved at once. Run cairn doctor."
+              summary: "Deleted records stay in the remote store, as the cluster was upgraded or all brokers have rebooted or moved at once. Run cairn doctor."
 
   - name: CairnRemoteUploadLagging
     interval: 1m

@@ -79,34 +79,49 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
 
     wait_for(lambda: cluster.level() == 8, "the store to be fenced")
     cluster.wait_healthy()
+    cluster.cairn("cluster", "confirm-store")
 
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
     wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
     wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
 
 
-@pytest.mark.parametrize("is_copy", [False, True])
-def test_an_upgrade_at_other_addresses_holds_the_objects_of_the_release(clusters, is_copy):
-    cluster = original = clusters(1)
-    original.tiered("t")
-    original.write("t")
-    original.wait_offloaded("t")
-    objects = set(original.objects("t"))
-    assert original.nodes[1].stop() == 0
-    if is_copy:
-        cluster = clusters(1, start=False)
-        cluster.store = original.store
-        cluster.settings["remote.log.storage.url"] = original.settings["remote.log.storage.url"]
-        shutil.copytree(original.nodes[1].disks[0], cluster.nodes[1].disks[0])
+def stopped_release(clusters, **config):
+    cluster = clusters(1)
+    cluster.tiered("t")
+    cluster.write("t")
+    cluster.wait_offloaded("t")
+    objects = set(cluster.objects("t"))
+    if config:
+        cluster.configure("t", **config)
 
+    assert objects and cluster.nodes[1].stop() == 0
     cluster.nodes[1].binary = CAIRN
-    cluster.start().configure("t", retention_ms=1, local_retention_ms=1)
-    if is_copy:
-        wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
-        wait_claims(cluster.store, 12)
-        assert objects <= set(cluster.objects("t"))
-        cluster.cairn("cluster", "confirm-store")
+    return cluster, objects
+
+
+@pytest.mark.parametrize("mistake", ["config", "file"])
+def test_an_upgrade_holds_the_objects_of_the_release_until_a_confirmation(clusters, mistake):
+    cluster, objects = stopped_release(clusters)
+    if mistake == "file":
+        cluster.settings["log.retention.ms"] = 1000
+        cluster.start()
+    else:
+        cluster.start().configure("t", retention_ms=1, local_retention_ms=1)
+
+    wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
+    wait_claims(cluster.store, 12)
+    assert objects <= set(cluster.objects("t"))
+
+    cluster.cairn("cluster", "confirm-store")
     wait_for(lambda: not objects & set(cluster.objects("t")), "the release's objects to be deleted")
+
+
+def test_a_topics_own_retention_needs_no_confirmation_after_an_upgrade(clusters):
+    cluster, objects = stopped_release(clusters, retention_ms=6000)
+    cluster.start()
+    wait_for(lambda: not objects & set(cluster.objects("t")), "the release's objects to expire")
+    cluster.wait_healthy()
 
 
 def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):

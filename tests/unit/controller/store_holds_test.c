@@ -212,6 +212,36 @@ Test(store_holds, a_hold_prevents_a_lower_level)
     cr_assert_not(holds_watch_topics(cluster.controller->image));
 }
 
+static void upgrade(void)
+{
+    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE), KE_NONE);
+    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS, 1), KE_NONE);
+    restart_all();
+}
+
+Test(store_holds, an_upgrade_counts_as_a_move)
+{
+    upgrade();
+    expire(RETENTION_MS);
+    cr_assert_eq(held_end(), 0);
+
+    expire(NOT_BY_TIME);
+    cr_assert_eq(held_end(), 5 * SEGMENT);
+
+    cr_assert(holds_confirm(cluster.controller));
+    restart_all();
+    expire(NOT_BY_TIME);
+    cr_assert_eq(held_end(), 0);
+}
+
+Test(store_holds, an_upgrade_does_not_trust_the_retention_of_a_file)
+{
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "retention.ms", CONFIG_DELETE, NULL), KE_NONE);
+    upgrade();
+    expire(topic_setting_int(&cluster.controller->settings, STR("t"), "retention.ms"));
+    cr_assert_eq(held_end(), 5 * SEGMENT);
+}
+
 struct model {
     int64_t retention_ms;
     int64_t original_end, original_retention_ms; /* At the last move; 0 after a confirmation. */
