@@ -8,13 +8,13 @@
 #include "broker/controller/node_checks.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/signers.h"
+#include "broker/controller/store_holds.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/delete_protection.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/share_waits.h"
-#include "broker/metadata/store_holds.h"
 #include "broker/metadata/tables.h"
 #include "broker/metadata/tier_claim.h"
 #include "broker/metadata/validation.h"
@@ -180,7 +180,7 @@ static int32_t level_in_use(const struct image *image)
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
     if (image_has_delete_protection(image) || image->deleted.count > 0 || image_has_share_waits(image) ||
-        image_table_count(image) > 0 || image_store_holds(image))
+        image_table_count(image) > 0)
         return CAIRN_NODE_CHECKS;
     if (image_has_backup_records(image))
         return CAIRN_BACKUP;
@@ -224,8 +224,11 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
               "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
-              "tables or deleted topics are kept, or the remote store needs a confirmation, which need the "
-              "present level.";
+              "tables or deleted topics are kept, which need the present level.";
+    else if (!why && str_is(name, CAIRN_FEATURE) && level < now && holds_need_confirmation(controller))
+        why =
+            "The cluster may be a copy of another one's disks, and an older release would delete that one's "
+            "objects in the remote store. If it is no copy, run `cairn cluster confirm-store` first.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

@@ -97,8 +97,11 @@ void node_checks_review(struct controller *controller)
 void node_checks_on_request(struct controller *controller)
 {
     set_hold(controller, !image_checks_nodes(controller->image));
-    if (image_checks_nodes(controller->image))
+    if (image_checks_nodes(controller->image)) {
         login_rules_on_upgrade(controller);
-    holds_on_upgrade(controller);
+        holds_on_upgrade(controller);
+    } else {
+        holds_on_downgrade(controller);
+    }
     directories_begin(controller);
 }

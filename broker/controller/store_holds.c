@@ -96,22 +96,6 @@ void holds_review(struct controller *controller)
     holds_release(controller);
 }
 
-/* A retention that is not the topic's own may come from a file that the original does not have. */
-static int64_t inherited_retention(const struct controller *controller, const struct topic *topic)
-{
-    bool is_own = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), "retention.ms");
-    return is_own ? retention_of(controller, topic) : INT64_MAX;
-}
-
-void holds_on_upgrade(struct controller *controller)
-{
-    const struct topic *topic;
-    for (size_t at = 0;
-         !controller_is_full(controller) && map_next(&controller->image->topics, &at, (void *)&topic);)
-        if (uses_store(controller->image, topic))
-            set_ownership(controller, topic, (struct ownership){1, inherited_retention(controller, topic)});
-}
-
 void holds_forget_topic(struct controller *controller, struct uuid topic_id)
 {
     char key[UUID_TEXT];
@@ -121,26 +105,32 @@ void holds_forget_topic(struct controller *controller, struct uuid topic_id)
 
 /* ---- holds ---- */
 
-static void add_hold(struct controller *controller, const struct topic *topic, int32_t index, int64_t end)
+static void set_hold(struct controller *controller, struct uuid topic_id, int32_t index,
+                     struct store_hold hold)
 {
     char key[HOLD_KEY_TEXT];
     struct buf text = {0};
-    const struct store_hold hold = {.owned_offset = image_ownership(controller->image, topic->id).offset,
-                                    .made_offset = controller->image->next_offset,
-                                    .end = end,
-                                    .leader_epoch =
-                                        index == HOLD_OF_TOPIC ? 0 : topic->partitions[index].leader_epoch,
-                                    .topic = topic_public_name(controller->image, topic)};
     verify(is_unconfirmed(controller, hold.owned_offset));
 
     log_event(controller->logger, LOG_WARN, "tier",
               "objects stay in the remote store, as this cluster may be a copy of another one's disks. If no "
               "other cluster needs them, run `cairn cluster confirm-store`",
               "topic=%.*s partition=%d", STR_ARG(hold.topic), index);
+    hold.made_offset = controller->image->next_offset;
     store_hold_print(&hold, &text);
-    set_record(controller, HOLDS_NAME, store_hold_key(topic->id, index, key),
+    set_record(controller, HOLDS_NAME, store_hold_key(topic_id, index, key),
                (struct str){(const char *)text.data, (int32_t)text.size});
     buf_free(&text);
+}
+
+static void add_hold(struct controller *controller, const struct topic *topic, int32_t index, int64_t end)
+{
+    const struct store_hold hold = {.owned_offset = image_ownership(controller->image, topic->id).offset,
+                                    .end = end,
+                                    .leader_epoch =
+                                        index == HOLD_OF_TOPIC ? 0 : topic->partitions[index].leader_epoch,
+                                    .topic = topic_public_name(controller->image, topic)};
+    set_hold(controller, topic->id, index, hold);
 }
 
 void holds_on_tier_change(struct controller *controller, const struct tier_change *change)
@@ -187,9 +177,12 @@ void holds_release(struct controller *controller)
     arena_free(&arena);
 }
 
-static bool has_unconfirmed_topic(const struct controller *controller)
+bool holds_need_confirmation(const struct controller *controller)
 {
     const struct topic *topic;
+    if (image_store_holds(controller->image))
+        return true;
+
     for (size_t at = 0; map_next(&controller->image->topics, &at, (void *)&topic);)
         if (is_unconfirmed(controller, image_ownership(controller->image, topic->id).offset))
             return true;
@@ -199,11 +192,66 @@ static bool has_unconfirmed_topic(const struct controller *controller)
 bool holds_confirm(struct controller *controller)
 {
     char text[NUMBER_TEXT];
-    if (!image_store_holds(controller->image) && !has_unconfirmed_topic(controller))
+    if (!holds_need_confirmation(controller))
         return false;
 
     (void)snprintf(text, sizeof text, "%lld", (long long)controller->image->next_offset);
     set_record(controller, CONFIRMED_NAME, CONFIRMED_NAME, str_of(text));
     holds_review(controller);
     return true;
+}
+
+/* ---- the upgrade ---- */
+
+enum { BEFORE_ALL = 1 }; /* An owned offset below each broker's registration. */
+
+static void hold_segments(struct controller *controller, const struct topic *topic)
+{
+    for (int32_t i = 0; i < topic->partition_count && !controller_is_full(controller); i++) {
+        const struct tier_state state = image_tier_state(controller->image, str_of(topic->name), i);
+        if (state.head.sequence && (state.first_sequence > 1 || state.start > state.first_base))
+            add_hold(controller, topic, i, state.head.end);
+    }
+}
+
+static void hold_deletions(struct controller *controller)
+{
+    const struct config_set *deletions = image_config_set(controller->image, RESOURCE_TIER_DELETED, STR(""));
+    struct uuid topic_id;
+    const char *text;
+    struct str id;
+
+    for (size_t at = 0; deletions && map_next_key(&deletions->values, &at, &id, (void *)&text);) {
+        if (controller_is_full(controller) || !uuid_parse(id, &topic_id))
+            continue;
+
+        const struct topic *topic = image_topic_by_id(controller->image, topic_id);
+        const struct store_hold hold = {.owned_offset = BEFORE_ALL,
+                                        .topic = topic ? topic_public_name(controller->image, topic) : id};
+        set_hold(controller, topic_id, HOLD_OF_TOPIC, hold);
+    }
+}
+
+void holds_on_downgrade(struct controller *controller)
+{
+    if (image_tier_generations(controller->image).count)
+        log_event(
+            controller->logger, LOG_WARN, "tier",
+            "brokers of this release delete nothing in the remote store at this level. Roll them back, or "
+            "raise the level again",
+            "feature=%s level=%d", CAIRN_FEATURE, image_feature(controller->image, CAIRN_FEATURE));
+}
+
+void holds_on_upgrade(struct controller *controller)
+{
+    const struct topic *topic;
+    if (image_is_drill(controller->image))
+        return;
+
+    hold_deletions(controller);
+    for (size_t at = 0; map_next(&controller->image->topics, &at, (void *)&topic);)
+        if (uses_store(controller->image, topic) && !controller_is_full(controller)) {
+            set_ownership(controller, topic, (struct ownership){BEFORE_ALL, INT64_MAX});
+            hold_segments(controller, topic);
+        }
 }

@@ -18,6 +18,10 @@
  * A new controller has too high a sole offset until the brokers have sent heartbeats. A hold that it makes
  * meanwhile ends by itself.
  *
+ * Below the level of these records nothing tells a copy from the original, so brokers delete no objects
+ * (remote/fence.h). At the upgrade all topics become unconfirmed, with no retention.ms, and all that has been
+ * given up is held. The level is not lowered while a confirmation is needed.
+ *
  * The records are of RESOURCE_STORE_HOLDS, so a restore and a lower cairn.version drop them. PURE.
  */
 #ifndef BROKER_CONTROLLER_STORE_HOLDS_H
@@ -32,8 +36,9 @@ bool holds_watch_topics(const struct image *image); /* Does a topic have an owne
 void holds_review_topic(struct controller *controller, const struct topic *topic);
 void holds_review(struct controller *controller);  /* The same for all topics. */
 void holds_release(struct controller *controller); /* Ends the holds that the sole offset makes needless. */
-/* With the level of these records. No place was recorded below it, so all topics are unconfirmed. */
+/* After cairn.version has reached the level of these records, or has left it. */
 void holds_on_upgrade(struct controller *controller);
+void holds_on_downgrade(struct controller *controller);
 
 struct tier_change {
     const struct topic *topic;
@@ -47,6 +52,7 @@ void holds_on_tier_change(struct controller *controller, const struct tier_chang
 void holds_on_deletion(struct controller *controller, const struct topic *topic);
 void holds_forget_topic(struct controller *controller, struct uuid topic_id);
 
+bool holds_need_confirmation(const struct controller *controller);
 bool holds_confirm(struct controller *controller); /* false: nothing needs a confirmation. */
 
 #endif

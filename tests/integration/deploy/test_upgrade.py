@@ -86,42 +86,59 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
 
 
-def stopped_release(clusters, **config):
-    cluster = clusters(1)
+def stopped_release(clusters, nodes):
+    cluster = clusters(nodes)
     cluster.tiered("t")
     cluster.write("t")
     cluster.wait_offloaded("t")
     objects = set(cluster.objects("t"))
-    if config:
-        cluster.configure("t", **config)
 
-    assert objects and cluster.nodes[1].stop() == 0
-    cluster.nodes[1].binary = CAIRN
+    for node in reversed(cluster.nodes.values()):
+        assert node.stop() == 0
+        node.binary = CAIRN
     return cluster, objects
+
+
+def check_held_until_confirmation(cluster, objects):
+    wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
+    wait_claims(cluster.store, 12)
+    assert objects and all(path.exists() for path in objects)
+
+    cluster.cairn("cluster", "confirm-store")
+    wait_for(lambda: not any(path.exists() for path in objects), "the release's objects to be deleted")
+    cluster.wait_healthy()
 
 
 @pytest.mark.parametrize("mistake", ["config", "file"])
 def test_an_upgrade_holds_the_objects_of_the_release_until_a_confirmation(clusters, mistake):
-    cluster, objects = stopped_release(clusters)
+    cluster, objects = stopped_release(clusters, 1)
     if mistake == "file":
         cluster.settings["log.retention.ms"] = 1000
         cluster.start()
     else:
         cluster.start().configure("t", retention_ms=1, local_retention_ms=1)
 
-    wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
-    wait_claims(cluster.store, 12)
-    assert objects <= set(cluster.objects("t"))
-
-    cluster.cairn("cluster", "confirm-store")
-    wait_for(lambda: not objects & set(cluster.objects("t")), "the release's objects to be deleted")
+    check_held_until_confirmation(cluster, objects)
 
 
-def test_a_topics_own_retention_needs_no_confirmation_after_an_upgrade(clusters):
-    cluster, objects = stopped_release(clusters, retention_ms=6000)
-    cluster.start()
-    wait_for(lambda: not objects & set(cluster.objects("t")), "the release's objects to expire")
-    cluster.wait_healthy()
+@pytest.mark.parametrize("mistake", ["retention", "deletion"])
+def test_an_upgrade_that_lacks_its_last_node_deletes_no_objects(clusters, mistake):
+    cluster, objects = stopped_release(clusters, 3)
+    for number in 1, 2:
+        cluster.nodes[number].start()
+    wait_for(lambda: cluster.run("consume", "t", "--count", "1").returncode == 0, "a leader")
+
+    if mistake == "retention":
+        cluster.configure("t", retention_ms=1, local_retention_ms=1)
+        wait_for(lambda: cluster.offset("t", EARLIEST) > 0, "retention")
+    else:
+        cluster.cairn("topic", "delete", "t", "--permanent")
+    if cluster.level() >= 4:  # The level of claims.
+        wait_claims(cluster.store, 24)
+    assert "Upgrade all nodes" in cluster.run("cluster", "confirm-store").stderr
+
+    cluster.nodes[3].start()
+    check_held_until_confirmation(cluster, objects)
 
 
 def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):

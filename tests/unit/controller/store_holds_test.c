@@ -212,20 +212,31 @@ Test(store_holds, a_hold_prevents_a_lower_level)
     cr_assert_not(holds_watch_topics(cluster.controller->image));
 }
 
-static void upgrade(void)
+Test(store_holds, an_unconfirmed_topic_prevents_a_lower_level)
+{
+    move_all();
+    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE),
+                 KE_INVALID_UPDATE_VERSION);
+}
+
+static void lower_level(void)
 {
     cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE), KE_NONE);
+}
+
+static void upgrade(void)
+{
     cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS, 1), KE_NONE);
     restart_all();
 }
 
-Test(store_holds, an_upgrade_counts_as_a_move)
+Test(store_holds, after_an_upgrade_no_retention_deletes_until_a_confirmation)
 {
+    lower_level();
     upgrade();
-    expire(RETENTION_MS);
     cr_assert_eq(held_end(), 0);
 
-    expire(NOT_BY_TIME);
+    expire(RETENTION_MS);
     cr_assert_eq(held_end(), 5 * SEGMENT);
 
     cr_assert(holds_confirm(cluster.controller));
@@ -234,12 +245,32 @@ Test(store_holds, an_upgrade_counts_as_a_move)
     cr_assert_eq(held_end(), 0);
 }
 
-Test(store_holds, an_upgrade_does_not_trust_the_retention_of_a_file)
+Test(store_holds, an_upgrade_holds_segments_that_have_expired_before_it)
 {
-    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "retention.ms", CONFIG_DELETE, NULL), KE_NONE);
+    lower_level();
+    expire(RETENTION_MS);
     upgrade();
-    expire(topic_setting_int(&cluster.controller->settings, STR("t"), "retention.ms"));
     cr_assert_eq(held_end(), 5 * SEGMENT);
+}
+
+Test(store_holds, an_upgrade_holds_records_whose_deletion_was_requested_before_it)
+{
+    lower_level();
+    report((struct update_tier_request_partition){.start = SEGMENT, .state = STR_NULL});
+    upgrade();
+    cr_assert_eq(held_end(), 5 * SEGMENT);
+}
+
+Test(store_holds, an_upgrade_holds_tiering_that_was_disabled_before_it)
+{
+    lower_level();
+    set("remote.log.delete.on.disable", "true");
+    set("remote.storage.enable", "false");
+    upgrade();
+    cr_assert(image_holds_deletion(cluster.controller->image, cluster_partition(0)->topic_id));
+
+    cr_assert(holds_confirm(cluster.controller));
+    cr_assert_null(image_store_holds(cluster.controller->image));
 }
 
 struct model {
