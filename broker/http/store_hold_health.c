@@ -29,6 +29,12 @@ void store_hold_health_describe(const struct admin *admin, struct arena *arena,
 {
     const struct config_set *holds = image_store_holds(admin->view->image);
     struct buf topics = {0};
+    if (image_holds_all_objects(admin->view->image))
+        node_health_add_finding(
+            arena, response, STR("no broker frees space in the remote store below cairn.version 8"),
+            STR("Below that level a cluster cannot tell whether it is a copy of another one's disks."),
+            STR("finish the upgrade or the rollback. If the level was lowered: cairn kafka-features upgrade "
+                "--feature cairn.version=8"));
     if (!holds)
         return;
 

@@ -1,6 +1,9 @@
 /* store_holds.c - see store_holds.h. */
 #include "broker/metadata/store_holds.h"
 
+#include "broker/metadata/levels.h"
+#include "broker/metadata/tiers.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -49,6 +52,12 @@ struct store_hold image_store_hold(const struct image *image, struct uuid topic_
 bool image_holds_deletion(const struct image *image, struct uuid topic_id)
 {
     return image_store_hold(image, topic_id, HOLD_OF_TOPIC).made_offset > 0;
+}
+
+bool image_holds_all_objects(const struct image *image)
+{
+    return !image_checks_nodes(image) && image_tier_generations(image).count > 0 &&
+           brokers_support_level(image, CAIRN_NODE_CHECKS);
 }
 
 /* ---- what they are decided by ---- */

@@ -37,6 +37,8 @@ void store_hold_print(const struct store_hold *hold, struct buf *out);
 const struct config_set *image_store_holds(const struct image *image); /* NULL: there are none. */
 struct store_hold image_store_hold(const struct image *image, struct uuid topic_id, int32_t index);
 bool image_holds_deletion(const struct image *image, struct uuid topic_id);
+/* Does no broker delete anything in the store, as all are of this release and the level is too low? */
+bool image_holds_all_objects(const struct image *image);
 
 struct place_record { /* See controller/places.h. The text is the two numbers, with a space between them. */
     int64_t place;    /* 0: the broker has no record. */

@@ -264,3 +264,19 @@ def test_a_user_needs_rights_to_see_held_topics_and_to_confirm(clusters):
     copy.cairn("acl", "add", "ANONYMOUS", "alter", "--cluster", "--deny")
     assert "authoriz" in copy.cairn("cluster", "confirm-store", status=1).lower()
     assert is_held(copy) and existing(objects) == objects
+
+
+def test_a_lowered_level_frees_nothing_and_is_reported(clusters):
+    cluster = filled(clusters(1))
+    objects = cluster.objects("t")
+    cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
+
+    cluster.configure("t", retention_ms=1)
+    wait_for(lambda: cluster.offset("t", EARLIEST) > 0, "retention")
+    wait_claims(cluster.store, 12)
+    assert existing(objects) == objects and is_held(cluster)
+    assert "kafka-features upgrade --feature cairn.version=8" in cluster.run("doctor").stdout
+
+    cluster.cairn("kafka-features", "upgrade", "--feature", "cairn.version=8")
+    cluster.cairn("cluster", "confirm-store")
+    wait_for(lambda: not existing(objects) and not is_held(cluster), "the objects to go")
