@@ -207,7 +207,7 @@ enum { BEFORE_ALL = 1 }; /* An owned offset below each broker's registration. */
 
 static void hold_segments(struct controller *controller, const struct topic *topic)
 {
-    for (int32_t i = 0; i < topic->partition_count && !controller_is_full(controller); i++) {
+    for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct tier_state state = image_tier_state(controller->image, str_of(topic->name), i);
         if (state.head.sequence && (state.first_sequence > 1 || state.start > state.first_base))
             add_hold(controller, topic, i, state.head.end);
@@ -222,7 +222,7 @@ static void hold_deletions(struct controller *controller)
     struct str id;
 
     for (size_t at = 0; deletions && map_next_key(&deletions->values, &at, &id, (void *)&text);) {
-        if (controller_is_full(controller) || !uuid_parse(id, &topic_id))
+        if (!uuid_parse(id, &topic_id))
             continue;
 
         const struct topic *topic = image_topic_by_id(controller->image, topic_id);
@@ -242,6 +242,7 @@ void holds_on_downgrade(struct controller *controller)
             "feature=%s level=%d", CAIRN_FEATURE, image_feature(controller->image, CAIRN_FEATURE));
 }
 
+/* All of it is in the batch of the level, even if that is full: a topic left out would count as confirmed. */
 void holds_on_upgrade(struct controller *controller)
 {
     const struct topic *topic;
@@ -250,7 +251,7 @@ void holds_on_upgrade(struct controller *controller)
 
     hold_deletions(controller);
     for (size_t at = 0; map_next(&controller->image->topics, &at, (void *)&topic);)
-        if (uses_store(controller->image, topic) && !controller_is_full(controller)) {
+        if (uses_store(controller->image, topic)) {
             set_ownership(controller, topic, (struct ownership){BEFORE_ALL, INT64_MAX});
             hold_segments(controller, topic);
         }
