@@ -14,6 +14,7 @@
 #include "tests/sim/loops.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/node/moves.h"
+#include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
@@ -149,6 +150,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
                    (long long)plan->retention_bytes, (long long)plan->retention_ms);
     undelete_settings(plan, out);
     mistakes_settings(machine, out);
+    ordinary_settings(plan, out);
     if (broker && plan->script && plan->script->settings)
         buf_printf(out, "%s", plan->script->settings);
     buf_printf(out, "log.level=%s\n",
@@ -304,6 +306,7 @@ static void turn(struct process *process)
     truth_watch(process->world, process->machine);
     node_check(node);
     schemas_watch(process->machine);
+    alarms_watch(process->machine);
     for (int number = 1; number <= node->loops.started; number++)
         node->loops.at[number]->api->families.produce->review_most = node->apis->produce.review_most;
     aimed_watch(process->machine);

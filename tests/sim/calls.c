@@ -8,6 +8,7 @@
 #include "tests/sim/api/throttles.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/replica/fetch_offsets.h"
 #include "tests/sim/replica/proposals.h"
 #include "tests/sim/script/script.h"
@@ -81,8 +82,10 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
         world->isolates_markers = false;
         script_isolate(process->machine);
     }
-    if (!of_node)
+    if (!of_node) {
         aimed_moves_on_request(world, call->key);
+        alarms_check_request(process->machine, call->key, request);
+    }
 
     bool of_replica =
         call->key == API_FETCH && ((const struct fetch_request *)request)->replica_state.replica_id >= 0;

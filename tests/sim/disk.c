@@ -132,6 +132,13 @@ void sim_disk_fail_sync(struct file *file)
     inode->changes.count = kept;
 }
 
+static void write_back(struct inode *inode)
+{
+    for (size_t i = 0; i < inode->changes.count; i++)
+        apply(inode, &inode->changes.items[i], 0, inode->changes.items[i].size);
+    inode->changes.count = inode->changed.size = 0;
+}
+
 static enum err file_sync(struct file *file)
 {
     struct inode *inode = inode_of(file);
@@ -142,9 +149,7 @@ static enum err file_sync(struct file *file)
     }
     if (!operate(file))
         return ERR_IO;
-    for (size_t i = 0; i < inode->changes.count; i++)
-        apply(inode, &inode->changes.items[i], 0, inode->changes.items[i].size);
-    inode->changes.count = inode->changed.size = 0;
+    write_back(inode);
     return OK;
 }
 
@@ -546,6 +551,15 @@ void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage)
             lose_names(inode, prng);
         else
             lose_file(inode, prng, garbage);
+}
+
+void sim_disk_write_back(struct sim_disk *disk)
+{
+    for (struct inode *inode = disk->all; inode; inode = inode->next)
+        if (inode->is_dir)
+            settle_names(inode, SIZE_MAX);
+        else
+            write_back(inode);
 }
 
 void sim_disk_init(struct sim_disk *disk, struct machine *machine)

@@ -77,7 +77,8 @@ void sim_disk_init(struct sim_disk *disk, struct machine *machine);
 void sim_disk_free(struct sim_disk *disk);
 /* The cache is gone. `garbage`: and some of what got through unsynced is not what was written. */
 void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage);
-void sim_disk_fail_sync(struct file *file); /* As a sync that fails does. */
+void sim_disk_write_back(struct sim_disk *disk); /* As the kernel does before a reboot. */
+void sim_disk_fail_sync(struct file *file);      /* As a sync that fails does. */
 /* For the checkers, without a trace. NULL: no such file. */
 const struct buf *sim_disk_peek(const struct sim_disk *disk, const char *path);
 const struct inode *sim_disk_find(const struct sim_disk *disk, const char *path);

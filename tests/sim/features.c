@@ -55,14 +55,19 @@ static const struct {
     [WITH_UNDELETE] = {"undelete", 60, BIT(TOPIC_DELETION)},
     [WITH_SHARE_WAITS] = {"share-waits", 60, BIT(SHARE_GROUPS)},
     [WITH_TABLES] = {"tables", 12, 0},
+    [WITH_ORDINARY] = {"ordinary", 0, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
 static const struct {
     uint64_t one, others;
-    bool is_refused; /* By the product. Otherwise the simulator's clients or checkers cannot run the pair. */
+    bool is_refused; /* By the product or by definition, and not only by a limit of the simulator. */
 } left_out[] = {
     {BIT(TIERS), BIT(COMPACTION), true},
+    {BIT(ORDINARY),
+     BIT(WRONG_VOLUMES) | BIT(CLONED_NODE) | BIT(DIFFERING_FILE) | BIT(WRONG_CLOCK) | BIT(BIT_ROT) |
+         BIT(FULL_DISKS) | BIT(UNCLEAN_ELECTIONS) | BIT(SCRIPTED_FAULTS),
+     true},
 };
 
 /* ---- drawing ---- */
@@ -170,7 +175,7 @@ void feature_pairs_print(const struct feature_pairs *pairs)
 {
     int rare_a = 1, rare_b = 0, missing = 0;
 
-    printf("Seeds that passed and exercised each pair of features (-: the product refuses the pair)\n");
+    printf("Seeds that passed and exercised each pair of features (-: they exclude each other)\n");
     for (int a = 0; a < SIM_FEATURES; a++) {
         printf("%2d %-17s", a + 1, features[a].name);
         for (int b = 0; b <= a; b++) {

@@ -53,6 +53,7 @@ enum sim_feature {
     WITH_UNDELETE,
     WITH_SHARE_WAITS,
     WITH_TABLES,
+    WITH_ORDINARY,
     SIM_FEATURES,
 };
 

@@ -14,6 +14,7 @@
 #include "tests/sim/node/blocks.h"
 #include "tests/sim/node/kept_memory.h"
 #include "tests/sim/node/mistakes.h"
+#include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/quorum/large_images.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/script/script.h"
@@ -237,8 +238,8 @@ static void add_missing_rot(struct world *world)
     get_well(world);
 }
 
-/* What the faults of a plan do not bring about. It comes last, so that it changes no seed's story. */
-static void do_mischief(struct world *world)
+/* Damaged files, and processes that should not be. */
+static void spoil_and_haunt(struct world *world)
 {
     struct machine *machine =
         &world->machines[world->plan.nodes - (int)world_draw(world, (uint64_t)world->plan.brokers)];
@@ -263,14 +264,23 @@ static void do_mischief(struct world *world)
         world_run(world, world->now_us + STEP_US);
         get_well(world);
     }
+}
+
+/* What the faults of a plan do not bring about. It comes last, so that it changes no seed's story. */
+static void do_mischief(struct world *world)
+{
+    if (!ordinary_is_on(world))
+        spoil_and_haunt(world);
     if (late_reregister(world))
         get_well(world);
     mistakes_ending(world, get_well);
+    outages_ending(world, get_well);
     if (plan_has(&world->plan, WITH_AIMED_FAULTS) && !world->plan.flush && world->plan.min_isr > 1)
         crash_all(world);
     tier_ending(world, get_well);
     add_missing_rot(world);
     backup_ending(world, get_well);
+    doctor_check(world);
     truncation_run(world);
 }
 
@@ -315,10 +325,10 @@ static void run_plan(struct world *world, const struct trial *trial)
 {
     const struct scenario *scenario = trial->scenario < 0 ? NULL : &scenarios[trial->scenario];
     int64_t end_us = (int64_t)world->plan.chaos_ms * 1000;
-    world_run(world, end_us / 2);
+    outages_run(world, end_us / 2);
     if (scenario && scenario->act)
         scenario->act(world);
-    world_run(world, end_us + (trial->lasts ? NOTICE_US : 0));
+    outages_run(world, end_us + (trial->lasts ? NOTICE_US : 0));
     faults_end(world);
     world_say(world, "--- the random faults end");
     world_run(world, world->now_us + CALM_US);

@@ -8,6 +8,7 @@
 
 #include "common/bugs.h"
 #include "tests/sim/mirror/mirror_groups.h"
+#include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/script/script.h"
 
 static void add_machines(struct world *world)
@@ -58,6 +59,7 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
     if (plan_has(&world->plan, WITH_BACKUP))
         plan_add_backup(&world->plan, &world->prng);
     plan_add_producers(&world->plan);
+    ordinary_limit_plan(&world->plan);
     if (has_bug(BUG_OUTSIDE_CHANCE))
         world->prng.state += (uint64_t)getpid();
     add_machines(world);
@@ -99,7 +101,7 @@ int64_t world_between(struct world *world, int64_t least, int64_t most)
 int64_t world_wall_ms(const struct world *world)
 {
     const int64_t start_ms = 1800000000000;
-    return start_ms + world->now_us / 1000;
+    return start_ms + world->gap_ms + world->now_us / 1000;
 }
 
 void world_note(struct world *world, uint64_t what)

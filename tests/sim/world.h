@@ -141,6 +141,7 @@ struct world {
     struct prng prng;
     struct timers events; /* Their at_ms is in microseconds here. */
     int64_t now_us;
+    int64_t gap_ms; /* By so much all wall clocks have advanced at once; see ordinary/outages.c. */
     struct plan plan;
     struct machine machines[MACHINES_MAX + 1]; /* By number; 0 is nobody. */
     int machine_count;

@@ -381,7 +381,7 @@ static void write_batch(struct writer *writer, struct lane *lane)
     struct world *world = writer->client.process.world;
     const struct plan *plan = &world->plan;
     struct batch_writer batch = {0};
-    int64_t wall = world->now_us / 1000 + 1800000000000;
+    int64_t wall = world_wall_ms(world);
     int32_t count = 1 + (int32_t)world_draw(world, (uint64_t)world->plan.batch_max);
     for (int32_t i = 0; i < count && batch.records.size < BATCH_ROOM - (size_t)world->plan.record_max; i++) {
         char value[1100], key[12];

@@ -173,8 +173,7 @@ static void begin(struct txn_writer *writer)
     uint8_t key[8];
     put_be64(key, (uint64_t)world->now_us);
     writer->batch.size = 0;
-    batch_add(&records, &(struct record_data){
-                            1800000000000 + world->now_us / 1000, {key, sizeof key}, {key, 1}, NULL, 0});
+    batch_add(&records, &(struct record_data){world_wall_ms(world), {key, sizeof key}, {key, 1}, NULL, 0});
     batch_finish(&records,
                  &(struct batch_meta){.attributes = BATCH_TRANSACTIONAL,
                                       .producer_id = writer->id,

@@ -169,7 +169,7 @@ static void add_record(struct batch_writer *writer, const struct source_batch *b
 static void encode(const struct source_cluster *source, struct source_batch *batch)
 {
     struct world *world = source->world;
-    int64_t ms = 1800000000000 + world->now_us / 1000;
+    int64_t ms = world_wall_ms(world);
     int32_t count = (int32_t)(batch->next - batch->base);
     struct batch_meta meta = BATCH_META_NONE;
     struct batch_writer writer = {0};

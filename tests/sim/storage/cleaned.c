@@ -47,7 +47,7 @@ void cleaned_note_clock(const struct machine *machine, struct history *history)
     if (world->plan.delete_retention_ms && cleaned->skew_max_ms > cleaned->skew_min_ms)
         excuses_note("D3: the replicas' clocks differ");
     int64_t expired_ms =
-        world->now_us / 1000 - world->plan.delete_retention_ms + cleaned->skew_max_ms - cleaned->skew_min_ms;
+        world_wall_ms(world) - world->plan.delete_retention_ms + cleaned->skew_max_ms - cleaned->skew_min_ms;
     while (cleaned->expired_count < cleaned->commits.count &&
            cleaned->commits.items[cleaned->expired_count].at_ms <= expired_ms)
         history->horizon_end = cleaned->commits.items[cleaned->expired_count++].end;
@@ -145,7 +145,7 @@ void cleaned_watch(const struct machine *machine, const struct partition *partit
 
     int64_t noted_end = cleaned->commits.count ? vec_last(&cleaned->commits).end : 0;
     if (world->plan.delete_retention_ms && history->end > noted_end)
-        vec_push(&cleaned->commits, ((struct commit_time){history->end, world->now_us / 1000}));
+        vec_push(&cleaned->commits, ((struct commit_time){history->end, world_wall_ms(world)}));
 
     int64_t watermark = partition->isr.high_watermark;
     bool is_behind = watermark < cleaned->removed_end;

@@ -149,7 +149,7 @@ static void on_change(struct timer *timer)
 
     if (switches)
         drop_some(self);
-    if (switches && prng_below(&self->prng, COPIED_ONE_IN) == 0)
+    if (switches && !plan_has(&world->plan, WITH_ORDINARY) && prng_below(&self->prng, COPIED_ONE_IN) == 0)
         table_claim_as_other_copy(world);
     for (int i = 0; i < world->plan.topics; i++)
         review_topic(self, plan_topic(i), switches);

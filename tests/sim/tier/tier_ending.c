@@ -149,7 +149,7 @@ void tier_ending(struct world *world, void (*get_well)(struct world *world))
         lose_store(world);
         get_well(world);
     }
-    if (world_draw(world, 2) == 0) {
+    if (!plan_has(&world->plan, WITH_ORDINARY) && world_draw(world, 2) == 0) {
         lose_replicas(world);
         get_well(world);
         write_for(world, WRITING_US / 4);

@@ -370,7 +370,7 @@ static void put_copy(const struct porter *porter, const struct part *part, struc
     struct batch_writer batch = {0};
     put_be64(copied.first, (uint64_t)part->first);
     put_be64(copied.next, (uint64_t)part->next);
-    batch_add(&batch, &(struct record_data){.timestamp = world_of(porter)->now_us / 1000 + 1800000000000,
+    batch_add(&batch, &(struct record_data){.timestamp = world_wall_ms(world_of(porter)),
                                             .key = {(const uint8_t *)&copied.from, sizeof copied.from},
                                             .value = {(const uint8_t *)&copied, sizeof copied}});
     batch_finish(
