@@ -13,7 +13,9 @@ static int64_t capped(int64_t length_ms)
 
 struct time_gaps image_time_gaps(const struct image *image)
 {
-    struct time_gaps gaps = {.recorded_ms = image_recorded_ms(image)};
+    struct time_gaps gaps = {
+        .recorded_ms = image_recorded_ms(image),
+        .ran_ms = clock_record_ms(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RAN))};
     const char *list = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_GAPS);
     struct str end, length;
 
@@ -35,6 +37,13 @@ static int64_t unrecorded_ms(const struct time_gaps *gaps, int64_t wall_ms)
     return gaps->recorded_ms && wall_ms - gaps->recorded_ms > GAP_MS_MIN ? wall_ms - gaps->recorded_ms : 0;
 }
 
+int64_t time_gaps_ran_ms(const struct time_gaps *gaps, int64_t wall_ms)
+{
+    int64_t since_ms = wall_ms - gaps->recorded_ms;
+    bool has_run = gaps->recorded_ms && since_ms > 0 && since_ms <= GAP_MS_MIN;
+    return gaps->ran_ms + (has_run ? since_ms : 0);
+}
+
 static void append(struct time_gaps *gaps, struct time_gap gap)
 {
     struct time_gap *oldest = &gaps->items[TIME_GAPS_MAX - 1];
@@ -46,7 +55,7 @@ static void append(struct time_gaps *gaps, struct time_gap gap)
 
 void time_gaps_record(struct time_gaps *gaps, int64_t wall_ms)
 {
-    struct time_gaps next = {.recorded_ms = wall_ms};
+    struct time_gaps next = {.recorded_ms = wall_ms, .ran_ms = time_gaps_ran_ms(gaps, wall_ms)};
     int64_t length_ms = unrecorded_ms(gaps, wall_ms);
     if (length_ms && length_ms <= TIME_GAPS_MS_MAX + GAP_MS_MIN)
         append(&next, (struct time_gap){wall_ms, capped(length_ms)});

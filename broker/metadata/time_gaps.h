@@ -20,6 +20,7 @@ enum { TIME_GAPS_MAX = 16, TIME_GAPS_MS_MAX = 24 * 60 * 60 * 1000 };
 
 struct time_gaps {
     int64_t recorded_ms; /* 0: no time is recorded. */
+    int64_t ran_ms;      /* The running time at recorded_ms. */
     size_t count;
     struct time_gap {
         int64_t end_ms, length_ms;
@@ -32,5 +33,7 @@ void time_gaps_print(const struct time_gaps *gaps, struct buf *out); /* The valu
 void time_gaps_record(struct time_gaps *gaps, int64_t wall_ms);
 /* How much longer this retention lasts at `wall_ms`. It includes a gap that is not recorded yet. */
 int64_t time_gaps_delay_ms(const struct time_gaps *gaps, int64_t wall_ms, int64_t retention_ms);
+/* How long the cluster has run, from an arbitrary zero. A step can take a recording interval off it. */
+int64_t time_gaps_ran_ms(const struct time_gaps *gaps, int64_t wall_ms);
 
 #endif

@@ -250,8 +250,7 @@ static void drop_node_record(void *context, const struct meta_record *record)
     bool of_lost_broker =
         type == RESOURCE_BROKER && item_number(record->config.name, &id) && !image_broker(draft->image, id);
     bool lists_signers = type == RESOURCE_SECRET && !str_is(record->config.key, SECRET_SALTS);
-    bool is_guard = type == RESOURCE_CLUSTER_RULES ||
-                    (type == RESOURCE_CLOCKS && str_is(record->config.key, CLOCKS_KEY_GAPS)) ||
+    bool is_guard = type == RESOURCE_CLUSTER_RULES || type == RESOURCE_CLOCKS ||
                     (type == RESOURCE_NODE_CONFIGS && str_is(record->config.key, CLIENT_AUTH_CONFIG));
     bool of_controllers = type == RESOURCE_CONTROLLER && !str_is(record->config.name, REGISTRY_IDS);
     bool of_nodes = of_controllers || type == RESOURCE_UNREGISTERED || type == RESOURCE_BALANCER ||
