@@ -69,6 +69,16 @@ static void note_isr(struct events *events, struct happening event, const struct
         }
 }
 
+/*
+ * The controller marks the winner of an unclean election as recovering (KIP-704). The old ISR does not tell:
+ * one record ends a reassignment, adds its last replica to the ISR, and may make that the leader.
+ */
+static bool is_unclean_election(const struct meta_partition *old, const struct meta_partition *next)
+{
+    bool was_complete = ids_has(&old->isr, next->leader) || ids_has(&old->eligible, next->leader);
+    return next->leader >= 0 && next->recovering && !was_complete;
+}
+
 static void on_partition(struct events *events, const struct image *image, int32_t node_id,
                          const struct meta_partition *next, int64_t wall_ms)
 {
@@ -78,8 +88,7 @@ static void on_partition(struct events *events, const struct image *image, int32
         return;
     struct happening event = {.wall_ms = wall_ms, .count = 1, .from = old->leader, .to = next->leader};
     if (old->leader != next->leader) {
-        bool unclean =
-            next->leader >= 0 && !ids_has(&old->isr, next->leader) && !ids_has(&old->eligible, next->leader);
+        bool unclean = is_unclean_election(old, next);
         event.type = unclean ? EVENT_UNCLEAN : EVENT_LEADER;
         events->unclean_elections += unclean;
         note_partition(events, &event, topic, next->index);

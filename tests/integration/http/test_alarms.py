@@ -82,6 +82,30 @@ def test_a_rolling_restart_is_no_warning_and_a_crash_is(clusters):
     wait_for(lambda: any('msg="Fencing broker" broker=1' in line for line in warnings(cluster)), "a warning")
 
 
+def test_a_reassignment_away_from_the_leader_is_no_unclean_election(clusters):
+    unclean = "kafka_controller_controllerstats_uncleanleaderelections_total"
+    cluster = clusters(min_insync_replicas=1, **PATIENT)
+    cluster.place("t", "1")
+    cluster.cairn("produce", "t", text="a\n")
+    for replicas in ([2], [3, 1], [2]):
+        cluster.move("t", *replicas)
+        wait_for(lambda: cluster.partition("t")["replicas"] == replicas, "the end of the move")
+        assert cluster.partition("t")["leader"] == replicas[0]
+    assert total(cluster, unclean) == 0
+    assert not any('"unclean"' in node.get("/v1/cluster") for node in cluster.nodes.values())
+
+    controller = cluster.controller()
+    behind, ahead = (node for node in cluster.nodes.values() if node is not controller)
+    cluster.place("u", f"{ahead.id}:{behind.id}")
+    behind.stop()
+    cluster.cairn("produce", "u", text="a\n")
+    ahead.stop()
+    behind.start()
+    cluster.accept_loss("u")
+    wait_for(lambda: any(f"{unclean} 1\n" in node.get("/metrics") for node in (controller, behind)), "the count")
+    assert '"unclean"' in behind.get("/v1/cluster")
+
+
 def run_at(address, line, option="--bootstrap-server"):
     return subprocess.run([CAIRN, *line.split(), option, address], input="secret\n", stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=GUARD_S, check=False)
