@@ -57,15 +57,13 @@ enum bug {
     BUG_ROLLBACK_TRUSTED,     /* X1 with only,wrong-volumes: an older copy keeps its number. */
     BUG_CRASHED_LOG_VERIFIED, /* X1: a log counts as verified after a power failure. */
     BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
-    BUG_UNVERIFIED_VOTES, /* R5 with wrong-volumes: a voter trusts its log after its machine was restored. */
-    BUG_ROLLBACK_BY_ONE,  /* R5 with wrong-volumes: one lagging voter makes it give up committed metadata. */
-    BUG_BLANK_LEADS,      /* X1 with wrong-volumes: a blank replica is elected without a command. */
-    BUG_COMMITTED_ERASED, /* X1 with unclean-elections: a truncation sets nothing aside. */
-    BUG_CLONE_ADMITTED,   /* X1 with cloned-node: the last process to fetch has the id. */
-    BUG_OWN_AUTHORIZER,   /* X2 with differing-file: a node without the line has no authorizer. */
-    BUG_ONE_FILE_OPENS,   /* X2 with differing-file: one file can allow everyone. */
-    BUG_OWN_RETENTION,    /* D1 with differing-file,retention: a broker deletes by its own file. */
-    BUG_OWN_CLOCK,        /* D1 with wrong-clock,retention: a broker deletes by its own clock. */
+    BUG_BLANK_LEADS,          /* X1 with wrong-volumes: a blank replica is elected without a command. */
+    BUG_COMMITTED_ERASED,     /* X1 with unclean-elections: a truncation sets nothing aside. */
+    BUG_CLONE_ADMITTED,       /* X1 with cloned-node: the last process to fetch has the id. */
+    BUG_OWN_AUTHORIZER,       /* X2 with differing-file: a node without the line has no authorizer. */
+    BUG_ONE_FILE_OPENS,       /* X2 with differing-file: one file can allow everyone. */
+    BUG_OWN_RETENTION,        /* D1 with differing-file,retention: a broker deletes by its own file. */
+    BUG_OWN_CLOCK,            /* D1 with wrong-clock,retention: a broker deletes by its own clock. */
 
     /* Partitions. */
     BUG_ACK_TOO_EARLY,    /* P1: acks=all is answered when the leader has the records. */

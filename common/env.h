@@ -290,10 +290,9 @@ struct env {
     const struct env_ops *ops;
     struct disk *disk;
     struct store *store; /* Of tiered storage, in the control loop's env: see store.h. NULL: there is none. */
-    const char *state_dir; /* On the machine's own disk, in the control loop's env. NULL: there is none. */
     /*
      * A number that changes when the machine reboots, or when a copy takes the file's place; 0: it is not
-     * known. Any thread may call it. NULL in tests whose machines are never restored.
+     * known. Any thread may call it. It is NULL in most tests.
      */
     uint32_t (*identify_file)(struct disk *disk, const char *path);
     const struct kept_memory_ops *kept; /* See kept_memory.h. NULL: the machine keeps none. */

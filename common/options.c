@@ -26,8 +26,6 @@ const struct option broker_options[] = {
      .doc = "File outside the data volume, in which a controller records that its cluster exists. While it exists, the controller forms no new cluster from an empty metadata log."},
     {.name = "controller.quorum.formation.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "true",
      .doc = "Whether a voter with an empty metadata log may form a new cluster. With false it only joins an existing one."},
-    {.name = "controller.quorum.unverified.vote.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
-     .doc = "Whether a controller votes after a reboot, or on another machine, without first comparing its metadata log with the other voters'. With true any majority can elect a leader, and a machine that is restored from a snapshot can undo committed topics, configs and ACLs."},
     {.name = "initial.broker.registration.timeout.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "60000", .min = INT32_MIN, .max = INT64_MAX,
      .doc = "How long a broker retries a registration that is rejected because its node.id is in use, before it exits. It exits sooner if the other process is proved to be running. It waits for a controller without a limit."},
     {.name = "controller.listener.names", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "CONTROLLER",

@@ -29,7 +29,7 @@ RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
 FROM scratch AS testcontainers
 COPY --from=build /image /
 COPY --from=build /shell /
-ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties XDG_STATE_HOME=/var/lib/cairn-marker
+ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties
 USER 1000:1000
 VOLUME /var/lib/cairn
 EXPOSE 9092
@@ -44,7 +44,7 @@ CMD ["/etc/kafka/docker/run"]
 FROM scratch
 COPY --from=build /image /
 # While /etc/cairn/server.properties equals this copy, it only supplies defaults.
-ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties XDG_STATE_HOME=/var/lib/cairn-marker
+ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties
 USER 1000:1000
 VOLUME /var/lib/cairn
 EXPOSE 9092

@@ -52,6 +52,11 @@ bool raft_has_forgotten(const struct raft *raft)
     return raft->durable.lost_vote || (raft->durable.lost_records && !has_bug(BUG_FORGETFUL_VOTE));
 }
 
+bool raft_lacks_committed(const struct raft *raft)
+{
+    return raft_last_offset(raft) < raft->committed_end;
+}
+
 bool raft_is_voter(const struct raft *raft)
 {
     for (size_t i = 0; i < raft->voters.count; i++) {
@@ -186,6 +191,19 @@ void raft_become(struct raft *raft, enum raft_role role, int32_t epoch, int32_t 
     }
 }
 
+/*
+ * A voter that may not be a candidate sends pre-votes and ignores the votes. The responses name the leader,
+ * and a voter of release 1.2.0 may not vote until it has seen this log's end.
+ */
+static void look_for_leader(struct raft *raft, int64_t now_ms)
+{
+    raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
+
+    for (size_t i = 0; i < raft->voters.count; i++)
+        if (raft->voters.items[i].id != raft->config.node_id)
+            raft_send(raft, &raft->voters.items[i], RAFT_VOTE, true);
+}
+
 /* Asks all voters, itself first. A pre-vote leaves the epoch alone, so it can do no harm (KIP-996). */
 void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
 {
@@ -194,10 +212,8 @@ void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
         return; /* No quorum counts so far: a peer has made it up. */
     if (!pre_vote && raft->durable.epoch == 0 && raft->formation_held)
         return;
-    if (raft_lacks_committed(raft) ||
-        !raft_may_support(raft, (struct raft_log_end){raft_last_epoch(raft), raft_last_offset(raft)})) {
-        raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
-        raft_show_log(raft);
+    if (raft_lacks_committed(raft)) {
+        look_for_leader(raft, now_ms);
         return;
     }
     if (pre_vote) {

@@ -36,11 +36,6 @@ enum raft_role {
     RAFT_LEADER,
 };
 
-struct raft_log_end {
-    int32_t epoch;
-    int64_t offset;
-};
-
 struct raft_voter {
     int32_t id;
     struct uuid directory; /* Zero: not known, any will do. */
@@ -55,10 +50,6 @@ struct raft_voter {
     bool ready;
     /* While this node has lost its vote: it has told its epoch. */
     bool recalled;
-    bool lacks_committed; /* It has shown a log that ends before `committed_end`. */
-    /* While this node is unverified: the last log that it has shown. */
-    bool has_shown;
-    struct raft_log_end shown;
 };
 
 enum raft_message_type { RAFT_VOTE, RAFT_BEGIN, RAFT_END };
@@ -120,8 +111,6 @@ struct raft {
     int64_t high_watermark;           /* -1: not known yet. */
     int64_t flushed_offset;           /* This node's own log is on disk up to here. */
     int64_t committed_end;            /* It was committed up to here, if this node's own log has gone back. */
-    bool may_roll_back;               /* Those records may be given up: see rollback.c. */
-    bool is_unverified;               /* Its log may have gone back unnoticed: see unverified.c. */
     int64_t epoch_start;              /* Of a leader: the offset of its first record. */
     int64_t deadline_ms;              /* When raft_tick() has something to do. */
     int64_t heard_ms; /* When the leader itself was last heard; INT64_MIN: never, or it is lost. */
@@ -152,7 +141,8 @@ void raft_init(struct raft *raft, const struct raft_config *config, const struct
 void raft_free(struct raft *raft);
 void raft_check(const struct raft *raft);
 
-bool raft_is_voter(const struct raft *raft); /* With this directory, and all that it has confirmed. */
+bool raft_is_voter(const struct raft *raft);        /* With this directory, and all that it has confirmed. */
+bool raft_lacks_committed(const struct raft *raft); /* Its log ends before `committed_end`. */
 struct raft_voter *raft_voter_of(struct raft *raft, int32_t id);
 int32_t raft_known_leader(const struct raft *raft); /* For others: -1 when it was lost. */
 const char *raft_role_name(enum raft_role role);
@@ -263,25 +253,12 @@ void raft_on_leader_hung(struct raft *raft, int64_t now_ms, int64_t since_ms);
 void raft_on_response(struct raft *raft, int32_t from); /* Any message from that node: it does not hang. */
 bool raft_suspects(const struct raft *raft, int64_t now_ms, int32_t epoch, int32_t id);
 
-/* ---- rollback.c ---- */
-
-bool raft_lacks_committed(const struct raft *raft);
-/* The leader has no records that this node lacks. */
-void raft_accept_rollback(struct raft *raft);
-
-/* ---- unverified.c ---- */
-
-bool raft_may_support(const struct raft *raft, struct raft_log_end log);
-void raft_note_log(struct raft *raft, int32_t id, struct raft_log_end log);
-
 /* ---- inside raft/ ---- */
 
 bool raft_has_forgotten(const struct raft *raft); /* What it has promised: it votes for nobody. */
 void raft_become(struct raft *raft, enum raft_role role, int32_t epoch, int32_t leader_id, int64_t now_ms);
 void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote);
 void raft_send(struct raft *raft, const struct raft_voter *to, enum raft_message_type type, bool pre_vote);
-void raft_show_log(struct raft *raft);
-void raft_on_log_shown(struct raft *raft, int32_t id, int64_t end_offset);
 void raft_count_in(struct raft *raft, struct uuid directory);
 void raft_forming_heard(struct raft *raft, int64_t now_ms, const struct raft_vote *vote);
 void raft_forming_tick(struct raft *raft, int64_t now_ms);

@@ -10,8 +10,7 @@ static bool has_enough(const struct raft *raft, const struct raft_vote *vote)
     int32_t last_epoch = raft_last_epoch(raft);
     if (has_bug(BUG_SHORT_LOG_WINS))
         return true;
-    if (vote->last_offset < raft->committed_end ||
-        !raft_may_support(raft, (struct raft_log_end){vote->last_epoch, vote->last_offset}))
+    if (vote->last_offset < raft->committed_end)
         return false;
     return vote->last_epoch != last_epoch ? vote->last_epoch > last_epoch
                                           : vote->last_offset >= raft_last_offset(raft);
@@ -65,11 +64,8 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
     if (raft_has_forgotten(raft) ||
         (!named && (!uuid_is_zero(vote->to_directory) || !raft_is_voter(raft) || !may_stand(raft, vote))))
         return RAFT_NOT_VOTER;
-    raft_note_log(raft, vote->id, (struct raft_log_end){vote->last_epoch, vote->last_offset});
     if (vote->epoch < raft->durable.epoch)
         return RAFT_FENCED;
-    if (raft_lacks_committed(raft) && may_stand(raft, vote))
-        raft_on_log_shown(raft, vote->id, vote->last_offset);
 
     /* Whoever hears a leader keeps it: a node that comes back from a cut link deposes nobody (R8). */
     bool led = raft->role == RAFT_LEADER || (raft->role == RAFT_FOLLOWER && raft->heard_ms != INT64_MIN &&
@@ -101,7 +97,6 @@ static void lead(struct raft *raft, int64_t now_ms)
     raft_become(raft, RAFT_LEADER, raft->durable.epoch, raft->config.node_id, now_ms);
     raft->epoch_start = raft_last_offset(raft);
     raft->failed_elections = 0;
-    raft->is_unverified = false;
     for (size_t i = 0; i < raft->voters.count; i++) {
         struct raft_voter *voter = &raft->voters.items[i];
         bool self = voter->id == raft->config.node_id;

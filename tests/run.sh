@@ -21,7 +21,6 @@ mode=$1
 shift
 logs=build/$mode/tests
 mkdir -p "$logs"
-export XDG_STATE_HOME=$PWD/$logs/state
 passed=0 failed=0
 part=${PART:-all}
 case $part in

@@ -212,11 +212,6 @@ static _Noreturn void become_node(const char *dir, int id, const char *const ove
     if (out < 0 || in < 0 || dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0)
         _exit(127);
     forget_others(path);
-
-    char state[LOCAL_PATH]; /* The cluster leaves no file outside its directory. */
-    local_full_path(dir, id, "state", state);
-    setenv("XDG_STATE_HOME", state, 1);
-
     const char *words[3 + 2 * OVERRIDES + 1] = {"cairn", "server", path};
     for (int i = 0, count = 3; i < OVERRIDES; i++)
         if (*overrides[i]) {

@@ -93,8 +93,7 @@ void quorum_apply_committed(struct quorum *quorum)
         any = true;
     }
     buf_free(&bytes);
-    if (any)
-        committed_batch_save(quorum);
+    committed_batch_save(quorum);
     quorum->hooks.take_settings(quorum->hooks.owner);
     if (!quorum->view->acl_rules.known && !is_cut_short && quorum->raft.high_watermark >= 0 &&
         (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&

@@ -2,7 +2,6 @@
 #include "broker/quorum/committed_batch.h"
 
 #include "broker/cluster/dirs.h"
-#include "broker/controller/unverified.h"
 #include "broker/quorum/committed_copies.h"
 #include "broker/quorum/quorum.h"
 #include "common/crc32c.h"
@@ -58,14 +57,15 @@ struct batch_mark batch_mark_parse(struct str text, struct uuid directory)
     return mark.offset >= 0 && mark.offset < INT64_MAX && strcmp(line, expected) == 0 ? mark : none;
 }
 
-struct batch_mark batch_mark_read(struct disk *disk, const char *path, size_t index, struct uuid directory)
+/* Only the first line counts. In a copy that release 1.2.0 wrote, another one follows. */
+struct batch_mark batch_mark_read(struct disk *disk, const char *path, struct uuid directory)
 {
     enum { SIZE = BATCH_MARK_LINE_SIZE - 1 };
     struct batch_mark mark = {.offset = -1};
     struct buf text = {0};
 
-    if (plog_read_file(disk, path, &text) == OK && text.size >= (index + 1) * SIZE)
-        mark = batch_mark_parse((struct str){(char *)text.data + index * SIZE, SIZE}, directory);
+    if (plog_read_file(disk, path, &text) == OK && text.size >= SIZE)
+        mark = batch_mark_parse((struct str){(char *)text.data, SIZE}, directory);
     buf_free(&text);
     return mark;
 }
@@ -98,37 +98,11 @@ static void on_timer(struct timer *timer)
     runtime->env->ops->submit(runtime->env, &job->job);
 }
 
-static void await_committed(struct quorum *quorum, struct batch_mark copy, const char *path)
-{
-    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-              "the metadata log lacks committed records. This controller votes only for one that has them",
-              "end_offset=%lld committed_offset=%lld known_from=%s", (long long)quorum->log->end_offset,
-              (long long)copy.offset, path);
-    quorum->raft.committed_end = copy.offset + 1;
-}
-
-static void take_default_copy(struct quorum *quorum)
-{
-    const char *path;
-    struct batch_mark copy = committed_copies_default(quorum->committed_batch->copies, &path);
-    if (copy.offset < quorum->log->end_offset || quorum->raft.committed_end || quorum->raft.voters.count == 1)
-        return;
-
-    await_committed(quorum, copy, path);
-    quorum->raft.may_roll_back = true;
-}
-
-/* A follower can also be behind its copy after a power failure. An only voter commits what it has flushed. */
 static enum err take_copy(struct quorum *quorum, struct buf *why)
 {
     struct committed_batch *mark = quorum->committed_batch;
     const char *path;
     struct batch_mark copy = committed_copies_latest(mark->copies, &path);
-
-    /* A default copy shows that there have been other voters, of which this log may know nothing. */
-    if (copy.offset < quorum->log->end_offset && quorum->raft.voters.count == 1 &&
-        raft_is_voter(&quorum->raft))
-        copy = committed_copies_default(mark->copies, &path);
     if (copy.offset < quorum->log->end_offset)
         return OK;
 
@@ -142,21 +116,14 @@ static enum err take_copy(struct quorum *quorum, struct buf *why)
         return ERR_CORRUPT;
     }
 
-    await_committed(quorum, copy, path);
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+              "the metadata log lacks committed records. This controller votes only for one that has them",
+              "end_offset=%lld committed_offset=%lld known_from=%s", (long long)quorum->log->end_offset,
+              (long long)copy.offset, path);
+    quorum->raft.committed_end = copy.offset + 1;
     if (copy.offset > mark->last.offset)
         mark->last = copy;
     return OK;
-}
-
-/* A directory without a batch is new, imported, restored by a command, or comes from an older release. */
-static bool is_unverified(const struct quorum *quorum)
-{
-    const struct committed_batch *mark = quorum->committed_batch;
-    const struct runtime *runtime = quorum->runtime;
-    bool is_checked = runtime->env->identify_file && runtime->roles.controller &&
-                      !config_bool(runtime->config, "controller.quorum.unverified.vote.enable");
-
-    return is_checked && mark->last.offset >= 0 && !committed_copies_are_current(mark->copies);
 }
 
 enum err committed_batch_open(struct quorum *quorum, struct buf *why)
@@ -167,16 +134,11 @@ enum err committed_batch_open(struct quorum *quorum, struct buf *why)
     quorum->committed_batch = mem_alloc(sizeof *quorum->committed_batch);
     *quorum->committed_batch = (struct committed_batch){
         .quorum = quorum,
-        .last = batch_mark_read(quorum->runtime->env->disk, path, 0, quorum->log_dirs->metadata_dir->id),
+        .last = batch_mark_read(quorum->runtime->env->disk, path, quorum->log_dirs->metadata_dir->id),
         .copies = committed_copies_open(quorum),
         .refused_id = -1,
         .timer.fire = on_timer};
-    quorum->raft.is_unverified = is_unverified(quorum);
-
-    enum err err = take_copy(quorum, why);
-    if (!err)
-        take_default_copy(quorum);
-    return err;
+    return take_copy(quorum, why);
 }
 
 void committed_batch_free(struct quorum *quorum)
@@ -211,14 +173,14 @@ void committed_batch_save(struct quorum *quorum)
     struct runtime *runtime = quorum->runtime;
     struct disk *disk = runtime->env->disk;
     char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
+
+    /* A batch can be committed before this node has flushed it, and a power failure is no rollback. */
+    if (mark->last.offset < quorum->raft.flushed_offset)
+        committed_copies_save(mark->copies, mark->last);
     if (!mark->is_unsaved)
         return;
 
     mark->is_unsaved = false;
-    committed_copies_save(mark->copies, mark->last);
-    if (unverified_has_rollback(quorum->view->image)) /* Another controller has recorded it. */
-        committed_copies_take_rollback(mark->copies, 0);
-
     locate(quorum, path);
     if (!mark->file && disk->ops->open(disk, path, FILE_CREATE, &mark->file))
         return;
@@ -227,38 +189,6 @@ void committed_batch_save(struct quorum *quorum)
     if (mark->file->ops->write(mark->file, 0, line, BATCH_MARK_LINE_SIZE - 1) == OK &&
         !timer_is_set(&mark->timer))
         timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);
-}
-
-void committed_batch_on_caught_up(struct quorum *quorum)
-{
-    struct committed_batch *mark = quorum->committed_batch;
-    raft_accept_rollback(&quorum->raft);
-    if (!quorum->raft.is_unverified)
-        return;
-
-    quorum->raft.is_unverified = false;
-    committed_copies_save(mark->copies, mark->last);
-}
-
-void committed_batch_on_controller_start(struct quorum *quorum)
-{
-    if (committed_copies_take_rollback(quorum->committed_batch->copies, quorum->raft.epoch_start))
-        unverified_on_rollback(quorum->controller);
-}
-
-const char *committed_batch_why_waiting(const struct quorum *quorum)
-{
-    const struct raft *raft = &quorum->raft;
-    if (raft_lacks_committed(raft))
-        return "the metadata quorum has no known leader, and this controller's metadata log is an older "
-               "copy. Start the other controllers, or put the newer volume back. See 'A controller was "
-               "rolled back' in the operations manual";
-    if (raft->is_unverified && raft_is_voter(raft))
-        return "the metadata quorum has no known leader, and this controller waits to compare its log with "
-               "the other voters': after a reboot, or on another machine, it cannot tell whether it was "
-               "restored from a snapshot. Start them. If one is lost, and this controller was not restored, "
-               "restart it with controller.quorum.unverified.vote.enable=true";
-    return NULL;
 }
 
 void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller)

@@ -40,8 +40,7 @@ struct batch_mark {
 /* `directory` is the id of the metadata directory. A line is valid only with the same one. */
 void batch_mark_format(struct batch_mark mark, struct uuid directory, char line[static BATCH_MARK_LINE_SIZE]);
 struct batch_mark batch_mark_parse(struct str text, struct uuid directory);
-/* The line of a file with this index, from 0. */
-struct batch_mark batch_mark_read(struct disk *disk, const char *path, size_t index, struct uuid directory);
+struct batch_mark batch_mark_read(struct disk *disk, const char *path, struct uuid directory);
 
 /* After the log is open and the voters are known. An error: this is the only voter, and it was rolled back.
  */
@@ -49,12 +48,7 @@ NODISCARD enum err committed_batch_open(struct quorum *quorum, struct buf *why);
 void committed_batch_free(struct quorum *quorum);
 
 void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch);
-void committed_batch_save(struct quorum *quorum); /* After a series of batches was applied. */
-void committed_batch_on_caught_up(
-    struct quorum *quorum); /* The leader has no records that this node lacks. */
-void committed_batch_on_controller_start(struct quorum *quorum); /* Records a rollback of all voters. */
-/* For the log, while there is no leader: why this voter withholds its vote. NULL: it does not. */
-const char *committed_batch_why_waiting(const struct quorum *quorum);
+void committed_batch_save(struct quorum *quorum); /* After batches were applied, or the log was flushed. */
 void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller);
 
 /* For a metadata fetch from this cluster: KE_NONE or COMMITTED_BATCH_ERROR. */

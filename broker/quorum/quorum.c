@@ -7,7 +7,6 @@
 #include "broker/quorum/applying.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/bootstrap.h"
-#include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/voter_presence.h"
@@ -351,7 +350,6 @@ static void start_controller(struct quorum *quorum)
         bootstrap_users(quorum);
     }
     make_secret(quorum);
-    committed_batch_on_controller_start(quorum);
     quorum_append_decided(quorum, &end);
     timer_set(&quorum->runtime->timers, &quorum->controller_timer, env_now(quorum->runtime->env));
     watchman_look_around(quorum);
@@ -442,8 +440,10 @@ static const char *why_lost(const struct quorum *quorum)
                "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
                "controller and the other controller with the longest metadata log, copy that "
                "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
-    if (committed_batch_why_waiting(quorum))
-        return committed_batch_why_waiting(quorum);
+    if (raft_lacks_committed(&quorum->raft))
+        return "the metadata quorum has no known leader, and this controller's metadata log is an older "
+               "copy. Start the other controllers, or put the newer volume back. See 'A controller was "
+               "rolled back' in the operations manual";
     if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
         return "the metadata quorum has no known leader, and this node cannot vote until it has caught up "
                "with a leader. If the other voters are not a majority: stop this controller and the "

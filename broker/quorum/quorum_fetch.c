@@ -220,9 +220,6 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
                                 .known_watermark = partition->high_watermark,
                                 .max_bytes = partition->partition_max_bytes};
     request->context = waiting;
-    if (asked->callers.count > 0) /* Otherwise it only asks who leads, and names no log. */
-        raft_note_log(&quorum->raft, id,
-                      (struct raft_log_end){partition->last_fetched_epoch, partition->fetch_offset});
     voter_removal_on_fetch(quorum, &waiting->fetch);
     clocks_on_fetch(quorum, id, asked);
     if (id >= 0)

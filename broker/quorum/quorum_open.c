@@ -274,7 +274,6 @@ static void drop_damaged(struct quorum *quorum)
 
 void quorum_caught_up(struct quorum *quorum)
 {
-    committed_batch_on_caught_up(quorum);
     if (!quorum->raft.durable.lost_records)
         return;
     raft_on_caught_up(&quorum->raft);

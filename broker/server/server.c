@@ -16,7 +16,6 @@
 #include "broker/server/log4j.h"
 #include "broker/server/private_files.h"
 #include "broker/server/settings.h"
-#include "broker/server/state_dir.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
@@ -452,7 +451,6 @@ int cli_server(int argc, char **argv)
         err = lock_dirs(&config, &why);
     if (!err) {
         shell_init(&process.shell);
-        process.shell.env.state_dir = state_dir_find();
         process.shell.env.identify_file = file_identity;
         process.shell.env.kept = &shared_memory_ops;
         watch(&process);

@@ -255,8 +255,6 @@ def backup(run):
     run.note("restore all nodes")
     for node in nodes:
         node.erase()
-        for path in node.directory.glob("state/cairn/*.committed-batch"):
-            path.unlink()
         subprocess.run(["tar", "-xzf", node.directory / "backup.tar.gz", "-C", node.data, "--no-overwrite-dir"], check=True)
     run.load.history = history
     run.old_passwords[-1], run.password = run.password, saved_password

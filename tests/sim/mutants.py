@@ -184,7 +184,7 @@ def failed_integration_tests(binary, tests):
     """It stops after a few failures, since each may wait for its timeout."""
     _, output = run([sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", "--tb=no", "-rfE", "--maxfail=3",
                      f"-n{min(len(tests), 3) if '::' in tests[0] else 4}", "--dist=loadgroup", *tests],
-                    CAIRN=str(binary.resolve()), GUARD_S="40", XDG_STATE_HOME=str(binary.resolve().parent / "state"))
+                    CAIRN=str(binary.resolve()), GUARD_S="40")
     if not re.search(r"\d+ (passed|failed|error)", output):
         sys.exit(f"the integration tests did not run with {binary}:\n{output[-2000:]}")
     return sorted(set(re.findall(r"^(?:FAILED|ERROR) (\S+?::\w+)", output, re.M)))

@@ -334,11 +334,10 @@ void process_start(struct process *process, struct machine *machine, const struc
     process->env = (struct env){&env_ops,
                                 machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
                                 store_of(machine),
-                                plan_has(&world->plan, WITH_WRONG_VOLUMES) ? "/state" : NULL,
                                 NULL,
                                 &sim_kept_memory_ops,
                                 table_store_of(machine)};
-    if (process->env.state_dir)
+    if (plan_has(&world->plan, WITH_WRONG_VOLUMES))
         process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;

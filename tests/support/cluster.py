@@ -112,8 +112,7 @@ class Node:
         log = open(os.path.join(self.directory, "log"), "a")
         loops = default_loops(command, self.cluster.environment)
         self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                        env={**loops, **os.environ, "XDG_STATE_HOME": self.cluster.directory + "/state",
-                                             **self.cluster.environment})
+                                        env={**loops, **os.environ, **self.cluster.environment})
         log.close()
         return self
 

@@ -37,7 +37,6 @@ static const char *const not_in_kafka[] = {
     "controlled.shutdown.retry.backoff.ms",
     "controller.quorum.formation.enable",
     "controller.quorum.formation.marker.file",
-    "controller.quorum.unverified.vote.enable",
     "controller.quorum.formation.wait.ms",
     "create.topics",
     "eligible.leader.replicas.enable",

@@ -291,21 +291,6 @@ def test_rebalance_and_remove_a_lost_broker_with_the_balancer_off(operator):
     check_removed(operator)
 
 
-def test_an_unverified_voter(operator):
-    first, second, _ = nodes = list(operator.cluster.nodes.values())
-    operator.run_on(nodes, "systemctl stop cairn")
-    next(pathlib.Path(operator.cluster.directory).glob("state/cairn/node-1-*")).unlink()
-
-    operator.run_on([first, second], "systemctl start cairn")
-    wait_for(lambda: "waits to compare its log" in first.log(), "the reason for the wait")
-    assert not first.answers() and not second.answers()
-
-    first.kill()
-    operator.follow("An unverified voter")
-    operator.run_on([first], "systemctl start cairn")
-    wait_for(lambda: first.answers() and second.answers(), "a quorum of two")
-
-
 def test_change_a_replication_factor(operator):
     operator.follow("Change a replication factor")
     wait_for(lambda: {len(row["replicas"]) for row in operator.cluster.ask("topic", "describe", "orders")} == {2}, "two replicas")

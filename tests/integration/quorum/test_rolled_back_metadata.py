@@ -5,11 +5,11 @@ import signal
 
 import pytest
 
+from support.bad_disk import break_disk, failing_disks, mend_disk
 from support.blank_replicas import hide, put_back
 from support.cluster import GUARD_S, PATIENT, OneController, wait_for
 
 SETTINGS = {"num_io_threads": 3, **PATIENT}
-UNVERIFIED_VOTE = {"controller_quorum_unverified_vote_enable": "true"}
 DIVERGES = "log diverges from metadata that this node has already committed"
 
 
@@ -77,8 +77,7 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
     rolled.kill()
 
     roll_back(rolled.disks[0])
-    default_copy(rolled).unlink()  # The whole machine has gone back.
-    rolled.start(**UNVERIFIED_VOTE)
+    rolled.start()  # It has no file outside its volume, so this looks like a reboot.
     behind.start()
     wait_for(rolled.answers, "a quorum without the newer metadata")
     assert_exits(witness)
@@ -87,8 +86,7 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
     for node in rolled, behind:
         node.kill()
     put_back(rolled.disks[0])
-    default_copy(rolled).unlink()
-    rolled.start(**UNVERIFIED_VOTE)
+    rolled.start()
     witness.start()
     wait_for(lambda: rolled.answers() and witness.answers(), "a quorum with the newer metadata")
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
@@ -96,7 +94,7 @@ def test_a_voter_does_not_truncate_committed_metadata_after_a_crash(clusters):
 
 def wait_for_copy(metadata, path):
     original = pathlib.Path(metadata, "__cluster_metadata-0/committed-batch")
-    wait_for(lambda: path.exists() and path.read_text().splitlines()[:1] == original.read_text().splitlines(), "the copy of committed-batch")
+    wait_for(lambda: path.exists() and path.read_text() == original.read_text(), "the copy of committed-batch")
 
 
 @pytest.mark.parametrize("is_running", [False, True], ids=["of_stopped", "of_running"])
@@ -153,105 +151,51 @@ def copy_beside_marker(node):
     return pathlib.Path(node.directory, "marker.committed-batch")
 
 
-def start_unmarked(*nodes):
-    for node in nodes:
-        node.start()
-
-
-def default_copy(node):
-    return wait_for(lambda: list(pathlib.Path(node.cluster.directory).glob(f"state/cairn/node-{node.id}-*")), "the default copy")[0]
-
-
-@pytest.mark.parametrize("start, copy_of", [(start_marked, copy_beside_marker), (start_unmarked, default_copy)], ids=["marker", "default"])
-def test_a_rolled_back_voter_forms_no_quorum_with_a_lagging_one(clusters, start, copy_of):
+@pytest.mark.parametrize("more", ["", f"{0:020} {0:010} {0:010}\n"], ids=["one_line", "two_lines_as_of_1_2_0"])
+def test_a_rolled_back_voter_forms_no_quorum_with_a_lagging_one(clusters, more):
     cluster = clusters(start=False, **SETTINGS)
     rolled, current, behind = cluster.nodes.values()
-    start(rolled, current, behind)
+    start_marked(rolled, current, behind)
     cluster.wait_ready()
     copy_running(rolled, rolled.disks[0])
     assert behind.stop() == 0
     cluster.place("t", "2:1")
     cluster.cairn("produce", "t", text="one\n")
-    wait_for_copy(rolled.disks[0], copy_of(rolled))
+    wait_for_copy(rolled.disks[0], copy_beside_marker(rolled))
     current.kill()
     rolled.kill()
 
     roll_back(rolled.disks[0])
-    start(rolled, behind)
+    copy_beside_marker(rolled).write_text(copy_beside_marker(rolled).read_text() + more)
+    start_marked(rolled, behind)
     wait_for(lambda: "this controller's metadata log is an older copy" in rolled.log(), "the reason for the wait")
     assert not rolled.answers() and not behind.answers()
 
-    start(current)
+    start_marked(current)
     cluster.wait_ready()
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
 
 
-@pytest.mark.parametrize("start, copy_of, is_kept", [(start_marked, copy_beside_marker, True), (start_unmarked, default_copy, False)],
-                         ids=["restored_machine", "new_container"])
-def test_a_voter_without_a_current_copy_waits_for_both_others(clusters, start, copy_of, is_kept):
-    cluster = clusters(start=False, **SETTINGS)
-    rolled, current, behind = cluster.nodes.values()
-    start(rolled, current, behind)
+def test_a_copy_names_no_batch_that_a_power_failure_could_take(clusters, tmp_path):
+    cluster = clusters(start=False, environment=failing_disks(tmp_path), **SETTINGS)
+    start_marked(*cluster.nodes.values())
     cluster.wait_ready()
-    wait_for_copy(rolled.disks[0], copy_of(rolled))
-    path = copy_of(rolled)
-    old = path.read_bytes()
-    copy_running(rolled, rolled.disks[0])
-    assert behind.stop() == 0
-    cluster.place("t", "2:1")
-    cluster.cairn("produce", "t", text="one\n")
-    current.kill()
-    rolled.kill()
+    leader = cluster.controller()
+    applied = pathlib.Path(leader.disks[0], "__cluster_metadata-0/committed-batch")
 
-    roll_back(rolled.disks[0])
-    path.rename(path.with_name("newer"))
-    if is_kept:
-        path.write_bytes(old)
-    start(behind)
-    for starts in 1, 2:
-        start(rolled)
-        wait_for(lambda count=starts: rolled.log().count("waits to compare its log") >= count, "the reason for the wait")
-        assert not rolled.answers() and not behind.answers()
-        rolled.kill()
+    def offset_in(path):
+        return int(path.read_text().split()[0])
 
-    start(rolled, current)
-    cluster.wait_ready()
-    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
+    # The two followers commit without the leader's flush. Only the first change can be in one that has begun.
+    break_disk(leader.disks[0], "hang")
+    offsets = []
+    for number in range(3):
+        cluster.cairn("config", "set", f"log.segment.bytes={2000000 + number}", "--all-brokers")
+        offsets.append(offset_in(applied))
+    assert offset_in(copy_beside_marker(leader)) < offsets[1] < offsets[2]
 
-
-def test_an_unverified_voter_compares_its_log_with_a_voter_that_was_replaced_since(clusters):
-    cluster = clusters(controller_quorum_auto_join_enable="true", **SETTINGS)
-    replaced, rolled, behind = cluster.nodes.values()
-    path = default_copy(rolled)
-    copy_running(rolled, rolled.disks[0])
-    replaced.kill()
-    hide(replaced.disks[0])
-    replaced.start()
-    wait_for(lambda: cluster.run("doctor").returncode == 0 and replaced.answers(), "the replacement")
-    assert behind.stop() == 0
-    cluster.place("t", "1:2")
-    cluster.cairn("produce", "t", text="one\n")
-    rolled.kill()
-    replaced.kill()
-
-    roll_back(rolled.disks[0])
-    path.unlink()
-    cluster.start()
-    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "one\n"
-
-
-def test_unverified_voters_do_not_wait_for_one_with_an_empty_disk(clusters):
-    cluster = clusters(**SETTINGS)
-    nodes = list(cluster.nodes.values())
-    cluster.create("t")
-    for node in nodes:
-        path = default_copy(node)
-        node.kill()
-        path.unlink()
-
-    hide(nodes[2].disks[0])
-    start_unmarked(*nodes)
-    wait_for(lambda: nodes[0].answers() and nodes[1].answers(), "a quorum of two")
+    mend_disk(leader.disks[0])
+    wait_for_copy(leader.disks[0], copy_beside_marker(leader))
 
 
 def test_a_whole_volume_is_restored_only_after_the_file_beside_the_marker_is_deleted(clusters):
@@ -273,63 +217,3 @@ def test_a_whole_volume_is_restored_only_after_the_file_beside_the_marker_is_del
     start_marked(node)
     cluster.wait_ready()
     assert "later" not in cluster.cairn("topic", "list")
-
-
-@pytest.mark.parametrize("new_machines", [0, 1, 2])
-def test_all_voters_are_restored_without_touching_their_default_copies(clusters, new_machines):
-    cluster = clusters(**SETTINGS)
-    nodes = list(cluster.nodes.values())
-    for node in nodes:
-        copy_stopped(node, node.disks[0])
-    cluster.start()
-    cluster.create("later", partitions=50)
-    cluster.create("last")
-    for node in nodes:
-        wait_for_copy(node.disks[0], default_copy(node))
-    for node in nodes:
-        node.kill()
-        roll_back(node.disks[0])
-    for node in nodes[:new_machines]:
-        default_copy(node).unlink()
-
-    cluster.start()
-    assert "later" not in cluster.cairn("topic", "list") and "lacks committed records" in nodes[-1].log()
-
-    # The copies have gone back too, so a majority is enough for the next start.
-    cluster.create("restored")
-    for node in nodes:
-        wait_for_copy(node.disks[0], default_copy(node))
-    for node in nodes:
-        node.kill()
-    start_unmarked(*nodes[1:])
-    wait_for(nodes[-1].answers, "a quorum of two")
-
-
-@pytest.mark.parametrize("count", [1, 3])
-def test_doctor_fails_after_a_rollback_of_all_nodes_until_it_is_confirmed(clusters, count):
-    cluster = clusters(count, **SETTINGS)
-    nodes = list(cluster.nodes.values())
-    for node in nodes:
-        copy_stopped(node, node.disks[0])
-    cluster.start()
-    cluster.create("later", partitions=50, replicas=count)
-    assert "older copy" not in cluster.run("doctor").stdout
-    for node in nodes:
-        assert node.stop() == 0
-        roll_back(node.disks[0])
-
-    cluster.start()
-    wait_for(lambda: "older copy of its metadata" in cluster.run("doctor").stdout, "doctor to name the rollback")
-    assert cluster.run("doctor").returncode == 1
-    cluster.cairn("cluster", "confirm-recovery")
-
-    for node in nodes:
-        assert node.stop() == 0
-    cluster.start()
-    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
-
-
-def test_a_voter_without_a_place_for_the_default_copy_says_so(clusters):
-    cluster = clusters(environment={"XDG_STATE_HOME": "/dev/null"}, **SETTINGS)
-    cluster.create("t")
-    wait_for(lambda: "would not notice a rollback" in cluster.nodes[1].log(), "the warning")

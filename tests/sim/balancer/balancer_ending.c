@@ -5,7 +5,6 @@
  */
 #include "tests/sim/balancer/balancer.h"
 
-#include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
@@ -274,24 +273,6 @@ static void fill_disks(const struct task *task)
     balancer_goals_await_rest(truth);
 }
 
-/* Rebooted voters wait for a lost one, until the operator restarts them with a config (operations.md). */
-static void restart_unverified(struct world *world)
-{
-    if (!plan_has(&world->plan, WITH_WRONG_VOLUMES) || !balancer_faults_hold_voter(world))
-        return;
-
-    for (int i = 1; i <= world->plan.controllers; i++) {
-        const struct node *node = broker_node(&world->machines[i]);
-        if (node && node->quorum.raft.role == RAFT_LEADER)
-            return;
-    }
-
-    for (int i = 1; i <= world->plan.controllers; i++)
-        if (excused(world->machines[i].disk.reboots > 0,
-                    "R12: an operator restarted a rebooted voter, as another is lost"))
-            faults_crash(&world->machines[i], false);
-}
-
 void balancer_ending(struct world *world, void (*get_well)(struct world *world))
 {
     static void (*const tasks[])(const struct task *task) = {lose_broker, remove_broker, maintain_broker,
@@ -300,7 +281,6 @@ void balancer_ending(struct world *world, void (*get_well)(struct world *world))
     if (!task.truth)
         return;
 
-    restart_unverified(world);
     balancer_disks_enlarge(task.truth);
     balancer_admin_await_late(task.truth);
     end_holds(task.truth);

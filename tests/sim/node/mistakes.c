@@ -4,7 +4,6 @@
 #include "broker/http/node_health.h"
 #include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
-#include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"
@@ -110,11 +109,6 @@ void mistakes_settings(const struct machine *machine, struct buf *out)
     /* The metadata has a volume of its own, so that a mistake can strike every broker at once. */
     if (plan_has(&machine->world->plan, WITH_WRONG_VOLUMES))
         buf_printf(out, "metadata.log.dir=/meta\n");
-
-    /* See restart_unverified() in balancer_ending.c. */
-    if (machine->world->mended && machine->number <= machine->world->plan.controllers &&
-        balancer_faults_hold_voter(machine->world))
-        buf_printf(out, "controller.quorum.unverified.vote.enable=true\n");
 
     /* A later timestamp would roll the internal topics' segments, and the cleaner would run in any plan. */
     if (plan_has(&machine->world->plan, WITH_WRONG_CLOCK) && !machine->world->plan.compact) {

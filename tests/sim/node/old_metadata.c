@@ -2,16 +2,13 @@
  * old_metadata.c - a voter's metadata volume is rolled back; see mistakes.h.
  *
  * One voter is down while the two others commit. Then those crash, and one of them gets its older volume. It
- * and the lagging voter are a majority, and must not elect a leader before the third one is back (R5).
+ * and the lagging voter are a majority. Its log directories show the rollback, so they must not elect a
+ * leader before the third one is back (R5).
  */
 #include "tests/sim/broker.h"
 #include "tests/sim/node/mistakes.h"
 
 enum { VOTERS = 3, STEP_US = 200000, COMMITTING_US = 12000000, SAVING_US = 2000000, ELECTING_US = 6000000 };
-
-struct old_volumes {
-    struct inode *metadata, *state; /* `state` is NULL if the machine had no such directory. */
-};
 
 struct voter_roles {
     struct machine *rolled_back, *lagging, *current;
@@ -62,32 +59,12 @@ static bool commit_more(struct world *world, const struct voter_roles *roles, in
     return has_more && quorum && quorum->raft.durable.epoch == epoch;
 }
 
-/* A node with one volume and no marker file has no other. */
-static void keep_only_default_copy(struct sim_disk *disk)
+static void roll_back(struct world *world, const struct voter_roles *roles, struct inode *old)
 {
-    static const char *const paths[] = {"/data/committed-batch", "/more/committed-batch"};
-    for (size_t i = 0; i < countof(paths); i++)
-        if (sim_disk_find(disk, paths[i]))
-            sim_disk_replace(disk, paths[i], NULL);
-}
-
-static void roll_back(struct world *world, const struct voter_roles *roles, struct old_volumes old)
-{
-    enum { WITH_ALL_COPIES, WITH_DEFAULT_COPY, WHOLE_MACHINE, KIND_COUNT };
-    struct sim_disk *disk = &roles->rolled_back->disk;
-
     mistakes_take_down(roles->current, false);
     mistakes_take_down(roles->rolled_back, false);
     world_say(world, "--- /meta of %s is rolled back", roles->rolled_back->host);
-    sim_disk_replace(disk, "/meta", old.metadata);
-
-    int kind = (int)world_draw(world, KIND_COUNT);
-    if (kind != WITH_ALL_COPIES)
-        keep_only_default_copy(disk);
-    if (kind == WHOLE_MACHINE && old.state) {
-        sim_disk_replace(disk, "/state", old.state);
-        disk->reboots++;
-    }
+    sim_disk_replace(&roles->rolled_back->disk, "/meta", old);
 
     mistakes_start(roles->rolled_back);
     mistakes_start(roles->lagging);
@@ -103,9 +80,7 @@ void old_metadata_ending(struct world *world, get_well_function *get_well)
 
     const struct quorum *quorum = quorum_of(roles.rolled_back);
     struct sim_disk *disk = &roles.rolled_back->disk;
-    const struct inode *state = sim_disk_find(disk, "/state");
-    struct old_volumes old = {sim_disk_copy(disk, sim_disk_find(disk, "/meta")),
-                              state ? sim_disk_copy(disk, state) : NULL};
+    struct inode *old = sim_disk_copy(disk, sim_disk_find(disk, "/meta"));
     int32_t epoch = quorum->raft.durable.epoch;
     int64_t end = quorum_of(roles.lagging)->log->end_offset;
     if (quorum->log->end_offset > end)
