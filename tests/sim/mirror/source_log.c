@@ -487,7 +487,7 @@ void source_begin(struct world *world)
     source->step.fire = on_step;
     source->release = &releases[world_draw(world, countof(releases))];
     source->topic_count = 1 + (int)world_draw(world, SOURCE_TOPICS);
-    source->truncates = world_draw(world, 2);
+    source->truncates = world_draw(world, 2) && !plan_has(&world->plan, WITH_ORDINARY);
     source->recreates = world_draw(world, 6) == 0;
     source->trims = world_draw(world, 2);
     source->jumps = world_draw(world, 4) == 0;

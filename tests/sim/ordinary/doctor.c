@@ -29,7 +29,7 @@ static void on_reply(struct rest_client *client, int status, const char *type, s
 static void examine(struct machine *machine, struct examination *examination)
 {
     const struct rest_request request = {
-        .method = STR("GET"), .path = STR("/v1/doctor"), .user = STR("ANONYMOUS"), .host = STR("c1")};
+        .method = STR("GET"), .path = STR("/v1/doctor"), .user = STR("ANONYMOUS"), .host = STR("127.0.0.1")};
     struct world *world = machine->world;
     struct process *process = machine->process;
     *examination = (struct examination){.client.reply = on_reply};

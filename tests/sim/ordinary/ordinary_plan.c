@@ -25,8 +25,13 @@ void ordinary_limit_plan(struct plan *plan)
 
 void ordinary_settings(const struct plan *plan, struct buf *out)
 {
+    if (!plan_has(plan, WITH_ORDINARY))
+        return;
+
+    buf_printf(out, "admin.access=full\n"); /* For GET /v1/doctor. */
+
     /* A later timestamp would roll the internal topics' segments, and the cleaner would run in any plan. */
-    if (plan_has(plan, WITH_ORDINARY) && !plan->compact) {
+    if (!plan->compact) {
         excuses_note("I5: a downtime rolls no segment in a plan without compaction");
         buf_printf(out, "log.roll.ms=%lld\n", (long long)(2 * YEAR_MS));
     }
