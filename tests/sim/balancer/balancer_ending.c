@@ -5,6 +5,7 @@
  */
 #include "tests/sim/balancer/balancer.h"
 
+#include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
