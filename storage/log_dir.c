@@ -71,6 +71,8 @@ enum err log_dir_save(struct log_dir *dir)
         buf_printf(&text, "cluster.id=%s\n", dir->cluster_id);
     if (dir->of_voter) /* Kafka passes over what it does not know. */
         buf_printf(&text, "cairn.voter=true\n");
+    if (!uuid_eq(dir->quorum_id, dir->id))
+        buf_printf(&text, "cairn.quorum.directory.id=%s\n", uuid_print(dir->quorum_id, id));
     checksum_line(&text, line);
     memcpy(text.data, line, CHECKSUM_LINE);
     enum err err = has_bug(BUG_IDENTITY_UNSYNCED)
@@ -78,6 +80,14 @@ enum err log_dir_save(struct log_dir *dir)
                        : plog_write_safely(dir->disk, path, text.data, text.size);
     buf_free(&text);
     return err;
+}
+
+static void read_quorum_id(struct log_dir *dir, const struct buf *text)
+{
+    char *id = property(text, "cairn.quorum.directory.id");
+    if (!id || !uuid_parse(str_of(id), &dir->quorum_id))
+        dir->quorum_id = dir->id;
+    mem_free(id);
 }
 
 static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_id, struct buf *why)
@@ -88,7 +98,8 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
     enum err err = plog_read_file(dir->disk, path, &text);
     if (err == ERR_MISSING) {
         dir->node_id = node_id;
-        dir->id = new_id;
+        dir->id = dir->quorum_id = new_id;
+        dir->is_new = true;
         /* The directory's own name first: a start that finds the file takes all of that for done. */
         err = plog_sync_parent(dir->disk, dir->path);
         return err ? err : log_dir_save(dir);
@@ -110,6 +121,7 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
     dir->node_id = node ? atoi(node) : -1;
     dir->id = new_id;
     bool has_id = id && uuid_parse(str_of(id), &dir->id);
+    read_quorum_id(dir, &text);
     if (!err && dir->node_id != node_id) {
         buf_printf(why, "%s belongs to node %d, but node.id is %d; correct node.id or log.dirs", path,
                    dir->node_id, node_id);
@@ -289,6 +301,15 @@ void log_dir_forget(struct log_dir *dir, const char *partition)
 {
     for (int i = 0; i < CHECKPOINT_COUNT; i++)
         map_remove_str(&dir->offsets[i], str_of(partition));
+}
+
+void log_dir_copy_offsets(struct log_dir *dir, const struct log_dir *origin, const char *partition)
+{
+    for (int i = 0; i < CHECKPOINT_COUNT; i++) {
+        void *offset_plus_one = map_get_str(&origin->offsets[i], str_of(partition));
+        if (offset_plus_one)
+            map_put_str(&dir->offsets[i], str_of(partition), offset_plus_one);
+    }
 }
 
 static void prepared_path(const struct log_dir *dir, enum checkpoint which, char path[SEGMENT_PATH_MAX])

@@ -37,9 +37,11 @@ struct log_dir {
     const struct logger *logger;
     char *path;
     struct uuid id;
+    struct uuid quorum_id;  /* The id of the metadata in it: `id`, unless that was moved here. */
     char *cluster_id;       /* NULL: not known yet. */
     int32_t node_id;        /* -1: a new directory. */
     bool of_voter;          /* The metadata in it has counted in a quorum. */
+    bool is_new;            /* It had no meta.properties when it was opened. */
     bool clean;             /* The last process ended in order... */
     int64_t broker_epoch;   /* ...under this registration; -1: not known. */
     bool failed;            /* The device failed: nothing in it is used any more. */
@@ -80,6 +82,8 @@ NODISCARD enum err log_dir_join(struct log_dir *dir, const char *cluster_id); /*
 int64_t log_dir_offset(const struct log_dir *dir, enum checkpoint which, const char *partition, int64_t none);
 void log_dir_forget(struct log_dir *dir,
                     const char *partition); /* What was checkpointed is not about its next log. */
+/* The partition's log was moved here from `origin`, whose checkpoints are about it. */
+void log_dir_copy_offsets(struct log_dir *dir, const struct log_dir *origin, const char *partition);
 
 NODISCARD enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
                                       const struct checkpoint_entry *entries, size_t count);

@@ -122,7 +122,8 @@ enum err node_check_dirs(const struct log_dirs *log_dirs, struct buf *why)
                 dir->path, dir->cluster_id, from, id);
             return ERR_INVALID;
         }
-        for (size_t j = 0; j < i; j++) {
+        /* A directory for the metadata alone may have the id of the one that the metadata was moved from. */
+        for (size_t j = 0; j < i && i < log_dirs->dirs.count; j++) {
             other = dir_at(log_dirs, j);
             if (dir->failed || other->failed || !uuid_eq(dir->id, other->id))
                 continue;

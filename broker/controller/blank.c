@@ -120,11 +120,11 @@ static void unassign(struct meta_partition *next, int32_t broker_id)
     replica_directory_set(next, broker_id, (struct replica_directory){0});
 }
 
-/* Whichever directory a crash leaves the replica in, it is recognized. */
+/* Whichever directory a crash leaves the replica in, or an operator has put it into, it is recognized. */
 static void allow_move(struct meta_partition *next, const struct meta_broker *broker)
 {
     struct replica_directory recorded = replica_directory_of(next, broker->id), range = range_of(broker);
-    if (!has_directory(broker, recorded))
+    if (!directory_is_recorded(recorded))
         return;
 
     range.is_filling = recorded.is_filling;

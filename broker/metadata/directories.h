@@ -19,6 +19,7 @@
  *   unrecorded --the broker lacks one of its directories--> presumed to be in any that it had
  *   presumed --all of those are back, and its log is found or begun, and is durable--> recorded
  *   recorded or presumed --the broker lacks it--> blank, recorded --it returns--> recorded
+ *   recorded, blank or not --its files were moved (replica/arrivals.h)--> recorded in the new directory
  *   blank, recorded --there is a leader to copy from--> blank, unrecorded --its new log is durable--> filling
  *   filling --it joins the ISR--> recorded
  *   blank --an operator elects it--> unrecorded

@@ -110,6 +110,10 @@ enum assignment_report assignment_report_of(const struct partition *partition)
     }
     if (assignment_is_in_place(partition))
         return report_in_place(partition);
+
+    bool can_copy_leader = is_blank(partition) && has_leader;
+    if (!can_copy_leader && arrivals_accept(partition))
+        return ASSIGN_MOVING;
     if (!is_blank(partition))
         return has_bug(BUG_ANY_DIRECTORY_COUNTS) ? ASSIGN_NOTHING : ASSIGN_BLANK;
     return has_leader ? ASSIGN_NONE : ASSIGN_NOTHING;
@@ -124,7 +128,9 @@ bool assignments_are_pending(const struct replicas *replicas)
         struct replica_directory recorded = recorded_of(partition);
         bool has_returned = report == ASSIGN_DIRECTORY && is_blank(partition) &&
                             directory_is_recorded(recorded) && !recorded.is_filling;
-        if (report == ASSIGN_BLANK || has_returned)
+        bool was_moved =
+            report == ASSIGN_MOVING && !is_blank(partition) && !assignment_is_in_place(partition);
+        if (report == ASSIGN_BLANK || has_returned || was_moved)
             return true;
     }
     return false;
@@ -291,6 +297,8 @@ void assignment_review(struct partition *partition)
     struct replica_directory recorded = recorded_of(partition);
     if (recorded.first == recorded.last)
         assignment->is_told = false;
+    if (assignment->arrival != ARRIVAL_NONE && assignment_is_in_place(partition))
+        assignment->arrival = ARRIVAL_NONE;
 
     enum assignment_report report = assignment_report_of(partition);
     bool is_first_report = recorded.is_presumed || !assignment_is_in_place(partition);

@@ -21,7 +21,7 @@ enum assignment_report {
     ASSIGN_BLANK,     /* The log is not where the metadata expects it. */
     ASSIGN_DIRECTORY, /* It is in partition->dir. */
     ASSIGN_NONE,      /* It is blank, and wants to copy the leader's log. */
-    ASSIGN_MOVING,    /* It is being moved to another directory. */
+    ASSIGN_MOVING,    /* It is being moved to another directory, or was moved by hand: see arrivals.h. */
 };
 
 struct assignments {

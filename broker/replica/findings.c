@@ -32,6 +32,7 @@ struct found { /* What is called like the directory of a replica. */
     int32_t topic_size, index;
     struct uuid topic_id; /* Zero: it is none, or nobody has seen which. */
     enum err unseen;      /* Why not. */
+    enum arrival arrival;
     struct opened_log opened;
     bool done; /* Or no thread has come to it, or another one had the descriptors at that moment. */
 };
@@ -151,7 +152,8 @@ static void note_name(void *context, const char *name)
     if (index >= 0)
         vec_push(&shelf->found, ((struct found){.name = mem_copy_text(name, strlen(name)),
                                                 .topic_size = (int32_t)(dash - name),
-                                                .index = index}));
+                                                .index = index,
+                                                .arrival = arrivals_examine(replicas, shelf->dir, name)}));
 }
 
 /* ---- on other threads ---- */
@@ -168,10 +170,11 @@ static bool open_found(const struct log_dir *dir, const struct logger *logger, s
     found->done = !err_may_pass(err);
     if (uuid_is_zero(found->topic_id))
         return !found->unseen;
-    found->opened = replica_open_log(dir, found->name, dir->clean, logger);
+    bool is_clean = dir->clean && found->arrival == ARRIVAL_NONE;
+    found->opened = replica_open_log(dir, found->name, is_clean, logger);
     found->done = !err_may_pass(found->opened.err);
     /* There may be more logs than descriptors. One that needs no flush can do without until it is wanted. */
-    if (found->opened.log && dir->clean)
+    if (found->opened.log && is_clean)
         plog_close_files(found->opened.log);
     return found->opened.err != ERR_IO;
 }
@@ -231,8 +234,9 @@ static void take_found(struct finding *finding, struct found *found)
     map_remove_str(&replicas->missing, str_of(found->name));
     struct partition *partition = partition_add(replicas, finding->dir, topic, found->topic_id, found->index);
     enum err err = partition_take_log(partition, found->opened);
-    partition->assignment.is_durable = finding->dir->clean;
-    finding->trusted &= !err;
+    partition->assignment.is_durable = finding->dir->clean && found->arrival == ARRIVAL_NONE;
+    partition->assignment.arrival = found->arrival;
+    finding->trusted &= !err && found->arrival != ARRIVAL_UNKNOWN;
     if (err == ERR_IO)
         replicas_dir_failed(replicas, finding->dir, err);
     if (twin)

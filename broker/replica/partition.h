@@ -13,6 +13,7 @@
 
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
+#include "broker/replica/arrivals.h"
 #include "broker/replica/checkpoint_waits.h"
 #include "broker/replica/figures.h"
 #include "broker/replica/isr.h"
@@ -126,8 +127,9 @@ struct partition_assignment { /* See assignment.h. */
     struct list link;         /* In one of the lists of struct assignments, or in none. */
     bool
         is_absent; /* The metadata has a directory for it, and no log was found. None is created meanwhile. */
-    bool is_durable; /* Its own directory and topic id are. */
-    bool is_told;    /* Its directory was reported, and the metadata does not show that yet. */
+    bool is_durable;      /* Its own directory and topic id are. */
+    bool is_told;         /* Its directory was reported, and the metadata does not show that yet. */
+    enum arrival arrival; /* As of the start, until the metadata has its directory. */
 };
 
 struct partition {

@@ -335,15 +335,11 @@ def test_of_two_logs_the_one_that_knows_more_stays(clusters):
         write_to_all(writer, 1, 50, "y")
         writer.finish()
         node.kill()
-        is_moved = home == old_one
-        if is_moved:  # Whichever of them is found first.
+        if home == old_one:  # Whichever of them is found first.
             os.rename(os.path.join(home, "t-0"), os.path.join(node.disks[home == node.disks[0]], "t-0"))
         os.rename(spare, os.path.join(old_one, "t-0"))
         node.start()
         cluster.wait_ready()
-        if is_moved:  # The metadata has it in the other directory.
-            assert cluster.partition("t")["leader"] == -1
-            cluster.accept_loss("t")
         check_complete(cluster, "t", writer)
         assert partitions_on(old_one, "t") == set()
 

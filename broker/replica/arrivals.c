@@ -1,0 +1,74 @@
+/* arrivals.c - see arrivals.h. */
+#include "broker/replica/arrivals.h"
+
+#include "broker/replica/replicas.h"
+
+#include <stdio.h>
+
+/* The offset up to which the directory's last process is known to have had the log; -1: it names none. */
+static int64_t checkpointed_end(const struct log_dir *dir, const char *name)
+{
+    int64_t flushed = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, -1);
+    int64_t committed = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, -1);
+    return dir->clean && committed > flushed ? committed : flushed;
+}
+
+/* Other checkpoints may be of an earlier topic with that name, and must not decide where the log starts. */
+static bool has_just_left(const struct log_dir *origin, const struct log_dir *dir, const char *name)
+{
+    char path[SEGMENT_PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", origin->path, name);
+
+    bool is_of_last_process = origin->clean && (dir->is_new || origin->broker_epoch == dir->broker_epoch);
+    return is_of_last_process && path_is_gone(origin->disk, path);
+}
+
+enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *dir, const char *name)
+{
+    bool lists_all_logs = dir->clean || dir->is_new;
+    if (!lists_all_logs || checkpointed_end(dir, name) >= 0)
+        return ARRIVAL_NONE;
+
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *origin = replicas->dirs.items[i];
+        if (checkpointed_end(origin, name) < 0)
+            continue;
+
+        if (has_just_left(origin, dir, name))
+            log_dir_copy_offsets(dir, origin, name);
+        return ARRIVAL_FROM_DIR;
+    }
+    return ARRIVAL_UNKNOWN;
+}
+
+static const struct log_dir *find_recorded_dir(const struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    struct replica_directory recorded = replica_directory_of(&partition->state, replicas->node_id);
+
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *dir = replicas->dirs.items[i];
+        if (!dir->failed && directory_may_be(recorded, assignment_number_of(replicas, dir)))
+            return dir;
+    }
+    return NULL;
+}
+
+bool arrivals_accept(const struct partition *partition)
+{
+    if (!partition->log)
+        return false;
+
+    const struct log_dir *recorded = find_recorded_dir(partition);
+    if (!recorded)
+        return partition->assignment.arrival == ARRIVAL_UNKNOWN;
+
+    char name[PARTITION_NAME];
+    snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
+    int64_t end = checkpointed_end(recorded, name);
+
+    /* A log that an earlier process has found too short stays blank when those checkpoints are gone. */
+    if (end < 0)
+        return !ids_has(&partition->state.blank, partition->replicas->node_id);
+    return partition_figures(partition).end_offset >= end;
+}

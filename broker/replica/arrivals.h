@@ -1,0 +1,39 @@
+/*
+ * arrivals.h - replicas that an operator has moved to another log directory while the broker was stopped.
+ *
+ * WHY. A replica is blank outside the directory that the metadata has for it, because it may be an old copy.
+ * But Kafka's operators move a partition's files to even out disks, or to retire one. So a log that is found
+ * elsewhere counts as the replica unless something shows that it is older:
+ *
+ *   the recorded directory is there   the log has to reach the offsets in that directory's checkpoints
+ *   it is not                         the log has to have ARRIVED: it was put into its directory by hand
+ *
+ * A directory that is new, or was shut down cleanly, is known to have had no log that its checkpoints lack.
+ * An arrived log may still be from a backup, so its broker registers as after a crash, and the controller
+ * compares the replicas' logs.
+ *
+ * THREAD: the control loop.
+ */
+#ifndef BROKER_REPLICA_ARRIVALS_H
+#define BROKER_REPLICA_ARRIVALS_H
+
+#include <stdbool.h>
+
+struct log_dir;
+struct partition;
+struct replicas;
+
+enum arrival {
+    ARRIVAL_NONE,     /* The log is not known to be new in its directory. */
+    ARRIVAL_FROM_DIR, /* It comes from another of the broker's log directories. */
+    ARRIVAL_UNKNOWN,  /* None of them has had it. */
+};
+
+/* At startup, before the log `name` is opened. It gets the checkpoints of the directory that it comes from.
+ */
+enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *dir, const char *name);
+
+/* Whether a log that is not in its recorded directory is the replica all the same. */
+bool arrivals_accept(const struct partition *partition);
+
+#endif
