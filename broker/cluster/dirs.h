@@ -15,7 +15,8 @@ struct log_dirs {
     struct runtime *runtime;
     struct cluster_view *view;
     VEC(struct log_dir *) dirs;
-    struct log_dir *metadata_dir; /* One of them, or one of its own. Its id is this voter's identity. */
+    struct log_dir
+        *metadata_dir; /* One of them, or one of its own. Its quorum_id is this voter's identity. */
     uint64_t restored_generation; /* See restored.h; 0: they are not from a restore. */
     bool metadata_apart;
 };

@@ -134,7 +134,7 @@ enum err committed_batch_open(struct quorum *quorum, struct buf *why)
     quorum->committed_batch = mem_alloc(sizeof *quorum->committed_batch);
     *quorum->committed_batch = (struct committed_batch){
         .quorum = quorum,
-        .last = batch_mark_read(quorum->runtime->env->disk, path, quorum->log_dirs->metadata_dir->id),
+        .last = batch_mark_read(quorum->runtime->env->disk, path, quorum->log_dirs->metadata_dir->quorum_id),
         .copies = committed_copies_open(quorum),
         .refused_id = -1,
         .timer.fire = on_timer};
@@ -185,7 +185,7 @@ void committed_batch_save(struct quorum *quorum)
     if (!mark->file && disk->ops->open(disk, path, FILE_CREATE, &mark->file))
         return;
 
-    batch_mark_format(mark->last, quorum->log_dirs->metadata_dir->id, line);
+    batch_mark_format(mark->last, quorum->log_dirs->metadata_dir->quorum_id, line);
     if (mark->file->ops->write(mark->file, 0, line, BATCH_MARK_LINE_SIZE - 1) == OK &&
         !timer_is_set(&mark->timer))
         timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);

@@ -126,7 +126,7 @@ static void add_copy(struct committed_copies *copies, const char *prefix, const 
     *copy = (struct copy){.timer.fire = on_timer,
                           .copies = copies,
                           .disk = copies->quorum->runtime->env->disk,
-                          .directory = copies->quorum->log_dirs->metadata_dir->id};
+                          .directory = copies->quorum->log_dirs->metadata_dir->quorum_id};
     snprintf(copy->path, sizeof copy->path, "%s%s", prefix, ending);
     vec_push(&copies->list, copy);
 

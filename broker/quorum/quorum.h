@@ -273,6 +273,8 @@ void quorum_state_path(const struct quorum *quorum, char path[SEGMENT_PATH_MAX])
 /* ERR_MISSING: this directory has never been part of a quorum, or the file is lost. ERR_CORRUPT: nobody knows
  * what it has promised. */
 NODISCARD enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable);
+/* The directory of the voter with this node's id, as that file lists it. Zero: it does not. */
+struct uuid quorum_state_own_directory(const struct quorum *quorum);
 /* The log in `dir` is on the platter up to `offset`. On any thread. */
 void quorum_note_flushed(struct disk *disk, const char *dir, int64_t offset);
 int64_t quorum_flushed(const struct quorum *quorum); /* As far as the last process knew. */

@@ -6,6 +6,7 @@
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/id_holders.h"
+#include "broker/quorum/moved_metadata.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/voter_removal.h"
@@ -456,7 +457,9 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
 {
     quorum->dir = mem_copy_text(dir, strlen(dir));
     init_parts(quorum);
-    enum err err = quorum->runtime->env->disk->ops->make_dir(quorum->runtime->env->disk, dir);
+    enum err err = moved_metadata_open(quorum, why);
+    if (!err)
+        err = quorum->runtime->env->disk->ops->make_dir(quorum->runtime->env->disk, dir);
     if (!err)
         err = know_servers(quorum, why);
     if (err)
@@ -479,7 +482,7 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     quorum->snapshot_bytes = config_int(config, "metadata.log.max.record.bytes.between.snapshots");
     struct raft_config raft = {
         .node_id = quorum->runtime->id,
-        .directory = quorum->log_dirs->metadata_dir->id,
+        .directory = quorum->log_dirs->metadata_dir->quorum_id,
         .election_ms = (int32_t)config_int(config, "controller.quorum.election.timeout.ms"),
         .backoff_ms = (int32_t)config_int(config, "controller.quorum.election.backoff.max.ms"),
         .fetch_ms = (int32_t)config_int(config, "controller.quorum.fetch.timeout.ms"),

@@ -115,6 +115,21 @@ enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable)
     return err;
 }
 
+struct uuid quorum_state_own_directory(const struct quorum *quorum)
+{
+    char path[SEGMENT_PATH_MAX], entry[sizeof "{\"id\":2147483647,\"directory\":\""];
+    quorum_state_path(quorum, path);
+    snprintf(entry, sizeof entry, "{\"id\":%d,\"directory\":\"", quorum->runtime->id);
+
+    struct buf bytes = {0};
+    enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
+    buf_put_u8(&bytes, 0);
+
+    struct uuid directory = err ? UUID_ZERO : read_id(field((char *)bytes.data, entry));
+    buf_free(&bytes);
+    return directory;
+}
+
 /* ---- quorum-flushed: an offset and its checksum ---- */
 
 enum { NOTE_SIZE = 12 };
