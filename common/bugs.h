@@ -55,7 +55,7 @@ enum bug {
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
     BUG_ROLLBACK_TRUSTED,     /* X1 with only,wrong-volumes: an older copy keeps its number. */
-    BUG_CRASHED_LOG_VERIFIED, /* X1: a log counts as verified after a power failure. */
+    BUG_CRASH_IS_LOSS,        /* X1: a crash of all replicas is reported as a loss. */
     BUG_OLD_METADATA_VOTES,   /* R5 with wrong-volumes: a voter trusts an older copy of its metadata log. */
     BUG_BLANK_LEADS,          /* X1 with wrong-volumes: a blank replica is elected without a command. */
     BUG_COMMITTED_ERASED,     /* X1 with unclean-elections: a truncation sets nothing aside. */

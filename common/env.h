@@ -295,7 +295,6 @@ struct env {
      * known. Any thread may call it. It is NULL in most tests.
      */
     uint32_t (*identify_file)(struct disk *disk, const char *path);
-    const struct kept_memory_ops *kept; /* See kept_memory.h. NULL: the machine keeps none. */
     struct store *table_store; /* Of Iceberg tables, in the control loop's env. NULL: there is none. */
 };
 

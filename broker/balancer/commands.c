@@ -7,10 +7,10 @@
  */
 #include "broker/balancer/state.h"
 
+#include "broker/controller/lost_records.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/owners.h"
 #include "broker/controller/store_holds.h"
-#include "broker/controller/unverified.h"
 #include "broker/metadata/levels.h"
 #include "common/marks.h"
 
@@ -346,7 +346,7 @@ static void release_id(const struct command *command)
 
 static void confirm_recovery(const struct command *command)
 {
-    if (!unverified_confirm(command->controller))
+    if (!lost_records_confirm(command->controller))
         command->response->warning = STR("There is no recovery to confirm.");
 }
 

@@ -25,7 +25,7 @@ static int confirm(const struct args *args, enum balancer_action action, struct 
     return 0;
 }
 
-/* See controller/unverified.h. */
+/* See controller/lost_records.h. */
 int cli_cluster_confirm_recovery(const struct args *args)
 {
     return confirm(args, BALANCER_CONFIRM_RECOVERY, STR("confirm the recovery"),

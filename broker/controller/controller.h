@@ -228,6 +228,9 @@ bool controller_log_is_better(const idle_log *a, const idle_log *b);
 /* `last` was the last to have everything, and is able to lead. Yields it, unless another one has more. */
 int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
                             int32_t last);
+/* Does a replica know that more was committed than the log of `leader` has? `partition` has no leader yet. */
+bool controller_sees_loss(const struct controller *controller, const struct meta_partition *partition,
+                          int32_t leader);
 
 /* ---- topics.c, placement.c ---- */
 void controller_create_topics(struct controller *controller, const struct create_topics_request *request,

@@ -11,10 +11,10 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/data_loss.h"
 #include "broker/controller/directories.h"
+#include "broker/controller/lost_records.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/settling.h"
-#include "broker/controller/unverified.h"
 #include "broker/metadata/levels.h"
 
 #include "common/bugs.h"
@@ -75,22 +75,23 @@ static bool allows_unclean(const struct controller *controller, struct str topic
            !topic_is_registry_managed(controller->image, topic);
 }
 
-static void elect(const struct controller *controller, struct meta_partition *next, enum election how,
+/* true: a config or a command has chosen a replica that may lack committed records. */
+static bool elect(const struct controller *controller, struct meta_partition *next, enum election how,
                   struct str topic)
 {
     int32_t preferred = next->replicas.ids[0];
     if (how == ELECT_PREFERRED && ids_has(&next->isr, preferred) &&
         controller_is_able(controller, next, preferred) && !maintenance_has(controller->image, preferred)) {
         next->leader = preferred;
-        return;
+        return false;
     }
     bool salvages = next->leader == meta_damaged(next) && image_broker_alive(controller->image, next->leader);
     if (next->leader >= 0 && ids_has(&next->isr, next->leader) &&
         (controller_can_lead(controller, next, next->leader) || salvages))
-        return;
+        return false;
     next->leader = first_able(controller, next, &next->isr);
     if (next->leader >= 0)
-        return;
+        return false;
     int32_t eligible = first_able(controller, next, &next->eligible);
     struct id_list old = next->replicas; /* Who is only just coming has the least. */
     for (int32_t i = 0; i < next->adding.count; i++)
@@ -107,32 +108,50 @@ static void elect(const struct controller *controller, struct meta_partition *ne
     } else if (nobody_knows && last >= 0 && controller_can_lead(controller, next, last)) {
         if (how == ELECT_UNCLEAN || !controller_awaits_logs(controller, next))
             lead_alone(next, controller_best_log(controller, next, last), true);
+        return how == ELECT_UNCLEAN;
     } else if (next->damaged && controller_awaits_logs(controller, next)) {
-        return; /* An empty log must not be taken for want of knowing. */
+        return false; /* An empty log must not be taken for want of knowing. */
     } else if (how == ELECT_UNCLEAN && image_broker_alive(controller->image, meta_damaged(next)) &&
                controller_sees_no_records(controller, next)) {
         /* Its broker goes on with what stands in front of the damage. */
         next->eligible.count = 0;
         lead_alone(next, meta_damaged(next), true);
+        return true;
     } else if ((allows_unclean(controller, topic) || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) &&
                any >= 0) {
         next->eligible.count = 0;
         lead_alone(next, any, true);
+        return true;
     }
+    return false;
 }
 
-/* true: all replicas had crashed, and the new leader is known to lack no committed record. */
+/* A blank replica that had all committed records has nothing to set aside when another one is elected. */
+static bool replaces_blank(const struct meta_partition *before, int32_t leader)
+{
+    for (int32_t i = 0; i < before->last_eligible.count; i++)
+        if (ids_has(&before->blank, before->last_eligible.ids[i]))
+            return !ids_has(&before->last_eligible, leader);
+    return false;
+}
+
+/* true: the election is unclean. A crash alone does not make it so: see lost_records.h. */
 static bool hold_election(struct controller *controller, struct meta_partition *next, enum election how,
                           struct str topic)
 {
-    if (next->last_eligible.count == 0 || how == ELECT_UNCLEAN) {
-        elect(controller, next, how, topic);
-        return false;
-    }
+    if (next->last_eligible.count == 0 || how == ELECT_UNCLEAN)
+        return elect(controller, next, how, topic);
 
     const struct meta_partition before = *next;
-    elect(controller, next, how, topic);
-    return unverified_on_election(controller, &before, next->leader);
+    bool is_forced = elect(controller, next, how, topic);
+    if (next->leader < 0 || next->leader == before.leader || ids_has(&before.eligible, next->leader))
+        return is_forced;
+
+    bool is_lost = is_forced ? replaces_blank(&before, next->leader)
+                             : controller_sees_loss(controller, &before, next->leader);
+    if (is_lost)
+        lost_records_add(controller, &before);
+    return is_forced || is_lost;
 }
 
 /* A replica that was moved away counts for nothing. */
@@ -191,7 +210,7 @@ static void keep_last_in_sync(const struct meta_partition *old, struct meta_part
     keep(&next->isr, &next->replicas);
     keep(&next->offline, &next->replicas);
     next->eligible.count = next->last_eligible.count = 0;
-    for (int32_t i = 0; remembers_crashes && i < last.count; i++) /* For unverified.h. */
+    for (int32_t i = 0; remembers_crashes && i < last.count; i++) /* For lost_records.h. */
         if (ids_has(&next->isr, last.ids[i]))
             ids_add(&next->last_eligible, last.ids[i]);
     set_blank_apart(next, &last);
@@ -255,20 +274,20 @@ bool controller_settle_with(struct controller *controller, const struct topic *t
     const struct meta_partition old = topic->partitions[next->index];
     enum election how = settling.how;
     int32_t min_isr = settling.min_isr;
-    bool is_verified;
+    bool is_unclean;
     end_move(next, min_isr);
     if (ids_has(&next->blank, next->leader))
         next->leader = -1;
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
-        is_verified = hold_election(controller, next, how, name);
+        is_unclean = hold_election(controller, next, how, name);
         end_move(next, min_isr); /* Who leads alone may be the only one that was wanted. */
         const struct meta_partition elected =
             *next; /* Who leads alone may suffice to commit without the others. */
         note_eligible(&elected, next, min_isr);
     } else {
         keep_last_in_sync(&old, next, image_checks_nodes(controller->image));
-        is_verified = hold_election(controller, next, how, name);
+        is_unclean = hold_election(controller, next, how, name);
         if (next->leader >= 0)
             next->last_eligible.count = 0;
         if (old.leader < 0)
@@ -287,11 +306,7 @@ bool controller_settle_with(struct controller *controller, const struct topic *t
     bool shrinks = has_left(&old.replicas, &next->replicas) && !has_bug(BUG_LEAVES_IN_EPOCH);
     next->leader_epoch = old.leader_epoch + (replaced || shrinks || asked);
     next->partition_epoch = old.partition_epoch + 1;
-    /* The last leader may never have left the recovering state, and this election is unclean as well. */
-    bool is_outsider =
-        next->leader >= 0 && !ids_has(&old.isr, next->leader) && !ids_has(&old.eligible, next->leader);
-    bool is_unclean = next->recovering && (!old.recovering || is_outsider);
-    if (is_unclean && !is_verified && image_checks_nodes(controller->image)) /* For replica/aside_rule.h. */
+    if (is_unclean && image_checks_nodes(controller->image)) /* For replica/aside_rule.h. */
         next->unclean_epoch = next->leader_epoch;
     if (is_unclean)
         log_event(controller->logger, LOG_WARN, "controller",

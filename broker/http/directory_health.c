@@ -4,7 +4,7 @@
  */
 #include "broker/http/node_health.h"
 
-#include "broker/controller/unverified.h"
+#include "broker/controller/lost_records.h"
 #include "broker/metadata/directories.h"
 
 struct missing {
@@ -56,14 +56,14 @@ static struct str describe(const struct image *image, const struct missing *miss
     return arena_printf(arena, format, uuid_print(directory.id, id));
 }
 
-static void describe_unverified(const struct image *image, struct arena *arena,
-                                struct describe_node_response *response)
+static void describe_lost_records(const struct image *image, struct arena *arena,
+                                  struct describe_node_response *response)
 {
     const struct topic *topic;
     struct buf names = {0};
     int count = 0;
 
-    for (size_t at = 0; unverified_next(image, &at, &topic); count++)
+    for (size_t at = 0; lost_records_next(image, &at, &topic); count++)
         if (count < TOPICS_NAMED_MAX)
             buf_printf(&names, "%s%s", count > 0 ? ", " : "", topic->name);
     if (count > TOPICS_NAMED_MAX)
@@ -75,10 +75,11 @@ static void describe_unverified(const struct image *image, struct arena *arena,
             arena_printf(
                 arena, "topics may have lost their last records when all their in-sync replicas failed: %.*s",
                 (int)names.size, (const char *)names.data),
-            STR("No replica could show that it still has all it had. A power failure loses what was not "
-                "flushed, and a rollback of the volumes what came after the snapshot."),
-            STR("if volumes were rolled back, keep the newer ones, and see \"All replicas crashed\" in "
-                "docs/operate/operations.md. Otherwise: cairn cluster confirm-recovery"));
+            STR("A new leader's log ends below a recorded high watermark, or an out-of-sync replica was "
+                "elected "
+                "in place of a blank one. The controller has logged each as an UNCLEAN leader election."),
+            STR("if other volumes have the records, keep them, and see \"All replicas crashed\" in "
+                "docs/operate/operations.md. To accept the loss: cairn cluster confirm-recovery"));
     buf_free(&names);
 }
 
@@ -112,12 +113,5 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
                 missing->broker_id));
     }
     vec_free(&list);
-    describe_unverified(image, arena, response);
-
-    if (unverified_has_rollback(image))
-        node_health_add_finding(
-            arena, response, STR("the cluster runs on an older copy of its metadata volumes"),
-            STR("Topics, configs, ACLs and records from after that copy are only on the newer volumes."),
-            STR("keep the newer volumes, and see \"A controller was rolled back\" in "
-                "docs/operate/operations.md. If the rollback is meant: cairn cluster confirm-recovery"));
+    describe_lost_records(image, arena, response);
 }

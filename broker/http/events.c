@@ -1,6 +1,7 @@
 /* events.c - see events.h. */
 #include "broker/http/events.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/levels.h"
 
 #include "common/printable.h"
 
@@ -70,13 +71,15 @@ static void note_isr(struct events *events, struct happening event, const struct
 }
 
 /*
- * The controller marks the winner of an unclean election as recovering (KIP-704). The old ISR does not tell:
- * one record ends a reassignment, adds its last replica to the ISR, and may make that the leader.
+ * The controller records the epoch of an unclean election. Below that level, the winner is marked as
+ * recovering (KIP-704), as it also is after a crash of all replicas.
  */
-static bool is_unclean_election(const struct meta_partition *old, const struct meta_partition *next)
+static bool is_unclean_election(const struct image *image, const struct meta_partition *old,
+                                const struct meta_partition *next)
 {
-    bool was_complete = ids_has(&old->isr, next->leader) || ids_has(&old->eligible, next->leader);
-    return next->leader >= 0 && next->recovering && !was_complete;
+    if (image_checks_nodes(image))
+        return next->unclean_epoch > old->unclean_epoch;
+    return next->leader >= 0 && next->recovering && !meta_counts_on(old, next->leader);
 }
 
 static void on_partition(struct events *events, const struct image *image, int32_t node_id,
@@ -88,7 +91,7 @@ static void on_partition(struct events *events, const struct image *image, int32
         return;
     struct happening event = {.wall_ms = wall_ms, .count = 1, .from = old->leader, .to = next->leader};
     if (old->leader != next->leader) {
-        bool unclean = is_unclean_election(old, next);
+        bool unclean = is_unclean_election(image, old, next);
         event.type = unclean ? EVENT_UNCLEAN : EVENT_LEADER;
         events->unclean_elections += unclean;
         note_partition(events, &event, topic, next->index);

@@ -56,7 +56,7 @@ static void check_replicas(const struct report *report)
             SET_CONFIG "min.insync.replicas=2");
 }
 
-/* A managed topic never has an unclean election by its config. The flush only matters for Cairn's writes. */
+/* A managed topic never has an unclean election by its config. */
 static void check_configs(const struct report *report)
 {
     const struct cluster_view *view = report->admin->view;
@@ -71,10 +71,6 @@ static void check_configs(const struct report *report)
         add(report, "has unclean.leader.election.enable=true",
             "A replica that lacks the newest schemas can become the leader." LOSS,
             SET_CONFIG "unclean.leader.election.enable=false");
-
-    if (is_managed && topic_setting_int(&view->settings, name, "flush.messages") != 1)
-        add(report, "does not have flush.messages=1", "A power failure can lose acknowledged schemas." LOSS,
-            SET_CONFIG "flush.messages=1");
 }
 
 void registry_health_describe(const struct admin *admin, struct arena *arena,

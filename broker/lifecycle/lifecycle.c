@@ -350,16 +350,16 @@ static idle_log describe_log(const struct partition *partition)
 {
     struct partition_figures figures =
         partition->log ? partition_figures(partition) : (struct partition_figures){.end_epoch = -1};
-    int64_t watermark = figures.high_watermark, old = partition->old_watermark;
-    if (partition->end.lost_end > old && !partition->created) /* So a log that goes beyond it is preferred. */
-        old = partition->end.lost_end;
+    int64_t old = partition->old_watermark;
+    int64_t watermark = figures.high_watermark > old ? figures.high_watermark : old;
+
     return (idle_log){.topic_id = partition->topic_id,
                       .partition_index = partition->index,
                       .leader_epoch = partition->state.leader_epoch,
                       .last_epoch = figures.end_epoch,
                       .end_offset = figures.end_offset,
-                      .high_watermark = watermark > old ? watermark : old,
-                      .is_verified = partition->log && partition->end.is_verified};
+                      .high_watermark = watermark,
+                      .is_verified = partition->log && figures.end_offset >= watermark};
 }
 
 /* For controller/recovery.c. In every report, since a new controller knows nothing of the earlier ones. */

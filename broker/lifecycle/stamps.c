@@ -82,7 +82,6 @@ static void start_jobs(struct registration *registration)
         job->stamp = (struct dir_stamp){.stamp = (dir->stamp.stamp > least ? dir->stamp.stamp : least) + 1,
                                         .number = number,
                                         .slot = !dir->stamp.slot};
-        log_ends_on_stamp(replicas, dir, job->stamp.stamp);
         dir->stamping = true;
         registration->stamps.jobs++;
         replicas->env->ops->submit(replicas->env, &job->job);

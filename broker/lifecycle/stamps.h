@@ -4,7 +4,7 @@
  *
  * They rise once for each registration, before a heartbeat if a log has changed, and when a shutdown begins.
  * Another heartbeat reports them as soon as they are durable. A copy that has the last recorded stamp looks
- * like a power failure, and is recovered and reported as one (controller/unverified.h).
+ * like a power failure, and is recovered as one (controller/recovery.c).
  *
  * OWNER: struct registration, by value. THREAD: the control loop; jobs write the files.
  */

@@ -186,8 +186,7 @@ const struct command commands[] = {
      "Delete a mirror and keep its promoted topics; --force first promotes the others by force"},
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
     {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
-     "Accept that topics may have lost their last records when all their replicas crashed, as in a power\n"
-     "      failure, or that the whole cluster was rolled back; `cairn doctor` fails until then"},
+     "Accept the loss of records that `cairn doctor` reports after all replicas of a partition have failed"},
     {"cluster confirm-store", cli_cluster_confirm_store, "[--yes]",
      "Confirm that no other copy of the cluster's disks needs its objects in the remote store, after an\n"
      "      upgrade or after all brokers have rebooted or moved at once; deleted records stay until then"},

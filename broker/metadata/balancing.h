@@ -43,7 +43,7 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                        BALANCER_CANCEL_ALL,
                        BALANCER_RESUME,
                        BALANCER_RELEASE_ID,       /* broker_id: see controller/owners.h. */
-                       BALANCER_CONFIRM_RECOVERY, /* See controller/unverified.h. */
+                       BALANCER_CONFIRM_RECOVERY, /* See controller/lost_records.h. */
                        BALANCER_CONFIRM_STORE,    /* See controller/store_holds.h. */
                        BALANCER_ACTIONS
 };

@@ -4,7 +4,8 @@
  * A FORK is an event after which _schemas may lack ids that were given, here or in another copy of the
  * cluster: a restore, an operator's unclean election, a deletion of the topic, or a change of
  * schema.registry.managed, without which records may be deleted or unreadable. After each, the registry skips
- * ids: see registry/id_gaps.h. So is an election or a rollback that controller/unverified.h records.
+ * ids: see registry/id_gaps.h. So is a loss that controller/lost_records.h records. A crash is none, since
+ * every replica flushes a managed _schemas before an id is given.
  *
  * The controller or the restore writes the keys below, from CAIRN_NODE_CHECKS on. They belong to the set
  * REGISTRY_IDS of RESOURCE_CONTROLLER, which earlier releases keep and ignore. Without them, a restore shows

@@ -201,7 +201,6 @@ void partition_written(struct partition *partition, const struct append_result *
         replicas_complain(partition, result->disk);
     if (!result->size)
         return;
-    log_ends_update(partition);
     traffic_count(&partition->traffic->bytes_in, result->size);
     traffic_count(&partition->traffic->records_in, (uint64_t)(result->wait_offset - result->base_offset));
     partition_touch(partition);

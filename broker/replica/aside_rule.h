@@ -4,7 +4,8 @@
  * WHY. A replica's high watermark lags: by one fetch on a follower, and by seconds after a crash. So the
  * records above it may have been acknowledged too. A clean election chooses a leader that has all of those,
  * and the metadata names the leader epoch of the partition's last unclean election. Records of an earlier
- * epoch that the leader lacks count as lost, and those of a later one as uncommitted.
+ * epoch that the leader lacks count as lost, and those of a later one as uncommitted. An election after a
+ * crash of all replicas is unclean only on evidence of a loss (controller/lost_records.h).
  *
  * Only an in-sync follower that has been replicating truncates without keeping anything, and only above its
  * high watermark. That is the truncation that a failover waits for.

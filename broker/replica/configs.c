@@ -171,7 +171,8 @@ static int64_t jitter_of(const struct partition *partition)
 /*
  * A power failure must not take a tombstone from this replica after the others have removed it. So a
  * compacted log is flushed within half of delete.retention.ms. If the other half is too short to rely on the
- * disk, records are flushed before they are committed.
+ * disk, records are flushed before they are committed. So are the registry's, or a power failure could make
+ * it give a schema id twice.
  */
 static void configure_flushes(struct partition *partition, const union config_value *values)
 {
@@ -184,8 +185,8 @@ static void configure_flushes(struct partition *partition, const union config_va
     if (is_compacted && tombstone_ms / 2 < partition->flush_after_ms)
         partition->flush_after_ms = tombstone_ms / 2;
 
-    bool durable =
-        partition->flush_messages == 1 || (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
+    bool durable = partition->flush_messages == 1 || partition->registry_managed ||
+                   (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
     if (durable && !partition->durable && partition->log)
         partition->flushed_end = partition->log->recovery_point;
     partition->durable = durable;

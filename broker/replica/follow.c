@@ -139,7 +139,6 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
 void partition_follow(struct partition *partition, const struct intake *intake)
 {
     struct plog *log = partition->log;
-    log_ends_update(partition);
     partition->old_watermark = intake->taken_size ? 0 : partition->old_watermark;
     traffic_count(&partition->traffic->replica_bytes_in, intake->taken_size);
     traffic_count(&partition->traffic->replica_records_in, (uint64_t)intake->taken_count);

@@ -127,7 +127,6 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     partition->old_watermark = opened.old_watermark;
     partition->looked_base = plog_active(partition->log)->base;
     partition->flushed_end = partition->log->recovery_point;
-    log_ends_on_open(partition);
     return OK;
 }
 
@@ -369,9 +368,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     dir->partition_count++;
     partition->log = log;
     partition->looked_base = plog_active(log)->base;
-    log_ends_forget(partition);
     partition->dir = dir;
-    log_ends_on_move(partition);
     partition->number = ++replicas->next_number; /* A flush of the old log says nothing of this one. */
     partition->flushing = false;
     partition->flushed_end = log->recovery_point;
@@ -391,7 +388,6 @@ static void put_away(struct partition *partition, bool keep)
     struct replicas *replicas = partition->replicas;
     struct log_dir *dir = partition->dir;
     snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
-    log_ends_forget(partition);
     struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);
     if (log && !keep)

@@ -271,7 +271,6 @@ void partition_settle(struct partition *partition)
         partition_fail_waits(partition, KE_KAFKA_STORAGE_ERROR);
         return;
     }
-    log_ends_update(partition);
     if (partition->role == PARTITION_LEADER) {
         if (partition->isr.awaits)
             look_at_awaited(partition);

@@ -17,7 +17,6 @@
 #include "broker/replica/checkpoint_waits.h"
 #include "broker/replica/figures.h"
 #include "broker/replica/isr.h"
-#include "broker/replica/log_ends.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "protocol/kafka_error.h"
@@ -209,7 +208,6 @@ struct partition {
     bool isr_queued;
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_assignment assignment;
-    struct partition_end end;
     struct follower_checkpoint checkpoint;
     struct partition_mirror mirror;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */

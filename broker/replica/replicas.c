@@ -52,7 +52,6 @@ void replicas_free(struct replicas *replicas)
     renames_free(replicas);
     checkpoint_waits_free(replicas);
     assignments_free(replicas);
-    log_ends_free(replicas);
     replicas_stop_jobs(replicas);
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
@@ -182,7 +181,6 @@ static void take_state(struct partition *partition, const struct meta_partition 
         partition->isr.epoch_start = -1;
         renewed |= partition_renew(partition, &before);
     }
-    log_ends_on_state(partition);
     tiered_take_state(partition);
     backed_up_refresh(partition);
     if (partition->configured) /* A change of settings is a record of its own. */

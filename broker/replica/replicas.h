@@ -80,7 +80,6 @@ struct replicas {
     struct backlog backlog;
     struct renames renames;
     struct assignments assignments;
-    log_ends_list log_ends;
     struct traffics traffics;
     uint32_t ranks[RANKED_LEADERS]; /* Partitions of the cluster by preferred leader: see ownership.h. */
     struct list touched;

@@ -32,7 +32,6 @@ static void find_unsaved(struct saving *saving, unsaved_list *list)
         if (partition->dir != saving->dir)
             continue;
         saving->known &= log || partition->is_new || saving->dir->clean;
-        saving->known &= !log_ends_forbid_clean_mark(partition);
         if (log && !plog_is_saved(log))
             vec_push(list, ((struct unsaved){log, log->recovery_point}));
     }
@@ -101,8 +100,6 @@ static void save_done(struct job *job)
 {
     struct saving *saving = (struct saving *)(void *)job;
     saving->dir->saving = false;
-    if (!saving->err && saving->known)
-        log_ends_discard(saving->replicas, saving->dir);
     if (saving->err == ERR_MISSING) /* A log was removed since the lookout was there. */
         replicas_dir_failed(saving->replicas, saving->dir, saving->err);
     else

@@ -23,7 +23,6 @@
 #include "broker/shell/loader_tables.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/log_output.h"
-#include "broker/shell/shared_memory.h"
 #include "broker/shell/store/store.h"
 #include "broker/shell/tcp.h"
 
@@ -452,7 +451,6 @@ int cli_server(int argc, char **argv)
     if (!err) {
         shell_init(&process.shell);
         process.shell.env.identify_file = file_identity;
-        process.shell.env.kept = &shared_memory_ops;
         watch(&process);
         err = keys_open(&process.shell, &config, &process.keys, &why);
     }

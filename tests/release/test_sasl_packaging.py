@@ -90,7 +90,7 @@ def test_both_work_in_the_image(engine, site, call_filter):
 
 
 def test_the_unit_allows_all_that_both_do(site):
-    """Its system calls, its address families, and MemoryDenyWriteExecute. No file is created outside its two directories and /dev/shm."""
+    """Its system calls, its address families, and MemoryDenyWriteExecute. No file is created outside its two directories."""
     marker = site.directory / "marker"
     marker.mkdir()
     site.node.cluster.environment[re.search(r"^Environment=(\w+MARKER_FILE)=", UNIT, re.M)[1]] = f"{marker}/cluster-id"
@@ -103,7 +103,7 @@ def test_the_unit_allows_all_that_both_do(site):
     assert set(re.findall(r"^socket(?:pair)?\((\w+)", trace, re.M)) <= set(re.search(r"^RestrictAddressFamilies=(.*)", UNIT, re.M)[1].split())
     assert not re.search(r"PROT_WRITE\|PROT_EXEC|^mprotect.*PROT_EXEC", trace, re.M)
     created = re.findall(r'^openat\(AT_FDCWD, "(.*)", .*O_CREAT', trace, re.M)
-    assert created and all(path.startswith((f"{site.directory}/data", f"{marker}/", "/dev/shm/cairn-", "/proc/self/fd/")) for path in created)
+    assert created and all(path.startswith((f"{site.directory}/data", f"{marker}/", "/proc/self/fd/")) for path in created)
 
 
 @needs_root

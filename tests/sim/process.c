@@ -1,7 +1,6 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
 #include "tests/sim/loops.h"
 #include "tests/sim/node/disk_calls.h"
-#include "tests/sim/node/kept_memory.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/world.h"
 
@@ -331,12 +330,8 @@ void process_start(struct process *process, struct machine *machine, const struc
     machine->disk.disk.may_wait = machine->flaw.disk.may_wait = machine->world->plan.cold_percent > 0;
     disk_calls_attach(machine);
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
-    process->env = (struct env){&env_ops,
-                                machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
-                                store_of(machine),
-                                NULL,
-                                &sim_kept_memory_ops,
-                                table_store_of(machine)};
+    process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
+                                store_of(machine), NULL, table_store_of(machine)};
     if (plan_has(&world->plan, WITH_WRONG_VOLUMES))
         process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;

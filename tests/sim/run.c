@@ -12,7 +12,6 @@
 #include "tests/sim/group/shares.h"
 #include "tests/sim/late.h"
 #include "tests/sim/node/blocks.h"
-#include "tests/sim/node/kept_memory.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/quorum/large_images.h"
@@ -315,7 +314,6 @@ static void end_world(struct world *world)
         process_kill(&world->machines[i]);
         sim_disk_free(&world->machines[i].disk);
         sim_disk_free(&world->machines[i].other_disk);
-        sim_kept_memory_free(&world->machines[i]);
     }
     truth_free(world);
     vec_free(&world->events.heap);

@@ -98,7 +98,6 @@ struct machine {
     char host[HOST_TEXT];
     bool powered;
     uint32_t boots;
-    struct kept_region *kept;                /* See node/kept_memory.h. */
     struct process *process;                 /* NULL: none runs. */
     void (*on_end)(struct machine *machine); /* Its process is gone. */
     struct timer start;                      /* When the next one, or the power, comes. */

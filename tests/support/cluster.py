@@ -12,7 +12,6 @@ import subprocess
 import tempfile
 import time
 
-from support.shared_memory import remove_log_end_tables
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CAIRN = os.path.join(ROOT, os.environ.get("CAIRN", "build/release/cairn"))
@@ -261,7 +260,6 @@ class Cluster:
                 node.process.send_signal(signal.SIGCONT)
                 node.kill()
         if not keep:
-            remove_log_end_tables(self.directory)
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def end(self, failed):

@@ -24,7 +24,7 @@ import pytest
 import yaml
 
 from support.cluster import CAIRN, GUARD_S, ROOT, Node, free_port, own_address, wait_for
-from support.shared_memory import remove_log_end_tables
+from support.power_failure import checkpointed, lose_end
 
 sys.path.insert(0, os.path.join(ROOT, "tests/docs"))
 
@@ -344,9 +344,11 @@ def test_backup_and_restore(operator):
 
 def test_confirm_a_recovery(operator):
     cluster = operator.cluster
+    wait_for(lambda: all(checkpointed(node, "orders-0") for node in cluster.nodes.values()), "the checkpoints")
     for node in cluster.nodes.values():
         node.kill()
-    remove_log_end_tables(cluster.directory)
+    for node in cluster.nodes.values():
+        lose_end(node, "orders-0", 0)
     cluster.start()
     wait_for(lambda: "confirm-recovery" in cluster.run("doctor").stdout, "doctor to name the topic")
     cluster.wait_in_sync("orders")

@@ -79,7 +79,7 @@ def test_doctor_names_what_could_lose_schemas(clusters):
     cluster.move(TOPIC, 1, 2, 3)
     cluster.cairn("config", "set", "--topic", TOPIC, "cleanup.policy=compact", "unclean.leader.election.enable=false",
                   "schema.registry.managed=true")
-    wait_for(lambda: findings(cluster) == ["does not have flush.messages=1", "has min.insync.replicas=1"], "the other findings")
+    wait_for(lambda: findings(cluster) == ["has min.insync.replicas=1"], "the other finding")
 
-    cluster.cairn("config", "set", "--topic", TOPIC, "flush.messages=1", "min.insync.replicas=2")
+    cluster.cairn("config", "set", "--topic", TOPIC, "min.insync.replicas=2")
     wait_for(lambda: findings(cluster) == [], "no finding")

@@ -1,16 +1,18 @@
-"""After a crash of all replicas, `cairn doctor` passes only if one of them shows that it lacks nothing."""
+"""A crash of all replicas is an unclean election, and fails `cairn doctor`, only on evidence of a loss."""
 import json
 import pathlib
+import re
 import shutil
 import signal
 
 import pytest
 from support.blank_replicas import hide, put_back, start
 from support.cluster import PATIENT, OneController, wait_for
-from support.shared_memory import log_end_table
+from support.power_failure import checkpointed, first_segment, lose_end
 
 EARLY, LATE = ["one", "two"], ["three", "four", "five"]
 FINDING = "may have lost their last records"
+QUICK = {"num_io_threads": 4, "replica_high_watermark_checkpoint_interval_ms": 100}
 
 
 @pytest.fixture
@@ -20,10 +22,10 @@ def cluster_class():
 
 @pytest.fixture(params=[0, 1], ids=["without_elr", "with_elr"])
 def written(request, clusters):
-    cluster = clusters()
+    cluster = clusters(**QUICK)
     if not request.param:
         cluster.cairn("kafka-features", "disable", "--feature", "eligible.leader.replicas.version")
-    cluster.place("t", "1:2", "min.insync.replicas=1", "flush.messages=1")
+    cluster.place("t", "1:2", "min.insync.replicas=1")
     cluster.wait_in_sync("t")
     write(cluster, EARLY)
     return cluster
@@ -42,15 +44,22 @@ def replicas(cluster):
     return cluster.nodes[1], cluster.nodes[2]
 
 
-def table_of(node):
-    return log_end_table(node.disks[0])
-
-
-def crash(cluster, reboots=False):
+def crash(cluster):
     for node in replicas(cluster):
         node.kill()
-        if reboots:
-            table_of(node).unlink()
+
+
+def wait_for_checkpoints(nodes, offset, partition="t-0"):
+    wait_for(lambda: all(checkpointed(node, partition) == offset for node in nodes), "the checkpoints")
+
+
+def unclean_elections(cluster):
+    """By the controller's log and its metric, which have to agree."""
+    node = cluster.nodes[max(cluster.nodes)]
+    count = node.log().count("UNCLEAN leader election")
+    metric = rf"^kafka_controller_controllerstats_uncleanleaderelections_total {count}$"
+    wait_for(lambda: re.search(metric, node.get("/metrics"), re.MULTILINE), "the metric")
+    return count
 
 
 def doubts(cluster):
@@ -64,14 +73,17 @@ def wait_until_healthy(cluster):
     wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
 
 
-def test_a_crash_of_the_processes_needs_no_confirmation(written):
+@pytest.mark.parametrize("flush", [1, 1000])
+def test_a_crash_that_loses_nothing_is_no_unclean_election(written, flush):
+    written.cairn("config", "set", f"flush.messages={flush}", "--topic", "t")
     for expected in EARLY + LATE, EARLY + LATE + LATE:
         write(written, LATE)
         crash(written)
         start(*replicas(written))
-
         assert read(written) == expected
-        wait_until_healthy(written)
+
+    wait_until_healthy(written)
+    assert unclean_elections(written) == 0
 
 
 def take_snapshot(node):
@@ -85,12 +97,13 @@ def roll_back_with_last_stamp(node):
 
 
 def test_a_log_that_has_gone_back_loses_to_a_replica_that_left_the_isr_earlier(clusters):
-    cluster = clusters()
+    cluster = clusters(**QUICK)
     cluster.place("t", "1:2", "min.insync.replicas=1")
     cluster.wait_in_sync("t")
     write(cluster, EARLY)
     take_snapshot(cluster.nodes[2])
     write(cluster, LATE)
+    wait_for_checkpoints([cluster.nodes[1]], 5)
     cluster.nodes[1].kill()
     wait_for(lambda: cluster.partition("t")["isr"] == [2], "broker 1 to leave the ISR")
     cluster.nodes[2].kill()
@@ -98,9 +111,10 @@ def test_a_log_that_has_gone_back_loses_to_a_replica_that_left_the_isr_earlier(c
     roll_back_with_last_stamp(cluster.nodes[2])
     start(*replicas(cluster))
     assert read(cluster) == EARLY + LATE
+    assert (doubts(cluster), unclean_elections(cluster)) == ([], 0)
 
 
-def test_an_uncommitted_tail_is_not_set_aside_after_a_verified_recovery(clusters):
+def test_an_uncommitted_tail_is_not_lost_after_a_crash_of_all(clusters):
     cluster = clusters(4, **PATIENT)
     cluster.place("t", "1:2:3", "min.insync.replicas=2")
     cluster.wait_in_sync("t")
@@ -133,43 +147,66 @@ def test_an_election_by_config_beside_a_blank_replica_fails_doctor(clusters):
     hide(complete.disks[0])
     start(complete, lagging)
     assert read(cluster) == EARLY
-    assert len(doubts(cluster)) == 1
+    assert (len(doubts(cluster)), unclean_elections(cluster)) == (1, 1)
 
 
-def test_a_schema_id_that_may_be_lost_is_not_given_again(clusters, tmp_path):
-    cluster = clusters(1, start=False)
-    node = cluster.nodes[1]
-    cluster.settings["schema.registry.listeners"] = f"http://{node.host}:8081"
-    cluster.start()
+def test_a_log_below_its_high_watermark_fails_doctor_until_it_is_confirmed(written):
+    size = first_segment(written.nodes[1], "t-0").stat().st_size
+    write(written, LATE)
+    wait_for_checkpoints(replicas(written), 5)
+    crash(written)
+    for node in replicas(written):
+        lose_end(node, "t-0", size)
+    start(*replicas(written))
+    assert read(written) == EARLY
+    assert unclean_elections(written) == 1
 
-    def register(name):
-        path = tmp_path / f"{name}.avsc"
-        path.write_text(json.dumps({"type": "record", "name": name, "fields": []}))
-        return cluster.ask("schema", "register", name, path)[0]["id"]
+    for node in written.nodes.values():
+        assert node.stop() == 0
+    written.start()
+    assert [finding.split(": ")[-1] for finding in doubts(written)] == ["t"]
 
-    assert register("First") == 1
-    node.kill()
-    cluster.start()
-    assert register("Second") == 2
+    for is_changed in True, False:
+        printed = written.cairn("cluster", "confirm-recovery", "-o", "json")
+        assert json.loads(printed) == [{"is_changed": is_changed}]
 
-    node.kill()
-    table_of(node).unlink()
-    cluster.start()
-    assert register("Third") > 100000
+    crash(written)
+    start(*replicas(written))
+    assert read(written) == EARLY
+    wait_until_healthy(written)
 
 
-@pytest.mark.parametrize("reboots", [False, True], ids=["same_boot", "rebooted"])
-def test_snapshots_that_have_the_last_stamp_fail_doctor(written, reboots):
+def test_a_replica_that_returns_with_committed_records_fails_doctor(clusters):
+    cluster = clusters(**QUICK)
+    complete, last = replicas(cluster)
+    cluster.place("t", "1:2", "min.insync.replicas=1")
+    cluster.wait_in_sync("t")
+    write(cluster, EARLY)
+    take_snapshot(last)
+    write(cluster, LATE)
+    wait_for_checkpoints([complete], 5)
+    complete.kill()
+    wait_for(lambda: cluster.partition("t")["isr"] == [2], "broker 1 to leave the ISR")
+    last.kill()
+
+    roll_back_with_last_stamp(last)
+    start(last)
+    write(cluster, ["six"])
+    start(complete)
+    assert read(cluster) == [*EARLY, "six"]
+    assert "has set aside offsets 2-4 of t-0" in cluster.run("doctor").stdout
+
+
+def test_snapshots_that_have_the_last_stamp_yield_to_the_newer_volumes(written):
     for node in replicas(written):
         take_snapshot(node)
     write(written, LATE)
-    crash(written, reboots)
+    crash(written)
 
     for node in replicas(written):
         roll_back_with_last_stamp(node)
     start(*replicas(written))
     assert read(written) == EARLY
-    assert [finding.split(": ")[-1] for finding in doubts(written)] == ["t"]
 
     for node in replicas(written):
         assert node.stop() == 0
@@ -178,85 +215,55 @@ def test_snapshots_that_have_the_last_stamp_fail_doctor(written, reboots):
     start(*replicas(written))
     wait_for(lambda: written.run("topic", "elect-leaders", "--unclean", "t").returncode == 0, "the election")
     assert read(written) == EARLY + LATE
+    assert unclean_elections(written) == 1
 
 
-def test_the_finding_stays_until_it_is_confirmed(written):
-    crash(written, reboots=True)
-    start(*replicas(written))
-    assert read(written) == EARLY
-
-    for node in written.nodes.values():
-        assert node.stop() == 0
-    written.start()
-    assert read(written) == EARLY
-    assert len(doubts(written)) == 1
-
-    for is_changed in True, False:
-        printed = written.cairn("cluster", "confirm-recovery", "-o", "json")
-        assert json.loads(printed) == [{"is_changed": is_changed}]
-    wait_until_healthy(written)
-
-
-def test_one_verified_replica_is_enough(clusters):
-    cluster = clusters()
-    cluster.place("t", "1:2", "min.insync.replicas=2")
-    cluster.wait_in_sync("t")
-    write(cluster, EARLY)
-
-    crash(cluster)
-    table_of(cluster.nodes[1]).unlink()
-    cluster.nodes[3].kill()
+@pytest.fixture
+def registry(clusters, tmp_path):
+    """One node, and a function that returns the id of a new schema."""
+    cluster = clusters(1, start=False, **QUICK)
+    cluster.settings["schema.registry.listeners"] = f"http://{cluster.nodes[1].host}:8081"
     cluster.start()
 
-    assert read(cluster) == EARLY
-    assert doubts(cluster) == []
+    def register(name):
+        path = tmp_path / f"{name}.avsc"
+        path.write_text(json.dumps({"type": "record", "name": name, "fields": []}))
+        return cluster.ask("schema", "register", name, path)[0]["id"]
+
+    return cluster, register
 
 
-@pytest.mark.parametrize("ends_cleanly", [False, True], ids=["killed", "stopped"])
-def test_a_start_without_the_controller_does_not_verify_the_logs(written, ends_cleanly):
-    written.nodes[3].kill()
-    crash(written, reboots=True)
-
-    for node in replicas(written):
-        node.start()
-        wait_for(table_of(node).exists, "the table")
-        node.stop() if ends_cleanly else node.kill()
-    written.start()
-
-    assert read(written) == EARLY
-    assert len(doubts(written)) == 1
+def schemas_end(cluster):
+    return int(cluster.cairn("kafka-get-offsets", "--topic", "_schemas").split(":")[-1])
 
 
-def test_a_table_that_others_could_have_written_proves_nothing(written):
-    crash(written)
-    for node in replicas(written):
-        table_of(node).chmod(0o666)
-    start(*replicas(written))
+def test_schema_ids_go_on_after_a_crash_and_skip_after_a_loss(registry):
+    cluster, register = registry
+    node = cluster.nodes[1]
+    assert register("First") == 1
+    node.kill()
+    cluster.start()
+    assert register("Second") == 2
+    wait_until_healthy(cluster)
 
-    assert read(written) == EARLY
-    assert len(doubts(written)) == 1
-
-
-def test_a_table_from_before_the_last_start_proves_nothing(written):
-    tables = {table_of(node): table_of(node).read_bytes() for node in replicas(written)}
-    crash(written)
-    start(*replicas(written))
-    assert read(written) == EARLY
-
-    crash(written)
-    for path, content in tables.items():
-        path.write_bytes(content)
-    start(*replicas(written))
-
-    assert read(written) == EARLY
-    assert len(doubts(written)) == 1
+    size = first_segment(node, "_schemas-0").stat().st_size
+    assert register("Third") == 3
+    wait_for_checkpoints([node], schemas_end(cluster), "_schemas-0")
+    node.kill()
+    lose_end(node, "_schemas-0", size)
+    cluster.start()
+    assert register("Fourth") > 100000
 
 
-def test_a_controlled_shutdown_leaves_no_table_and_needs_none(written):
-    for node in replicas(written):
-        assert node.stop() == 0
-        assert not table_of(node).exists()
-    start(*replicas(written))
+def test_the_registry_flushes_a_topic_that_was_taken_over_without_the_config(registry):
+    cluster, register = registry
+    cluster.place("_schemas", "1", "cleanup.policy=compact")
+    cluster.cairn("config", "set", "--topic", "_schemas", "schema.registry.managed=true")
+    node = cluster.nodes[1]
 
-    assert read(written) == EARLY
-    wait_until_healthy(written)
+    first = register("First")
+    end = schemas_end(cluster)
+    wait_for(lambda: checkpointed(node, "_schemas-0", "recovery-point-offset-checkpoint") == end, "the flush")
+    node.kill()
+    cluster.start()
+    assert register("Second") == first + 1

@@ -8,10 +8,12 @@
  *   P12 an elected replica is unfenced and complete, or is marked as recovering when all complete ones have
  *       crashed: it is then one of those, unless each that has returned has lost committed records and has
  *       fewer than it; a replica that crashes is no longer complete
+ *   X1  the controller records a loss only for a topic that has lost records
  */
 #include "tests/sim/controller/decisions.h"
 
 #include "broker/cluster/replay.h"
+#include "broker/controller/lost_records.h"
 #include "broker/metadata/reach.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
@@ -245,6 +247,12 @@ bool decisions_hand_over(const struct image *image, const struct meta_partition 
     return leader->in_maintenance || is_unreachable;
 }
 
+static bool may_lose_records(const struct decisions *decisions, const struct topic *topic)
+{
+    return strcmp(topic->name, UNCLEAN_TOPIC) == 0 ||
+           str_is(str_of(topic->name), decisions->world->plan.lossy_topic);
+}
+
 static void check_partition(struct decisions *decisions, const struct meta_partition *next)
 {
     const struct topic *topic = image_topic_by_id(decisions->image, next->topic_id);
@@ -258,9 +266,7 @@ static void check_partition(struct decisions *decisions, const struct meta_parti
         return;
     }
     check_epochs(&step);
-    if (excused(strcmp(topic->name, UNCLEAN_TOPIC) == 0 ||
-                    str_is(str_of(topic->name), decisions->world->plan.lossy_topic),
-                "P7: the topic has unclean elections (also P6, P12)"))
+    if (excused(may_lose_records(decisions, topic), "P7: the topic has unclean elections (also P6, P12)"))
         return;
     check_asked(&step);
     bool joins = decisions_hand_over(decisions->image, old, next) && !is_complete(old, next->leader);
@@ -292,6 +298,16 @@ static void check_broker(struct decisions *decisions, const struct meta_broker *
     lives->doubtful = false;
 }
 
+/* P3 shows that no other topic ever loses a committed record, whichever machines crash. */
+static void check_lost_records(const struct decisions *decisions)
+{
+    const struct topic *topic;
+    for (size_t at = 0; lost_records_next(decisions->image, &at, &topic);)
+        if (!may_lose_records(decisions, topic))
+            world_fail(decisions->world, "X1", "`cairn doctor` fails for %s, which has lost nothing",
+                       topic->name);
+}
+
 /* ---- following the metadata ---- */
 
 static void on_record(void *context, const struct meta_record *record)
@@ -302,6 +318,8 @@ static void on_record(void *context, const struct meta_record *record)
     if (record->type == META_BROKER)
         check_broker(decisions, &record->broker);
     image_apply(decisions->image, record);
+    if (record->type == META_CONFIG)
+        check_lost_records(decisions);
 }
 
 void decisions_note(const struct world *world, const struct record_batch *batch)

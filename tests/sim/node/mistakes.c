@@ -205,54 +205,11 @@ void mistakes_accept_loss(struct world *world, struct place place)
 
 /* ---- X1 ---- */
 
-/* Until the broker has registered, the metadata says what its last process had. */
-static bool had_all_at_start(const struct machine *machine, const struct partition *partition)
-{
-    const struct meta_partition *state =
-        state_of(machine->world, (struct place){partition->topic_id, partition->index});
-    if (!state || !(ids_has(&state->isr, machine->number) || ids_has(&state->eligible, machine->number)))
-        return false;
-
-    bool has_two_disks = machine->other_disk.root != NULL;
-    return !excused(plan_has(&machine->world->plan, WITH_WRONG_VOLUMES) || has_two_disks,
-                    "X1: a verified log may be an older copy until its broker has registered");
-}
-
-static bool is_awaited(const struct machine *machine, const struct partition *partition,
-                       const struct history *history)
-{
-    const struct meta_partition *state = &partition->state;
-    if (state->leader >= 0 || !ids_has(&state->last_eligible, machine->number) ||
-        ids_has(&state->blank, machine->number))
-        return false;
-
-    const struct replicas *replicas = partition->replicas;
-    const struct meta_broker *broker = image_broker(replicas->settings->image, machine->number);
-    bool is_in_service = broker && !broker->fenced && broker->epoch == replicas->broker_epoch;
-    return is_in_service && (size_t)state->leader_epoch + 1 >= history->leaders.count;
-}
-
-/* One verified log is enough for `cairn doctor` to pass after a crash of all replicas. */
-static void check_verified(const struct machine *machine, const struct partition *partition,
-                           const struct history *history)
-{
-    if (!partition->end.is_verified || partition->log->end_offset >= history->end)
-        return;
-
-    bool should_have_all = partition->replicas->broker_epoch < 0 ? had_all_at_start(machine, partition)
-                                                                 : is_awaited(machine, partition, history);
-    if (should_have_all && !excused(history->mirrored, "X1: the partition is mirrored"))
-        world_fail(machine->world, "X1", "%s: %s has a verified log with %lld of %lld committed records",
-                   history->name, machine->host, (long long)partition->log->end_offset,
-                   (long long)history->end);
-}
-
 /* A leader without the records is not offline, so `cairn doctor` has no reason to fail. */
 void mistakes_watch(const struct machine *machine, const struct partition *partition,
                     const struct history *history)
 {
     const struct world *world = machine->world;
-    check_verified(machine, partition, history);
     if (!volumes_are_wrong(world) || partition->role != PARTITION_LEADER ||
         excused(history->mirrored, "X1: the partition is mirrored"))
         return;

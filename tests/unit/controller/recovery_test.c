@@ -1,6 +1,8 @@
 /* recovery_test.c - after a crash of all, the best log leads; and for whom that election waits. */
 #include "tests/unit/cluster.h"
 
+#include "broker/controller/lost_records.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 
 #include <criterion/criterion.h>
@@ -102,6 +104,88 @@ Test(recovery, keeps_what_a_mirror_has_copied_after_a_truncation)
     cluster_tell_log(2, copied);
     cr_expect_eq(leader(), 3);
     cluster_end();
+}
+
+static bool is_reported(void)
+{
+    const struct topic *topic;
+    return lost_records_next(cluster.controller->image, &(size_t){0}, &topic);
+}
+
+/* Broker 3 was the last one in sync. `prepare` runs before the election, and may be NULL. */
+static bool is_loss(idle_log first, idle_log last, void (*prepare)(void))
+{
+    crash_all("1", first);
+    controller_raise_level(cluster.controller, CAIRN_NODE_CHECKS);
+    if (prepare)
+        prepare();
+    int32_t unclean_epoch = cluster_partition(0)->unclean_epoch;
+
+    cluster_tell_log(3, last);
+    cluster_tell_log(2, old);
+    cr_assert_geq(leader(), 0);
+
+    bool is_unclean = cluster_partition(0)->unclean_epoch > unclean_epoch;
+    cr_expect_eq(is_reported(), is_unclean);
+    cr_expect_eq(lost_records_confirm(cluster.controller), is_unclean);
+    cr_expect_not(is_reported());
+
+    cluster_end();
+    cluster = (struct cluster){0};
+    return is_unclean;
+}
+
+static const idle_log committed = {.last_epoch = 1, .end_offset = 200, .high_watermark = 200},
+                      shortened = {.last_epoch = 1, .end_offset = 150, .high_watermark = 200};
+
+Test(recovery, is_unclean_only_below_a_high_watermark)
+{
+    cr_expect_not(is_loss(whole, whole, NULL));
+    cr_expect_not(is_loss(shortened, committed, NULL));
+    cr_expect_not(is_loss(committed, shortened, NULL), "the first has the records, and leads");
+    cr_expect(is_loss(old, shortened, NULL));
+    cr_expect(is_loss(shortened, old, NULL));
+}
+
+static void record_as_release_1_2(void)
+{
+    char key[UUID_TEXT];
+    controller_set_config(cluster.controller, RESOURCE_DIRECTORIES, STR("unverified"),
+                          str_of(uuid_print(cluster_partition(0)->topic_id, key)), STR("0"));
+    controller_set_config(cluster.controller, RESOURCE_DIRECTORIES, STR("unverified"), STR("metadata"),
+                          STR("true"));
+}
+
+Test(recovery, ignores_what_an_earlier_release_recorded_without_evidence)
+{
+    cr_expect_not(is_loss(whole, whole, record_as_release_1_2));
+    cr_expect(is_loss(old, shortened, record_as_release_1_2));
+}
+
+static void mirror_topic(void)
+{
+    controller_set_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_MIRROR),
+                          STR("m"));
+}
+
+Test(recovery, loses_nothing_that_a_mirror_copies_again)
+{
+    cr_expect_not(is_loss(old, shortened, mirror_topic));
+}
+
+static void record_unclean_election(void)
+{
+    struct meta_record record = {.type = META_PARTITION, .partition = *cluster_partition(0)};
+    record.partition.unclean_epoch = record.partition.leader_epoch;
+    record.partition.partition_epoch++;
+    controller_decide(cluster.controller, &record);
+}
+
+Test(recovery, does_not_report_an_earlier_loss_again)
+{
+    const idle_log absent = {.last_epoch = 0, .end_offset = 50, .high_watermark = 300};
+    cr_expect(is_loss(absent, whole, NULL));
+    cr_expect_not(is_loss(absent, whole, record_unclean_election));
 }
 
 Test(recovery, waits_a_session_for_who_gets_no_metadata)
