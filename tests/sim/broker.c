@@ -22,7 +22,7 @@
 #include "tests/sim/table/table.h"
 #include "tests/sim/truth.h"
 
-struct arrival {
+struct accepted {
     struct socket *socket;
     int door;
     const char *peer;
@@ -32,7 +32,7 @@ struct broker {
     struct process process; /* First. */
     struct config config;
     struct node *node;
-    VEC(struct arrival) arrivals;
+    VEC(struct accepted) arrivals;
     int64_t end_ms; /* When it may end after its last words; 0: not yet. */
     int64_t resize_ms;
 };
@@ -180,7 +180,7 @@ void broker_stop(struct machine *machine)
 
 static void on_accept(struct process *process, struct socket *socket, int door, const char *peer)
 {
-    vec_push(&((struct broker *)(void *)process)->arrivals, ((struct arrival){socket, door, peer}));
+    vec_push(&((struct broker *)(void *)process)->arrivals, ((struct accepted){socket, door, peer}));
 }
 
 static void open_doors(struct broker *broker, bool controllers)
@@ -284,7 +284,7 @@ static void turn(struct process *process)
     struct node *node = broker->node;
     int64_t now = process_now_ms(process);
     for (size_t i = 0; i < broker->arrivals.count; i++) {
-        const struct arrival *arrival = &broker->arrivals.items[i];
+        const struct accepted *arrival = &broker->arrivals.items[i];
         /* Every other connection begins on a data loop, as with TLS. Its handshake ends with that move. */
         arrival->socket->handshaking = node->server.accepted % 2 == 0;
         server_accept(&node->server, arrival->socket, arrival->door,
