@@ -1,8 +1,24 @@
 /* review.c - a batch looked at record by record, and packed anew where the topic wants that; see partition.h.
  */
 #include "broker/replica/partition.h"
+#include "broker/replica/replicas.h"
 
 enum { PACKING_COST = 16 }; /* That many times as long as unpacking takes it at worst. */
+
+/*
+ * After a step of all clocks, the agreed time lags until the quorum has compared them. A producer takes a
+ * rejection for final, so what fits the broker's own clock passes too.
+ */
+static int64_t max_timestamp_of(const struct partition *partition, const struct record_batch *batch,
+                                int64_t wall_ms)
+{
+    int64_t ahead_ms = partition->after_max_ms;
+    if (ahead_ms < INT64_MAX - wall_ms && batch->max_timestamp > wall_ms + ahead_ms) {
+        int64_t own_ms = env_wall(partition->replicas->env);
+        wall_ms = own_ms > wall_ms ? own_ms : wall_ms;
+    }
+    return ahead_ms < INT64_MAX - wall_ms ? wall_ms + ahead_ms : INT64_MAX;
+}
 
 void review_begin(struct review *review, const struct partition *partition, const struct record_batch *batch,
                   int64_t wall_ms)
@@ -22,8 +38,7 @@ void review_begin(struct review *review, const struct partition *partition, cons
         return;
     if (partition->before_max_ms < wall_ms)
         rules->min_timestamp = wall_ms - partition->before_max_ms;
-    if (partition->after_max_ms < INT64_MAX - wall_ms)
-        rules->max_timestamp = wall_ms + partition->after_max_ms;
+    rules->max_timestamp = max_timestamp_of(partition, batch, wall_ms);
 }
 
 static void refuse(struct review *review, int16_t error, const char *reason)
