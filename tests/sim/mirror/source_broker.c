@@ -162,9 +162,12 @@ static void describe_configs(struct exchange *self, const struct describe_config
         out->resource_type = request->resources.items[i].resource_type;
         out->resource_name = request->resources.items[i].resource_name;
         const struct source_topic *topic = find_topic(self, out->resource_name, UUID_ZERO);
+        /* Otherwise the mirror's user lacks a right, for which `doctor` fails. */
+        bool has_defaults =
+            out->resource_type == RESOURCE_GROUP && plan_has(&self->world->plan, WITH_ORDINARY);
         if (topic)
             describe_config(self, topic, out);
-        else
+        else if (!has_defaults)
             out->error_code = KE_UNKNOWN_TOPIC_OR_PARTITION;
     }
 }

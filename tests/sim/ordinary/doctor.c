@@ -4,6 +4,7 @@
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/ordinary/ordinary.h"
 
+#include <jansson.h>
 #include <string.h>
 
 /* The backup's restore point and the state of the store are reported a few intervals late. */
@@ -46,6 +47,31 @@ static void examine(struct machine *machine, struct examination *examination)
     }
 }
 
+/* These findings are true, and come from what the plan's clients do. */
+static bool is_excused(const struct world *world, const char *finding)
+{
+    bool deletes_waiting = world->plan.trim && plan_has(&world->plan, WITH_SHARE_WAITS);
+    if (strstr(finding, " lost ") && strstr(finding, " waiting record"))
+        return excused(deletes_waiting, "H4: the plan deletes a share group's waiting records");
+
+    /* Such a topic keeps its groups' offsets, and their members do not subscribe to its new name. */
+    return excused(strstr(finding, " has a lag of ") && strstr(finding, " minutes in back"),
+                   "H4: a group lags in a topic that was undeleted under another name");
+}
+
+static bool passes(const struct world *world, const struct examination *examination)
+{
+    json_t *body = json_loads((const char *)examination->body.data, 0, NULL);
+    const json_t *findings = json_object_get(body, "findings");
+    bool is_clean = examination->status == 200 && json_is_array(findings);
+
+    for (size_t i = 0; is_clean && i < json_array_size(findings); i++)
+        is_clean =
+            is_excused(world, json_string_value(json_object_get(json_array_get(findings, i), "finding")));
+    json_decref(body);
+    return is_clean;
+}
+
 void doctor_check(struct world *world)
 {
     if (!ordinary_is_on(world))
@@ -57,13 +83,13 @@ void doctor_check(struct world *world)
         examine(machine, &examination);
 
         const char *body = (const char *)examination.body.data;
-        bool passes = examination.status == 200 && strstr(body, "\"findings\":[]");
+        bool has_passed = passes(world, &examination);
         world_say(world, "doctor on %s: %s", machine->host, body);
-        if (!passes && world->now_us > until_us)
+        if (!has_passed && world->now_us > until_us)
             world_fail(world, "H4", "doctor fails on %s: %s", machine->host, body);
 
         buf_free(&examination.body);
-        if (passes)
+        if (has_passed)
             break;
     }
     world_exercise(world, WITH_ORDINARY);
