@@ -52,6 +52,11 @@ enum bug {
                              deleted one with its name. */
     BUG_NEWS_UNSPREAD,    /* A1: a topic is said to be there before all brokers have heard of it. */
 
+    /* Ordinary events. */
+    BUG_RESTART_AWAITS_ALL,  /* H1 with only,ordinary: a voter that has restarted needs all votes. */
+    BUG_CRASH_COUNTED,       /* H2 with only,ordinary: an election after a crash of all counts as unclean. */
+    BUG_UNCOMMITTED_IS_LOST, /* H3 with only,ordinary: an uncommitted tail is set aside as lost. */
+
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */
     BUG_ROLLBACK_TRUSTED,     /* X1 with only,wrong-volumes: an older copy keeps its number. */

@@ -138,7 +138,8 @@ void raft_on_vote_reply(struct raft *raft, int64_t now_ms, int32_t from, int32_t
         yes += raft->voters.items[i].granted;
         no += raft->voters.items[i].refused;
     }
-    if (yes >= raft_majority(raft)) {
+    bool awaits_all = has_bug(BUG_RESTART_AWAITS_ALL) && epoch > 0 && raft->high_watermark < 0;
+    if (yes >= (awaits_all ? raft->voters.count : raft_majority(raft))) {
         if (pre_vote)
             raft_campaign(raft, now_ms, false);
         else

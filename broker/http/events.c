@@ -3,6 +3,7 @@
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
 
+#include "common/bugs.h"
 #include "common/printable.h"
 
 #include <stdio.h>
@@ -77,7 +78,7 @@ static void note_isr(struct events *events, struct happening event, const struct
 static bool is_unclean_election(const struct image *image, const struct meta_partition *old,
                                 const struct meta_partition *next)
 {
-    if (image_checks_nodes(image))
+    if (image_checks_nodes(image) && !has_bug(BUG_CRASH_COUNTED))
         return next->unclean_epoch > old->unclean_epoch;
     return next->leader >= 0 && next->recovering && !meta_counts_on(old, next->leader);
 }

@@ -1,6 +1,8 @@
 /* aside_rule.c - see aside_rule.h. */
 #include "broker/replica/aside_rule.h"
 
+#include "common/bugs.h"
+
 /* May the partition's history have lost records of this epoch? */
 static bool precedes_unclean(int32_t epoch, int32_t unclean_epoch)
 {
@@ -24,7 +26,7 @@ enum aside_verdict aside_judge_truncation(const struct aside_facts *facts)
         return facts->has_appended ? VERDICT_ERASE : VERDICT_UNCOMMITTED;
     if (facts->is_in_sync || precedes_unclean(facts->first_epoch, facts->unclean_epoch))
         return VERDICT_LOST;
-    if (!is_committed)
+    if (!is_committed && !has_bug(BUG_UNCOMMITTED_IS_LOST))
         return VERDICT_UNCOMMITTED;
 
     /* A leader that compaction has left no record of an epoch makes a follower fetch that part again. */

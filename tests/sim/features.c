@@ -72,6 +72,9 @@ static const struct {
 
 /* ---- drawing ---- */
 
+static const uint64_t chosen_streams[SIM_FEATURES] = {
+    [WITH_TABLES] = 0x104c88c3, [WITH_ORDINARY] = 0xdfdf135};
+
 static uint64_t with_whole(int feature)
 {
     return FEATURE_BIT(feature) | features[feature].part_of;
@@ -120,7 +123,7 @@ uint64_t features_draw(struct prng *prng)
     if (prng_below(&(struct prng){prng->state ^ 0xbc4df4}, 100) < features[WITH_BACKUP].percent)
         drawn |= BIT(BACKUP);
     for (int i = WITH_WRONG_VOLUMES; i < SIM_FEATURES; i++) {
-        uint64_t stream = i == WITH_TABLES ? 0x104c88c3 : 0x3157a00 + (uint64_t)i;
+        uint64_t stream = chosen_streams[i] ? chosen_streams[i] : 0x3157a00 + (uint64_t)i;
         if (prng_below(&(struct prng){prng->state ^ stream}, 100) < features[i].percent)
             drawn |= FEATURE_BIT(i);
     }
