@@ -17,6 +17,7 @@
 
 #include "common/epochs.h"
 #include "common/logger.h"
+#include "common/time_span.h"
 #include "storage/producers.h"
 #include "storage/segment.h"
 #include "storage/segment_range.h"
@@ -106,7 +107,8 @@ struct plog {
     int64_t clean_offset; /* First offset that no compaction has seen. */
     /* How far the clock that dates its files is behind the time that retention is given. */
     int64_t file_clock_lag_ms;
-    int64_t gaps_end;       /* Up to here Kafka left gaps between segments: plog_gaps.c. 0: none. */
+    struct time_span expired_ahead; /* Timestamps in the future that retention counts as expired. */
+    int64_t gaps_end;               /* Up to here Kafka left gaps between segments: plog_gaps.c. 0: none. */
     uint32_t cuts;          /* How often its end was cut: who works on its files looks for a change. */
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */

@@ -359,7 +359,8 @@ static bool is_old(const struct plog *log, struct segment *segment, int64_t wall
     if (has_bug(BUG_AGE_OF_FIRST))
         return wall_ms - segment->first_timestamp > retention_ms;
     if (segment->max_timestamp >= 0) /* Records need not have a time of their own. */
-        return wall_ms - segment->max_timestamp > retention_ms;
+        return wall_ms - segment->max_timestamp > retention_ms ||
+               time_span_has(log->expired_ahead, segment->max_timestamp);
     return !segment_file(segment, false, &file) &&
            wall_ms - log->file_clock_lag_ms - file->ops->changed_ms(file) > retention_ms;
 }

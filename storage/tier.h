@@ -13,6 +13,7 @@
 #define STORAGE_TIER_H
 
 #include "common/store.h"
+#include "common/time_span.h"
 #include "common/uuid.h"
 #include "storage/plog.h"
 #include "storage/tier_index.h"
@@ -143,8 +144,9 @@ void tier_upload_free(struct tier_upload *upload);
 /* ---- tier_expire.c ---- */
 
 struct tier_retention {
-    int64_t before_ms;    /* Segments that are older go; INT64_MIN: none by age. */
-    int64_t excess_bytes; /* So many may go by size. */
+    int64_t before_ms;              /* Segments that are older go; INT64_MIN: none by age. */
+    struct time_span expired_ahead; /* So do those with these timestamps, which are in the future. */
+    int64_t excess_bytes;           /* So many may go by size. */
     /* The result: */
     struct tier_state next;
     struct remote_segment oldest; /* Of those that stay; all zero: none. */

@@ -25,7 +25,8 @@ bool tier_is_expired(const struct tier_state *state, const struct remote_segment
 {
     int64_t age_ms = tier_age_ms(oldest);
     int64_t bytes = oldest->bytes_before + oldest->size - state->first_bytes_before;
-    return oldest->end <= state->start || age_ms < retention->before_ms || bytes <= retention->excess_bytes;
+    bool is_old = age_ms < retention->before_ms || time_span_has(retention->expired_ahead, age_ms);
+    return oldest->end <= state->start || is_old || bytes <= retention->excess_bytes;
 }
 
 static void drop_segment(struct tier_state *next, const struct remote_segment *segment)

@@ -33,12 +33,12 @@ static bool store_has_passed(const struct backup_work *work, int64_t wall_ms)
 static bool delay_has_passed(const struct backup_work *work, int64_t replaced_ms)
 {
     int64_t margin_ms = cut_margin_ms(setting(work, "remote.log.upload.interval.ms"));
-    int64_t needed_until_ms =
-        replaced_ms + backup_delete_delay_ms(&work->backups->view->settings) + margin_ms;
-    return has_bug(BUG_BASE_SWEPT) ||
-           (store_has_passed(work, needed_until_ms + 1) &&
-            wall_clock_for_retention(work->backups->replicas, needed_until_ms - replaced_ms) >
-                needed_until_ms);
+    int64_t delay_ms = backup_delete_delay_ms(&work->backups->view->settings) + margin_ms;
+    const struct replicas *replicas = work->backups->replicas;
+
+    bool is_old = wall_clock_for_retention(replicas, delay_ms) > replaced_ms + delay_ms ||
+                  time_span_has(wall_clock_expired_ahead(replicas, delay_ms), replaced_ms);
+    return has_bug(BUG_BASE_SWEPT) || (store_has_passed(work, replaced_ms + delay_ms + 1) && is_old);
 }
 
 /* Until a restored cluster can be restored itself, its source's objects are the only backup. */

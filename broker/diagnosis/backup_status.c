@@ -9,6 +9,7 @@ struct judging {
     struct arena *arena;
     const struct describe_node_response *latest; /* It has the latest point. */
     const struct describe_node_response *asking; /* Its remote.backup.enable is not in force; NULL: none. */
+    int64_t now_ms;                              /* The time of that broker's backup. */
     struct backup_status *status;
 };
 
@@ -107,7 +108,7 @@ static bool is_from_future(const struct judging *self)
 {
     const struct describe_node_response_backup *facts = &self->latest->backup;
     int64_t newest_ms = facts->cut_ms > facts->examined_ms ? facts->cut_ms : facts->examined_ms;
-    return ms_between(self->latest->now_ms, newest_ms) > self->status->max_age_ms;
+    return ms_between(self->now_ms, newest_ms) > self->status->max_age_ms;
 }
 
 /* `cairn doctor` fails for the same report. */
@@ -130,7 +131,7 @@ static enum backup_health health_of(const struct judging *self)
     if (facts->examined_ms <= 0)
         return BACKUP_HEALTH_NO_POINT;
 
-    if (ms_between(facts->examined_ms, self->latest->now_ms) > status->max_age_ms || is_from_future(self))
+    if (ms_between(facts->examined_ms, self->now_ms) > status->max_age_ms || is_from_future(self))
         return BACKUP_HEALTH_NOT_EXAMINED;
     if (status->age_ms < 0)
         return BACKUP_HEALTH_NO_POINT;
@@ -154,7 +155,7 @@ static struct backup_window window_of(const struct judging *self)
             window.length_ms = bounded(own->delete_delay_ms);
     }
 
-    int64_t start_ms = ms_between(window.length_ms, self->latest->now_ms);
+    int64_t start_ms = ms_between(window.length_ms, self->now_ms);
     start_ms = start_ms > facts->since_ms ? start_ms : facts->since_ms;
     if (window.length_ms >= 0 && start_ms <= facts->cut_ms) {
         window.start_ms = start_ms;
@@ -280,12 +281,11 @@ static void explain_silence(const struct judging *self)
         status->reason =
             arena_printf(self->arena, "the checkpoints are dated later than the clock of broker %d",
                          self->latest->node_id);
-        status->remedy = STR("run chrony or another NTP client on all machines. If the clocks were set back, "
-                             "this ends after twice their step");
+        status->remedy = STR("run chrony or another NTP client on all machines");
     } else {
         status->reason =
             arena_printf(self->arena, "no broker has examined the checkpoints in the store for %lld s",
-                         (long long)ms_between(examined_ms, self->latest->now_ms) / 1000);
+                         (long long)ms_between(examined_ms, self->now_ms) / 1000);
     }
 }
 
@@ -329,15 +329,16 @@ bool backup_status_judge(const struct describe_node_response *const *nodes, size
         return false;
 
     const struct describe_node_response_backup *facts = &self.latest->backup;
+    self.now_ms = bounded(self.latest->now_ms) + bounded(facts->ahead_ms);
     status->facts = facts;
     status->limit = facts->examined_ms > 0 ? backup_limit_name(facts->limit) : NULL;
     if (facts->cut_ms > 0)
-        status->age_ms = ms_between(facts->cut_ms, self.latest->now_ms);
+        status->age_ms = ms_between(facts->cut_ms, self.now_ms);
 
     status->window = window_of(&self);
     status->health = health_of(&self);
     status->is_starting = status->health == BACKUP_HEALTH_NO_POINT &&
-                          ms_between(facts->since_ms, self.latest->now_ms) <= status->max_age_ms;
+                          ms_between(facts->since_ms, self.now_ms) <= status->max_age_ms;
     explain(&self);
     return true;
 }

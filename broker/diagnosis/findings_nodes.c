@@ -66,6 +66,17 @@ static void take_findings(struct diagnosis *diagnosis, const struct describe_nod
     }
 }
 
+static void take_notes(struct diagnosis *diagnosis, const struct describe_node_response *node)
+{
+    for (int32_t i = 0; i < node->notes.count; i++) {
+        bool is_new = true;
+        for (size_t k = 0; k < diagnosis->notes.count; k++)
+            is_new &= !str_eq(diagnosis->notes.items[k], node->notes.items[i]);
+        if (is_new)
+            vec_push(&diagnosis->notes, arena_str(&diagnosis->arena, node->notes.items[i]));
+    }
+}
+
 static void note_coordinators(struct diagnosis *diagnosis, const struct describe_node_response *node)
 {
     struct diagnosed_txns *txns = &diagnosis->txns;
@@ -119,6 +130,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
     compare_authorizers(diagnosis, broker, node->has_authorizer);
     diagnose_listeners(diagnosis, broker, node);
     take_findings(diagnosis, node);
+    take_notes(diagnosis, node);
     note_coordinators(diagnosis, node);
     if (node->corrupt_logs > 0)
         diagnosis_add(

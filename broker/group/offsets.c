@@ -5,6 +5,7 @@
 #include "broker/group/pending_offsets.h"
 #include "broker/group/renamed_offsets.h"
 #include "broker/metadata/rules.h"
+#include "broker/replica/wall_clock.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 
@@ -321,6 +322,13 @@ static int64_t expiry_base(const struct group *group, const struct group_offset 
     return topic_is_read(read, str_of(offset->topic)) ? -1 : offset->commit_ms;
 }
 
+/* Old versions of OffsetCommit give an offset a retention of its own. */
+static bool own_retention_has_passed(const struct group *group, const struct group_offset *offset)
+{
+    const struct replicas *replicas = coordinators_of(group->groups)->replicas;
+    return wall_clock_for_retention(replicas, offset->expire_ms - offset->commit_ms) >= offset->expire_ms;
+}
+
 void group_expire_offsets(struct group *group, int64_t wall_ms)
 {
     int64_t keep_ms =
@@ -329,7 +337,8 @@ void group_expire_offsets(struct group *group, int64_t wall_ms)
     struct read_topics read = {0};
     bool asked = false;
     for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
-        if (offset->expire_ms >= 0 ? wall_ms < offset->expire_ms : wall_ms - offset->commit_ms < keep_ms)
+        if (offset->expire_ms >= 0 ? !own_retention_has_passed(group, offset)
+                                   : wall_ms - offset->commit_ms < keep_ms)
             continue; /* Whatever the group does. */
         if (!asked)
             group_add_topics(group, &read);

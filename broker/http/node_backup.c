@@ -7,6 +7,7 @@
 #include "broker/metadata/remote_deletions.h"
 #include "broker/remote/stuck.h"
 #include "broker/replica/backed_up.h"
+#include "broker/replica/wall_clock.h"
 
 static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
                               struct describe_node_response_backup *facts)
@@ -33,6 +34,7 @@ void node_backup_describe(const struct admin *admin, struct arena *arena,
 {
     const char *problem = remote_problem(admin->remote);
     backup_facts_collect(&admin->view->settings, arena, facts);
+    facts->ahead_ms = wall_clock_cut_ahead_ms(admin->replicas);
 
     if (problem)
         facts->store_problem = arena_str(arena, str_of(problem));

@@ -128,6 +128,14 @@ void node_health_add_finding(struct arena *arena, struct describe_node_response 
         (struct describe_node_response_finding){.text = text, .meaning = meaning, .cure = cure};
 }
 
+void node_health_add_note(struct arena *arena, struct describe_node_response *response, struct str text)
+{
+    if (response->notes.count == 0)
+        response->notes.items = arena_alloc(arena, FINDINGS_MAX * sizeof *response->notes.items);
+    if (response->notes.count < FINDINGS_MAX)
+        response->notes.items[response->notes.count++] = text;
+}
+
 void node_health_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response *response)
 {

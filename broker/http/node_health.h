@@ -16,6 +16,9 @@ void node_health_put_metrics(const struct admin *admin, struct buf *out);
 /* Adds a problem for `cairn doctor` to print. The texts must live as long as the arena. */
 void node_health_add_finding(struct arena *arena, struct describe_node_response *response, struct str text,
                              struct str meaning, struct str cure);
+/* The same for what is worth knowing, but no problem. The text is not filtered by ACLs, so it names no topic.
+ */
+void node_health_add_note(struct arena *arena, struct describe_node_response *response, struct str text);
 
 /* ---- directory_health.c ---- */
 void directory_health_describe(const struct admin *admin, struct arena *arena,

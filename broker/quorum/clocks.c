@@ -118,72 +118,6 @@ static struct time_range compare_samples(struct quorum *quorum)
     return range;
 }
 
-/* The offset against which a jump ahead is measured. LATEST_UNKNOWN: the cluster has had no time yet. */
-static int64_t last_known_ms(const struct quorum *quorum, int64_t now)
-{
-    const struct cluster_time *time = time_of(quorum);
-    int64_t last_ms = image_recorded_ms(quorum->view->image);
-
-    if (!last_ms)
-        return time->ignored_jump ? time->earliest_ms : time->latest_ms;
-    return last_ms - now > time->earliest_ms ? last_ms - now : time->earliest_ms;
-}
-
-static bool was_recorded_alone(const struct image *image)
-{
-    const char *text = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED);
-    return text && strstr(text, CLOCKS_ALONE);
-}
-
-/* The first node of a cluster, whose clock has not moved, is outvoted like any other. */
-static bool is_own_record(const struct quorum *quorum)
-{
-    const struct image *image = quorum->view->image;
-    bool has_moved = time_of(quorum)->ignored_jump == JUMP_BACK ||
-                     env_wall(quorum->runtime->env) < image_recorded_ms(image);
-    return quorum->raft.voters.count == 1 && was_recorded_alone(image) && !has_moved;
-}
-
-static enum clock_jump find_jump(const struct quorum *quorum, struct time_range range, int64_t now)
-{
-    if (range.earliest_ms - CLOCK_IGNORED_MS > last_known_ms(quorum, now))
-        return wall_clock_is_confirmed(quorum->replicas, now + range.earliest_ms) ? JUMP_NONE : JUMP_AHEAD;
-    if (now + range.latest_ms + CLOCK_IGNORED_MS < image_recorded_ms(quorum->view->image) &&
-        !is_own_record(quorum))
-        return wall_clock_is_confirmed(quorum->replicas, now + range.latest_ms) ? JUMP_NONE : JUMP_BACK;
-    return JUMP_NONE;
-}
-
-/* The time that a jump back has left. The running one is more exact than the recorded one. */
-static int64_t left_behind_ms(const struct quorum *quorum, int64_t now)
-{
-    int64_t last_ms = image_recorded_ms(quorum->view->image) - now, running_ms = time_of(quorum)->latest_ms;
-    return running_ms >= last_ms && running_ms <= last_ms + CLOCK_IGNORED_MS ? running_ms : last_ms;
-}
-
-/* After a jump, deletion goes by the earlier of both times and timestamps by the later, so either may be
- * wrong. */
-static void take_range(struct quorum *quorum, struct time_range range, int64_t now)
-{
-    struct cluster_time *time = time_of(quorum);
-    enum clock_jump jump = find_jump(quorum, range, now);
-
-    if (jump) {
-        time->earliest_ms = jump == JUMP_AHEAD ? last_known_ms(quorum, now) : range.earliest_ms;
-        time->latest_ms = jump == JUMP_AHEAD ? range.latest_ms : left_behind_ms(quorum, now);
-    } else {
-        cluster_time_take(time, range);
-    }
-
-    if (jump && jump != time->ignored_jump)
-        log_event(
-            &quorum->runtime->logger, LOG_ERROR, "raft",
-            "most system clocks differ by more than a day from the cluster's last known time; retention "
-            "goes by the earlier one. Correct the clocks, or if they are right, set clock.confirmed.ms",
-            "ahead_seconds=%lld", (long long)jump * (time->latest_ms - time->earliest_ms) / 1000);
-    time->ignored_jump = jump;
-}
-
 static void list_clocks_off(struct quorum *quorum)
 {
     struct clocks *clocks = &quorum->clocks;
@@ -191,7 +125,7 @@ static void list_clocks_off(struct quorum *quorum)
     const struct sample *sample;
 
     clocks->off_count = 0;
-    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN || time_of(quorum)->ignored_jump)
+    if (earliest_ms == EARLIEST_UNKNOWN || latest_ms == LATEST_UNKNOWN)
         return;
 
     for (size_t at = 0; clocks->off_count < CLOCKS_OFF_MAX && map_next(&clocks->samples, &at, &sample);) {
@@ -224,11 +158,10 @@ static void record_gaps(struct controller *controller, int64_t wall_ms)
 
 static void record_time(struct quorum *quorum, int64_t wall_ms)
 {
-    char text[sizeof "-9223372036854775808" CLOCKS_ALONE];
+    char text[NUMBER_TEXT];
     int64_t end;
 
-    snprintf(text, sizeof text, "%lld%s", (long long)wall_ms,
-             time_of(quorum)->source == TIME_OWN ? CLOCKS_ALONE : "");
+    snprintf(text, sizeof text, "%lld", (long long)wall_ms);
     quorum_brief_controller(quorum);
     record_gaps(quorum->controller, wall_ms);
     controller_set_config(quorum->controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_RECORDED),
@@ -236,56 +169,56 @@ static void record_time(struct quorum *quorum, int64_t wall_ms)
     quorum_append_decided(quorum, &end);
 }
 
-/* No other node is fetching. It goes on from the recorded time, unless its own clock is far behind that. */
+/*
+ * No other node is fetching, and one clock may be wrong. So it goes on from the recorded time. If its own
+ * clock is far behind that, either may be the wrong one.
+ */
 static void review_as_only_voter(struct quorum *quorum, struct clock_reading own)
 {
     struct cluster_time *time = time_of(quorum);
-    int64_t last_ms = image_recorded_ms(quorum->controller->image), own_ms = own.wall_ms - own.now_ms;
-    bool resumes = last_ms && (!cluster_time_is_known(time) || time->ignored_jump == JUMP_BACK);
+    int64_t last_ms = image_recorded_ms(quorum->controller->image);
+    bool resumes = last_ms && (!cluster_time_is_known(time) ||
+                               own.now_ms + time->earliest_ms + CLOCK_IGNORED_MS < last_ms);
 
-    if (resumes && own.wall_ms + CLOCK_IGNORED_MS < last_ms && time->source != TIME_OWN) {
-        take_range(quorum, (struct time_range){own_ms, own_ms}, own.now_ms);
+    if (resumes && own.wall_ms + CLOCK_IGNORED_MS < last_ms) {
+        time->earliest_ms = own.wall_ms - own.now_ms;
+        if (time->latest_ms == LATEST_UNKNOWN)
+            time->latest_ms = last_ms - own.now_ms;
         return;
     }
 
     /* The monotonic clock stands still while a machine is suspended, so it gives no latest time. */
     time->latest_ms = LATEST_UNKNOWN;
-    if (resumes) {
+    if (resumes)
         time->earliest_ms = last_ms - own.now_ms;
-        time->ignored_jump = JUMP_NONE;
-    }
+}
+
+/* The only node has no other clock to compare with, so its own is the cluster's. */
+static void review_as_only_node(struct quorum *quorum, struct clock_reading own)
+{
+    time_of(quorum)->earliest_ms = own.wall_ms - own.now_ms;
+    time_of(quorum)->latest_ms = LATEST_UNKNOWN;
 }
 
 static void review_record(struct quorum *quorum, bool has_others, int64_t now)
 {
     const struct cluster_time *time = time_of(quorum);
     const struct image *image = quorum->controller->image;
-    if (!cluster_time_is_known(time) || time->source != TIME_AGREED || !image_checks_nodes(image))
+    if (!cluster_time_is_known(time) || time->source == TIME_PENDING || !image_checks_nodes(image))
         return;
 
-    int64_t last_ms = image_recorded_ms(image);
-    int64_t agreed_ms = now + (time->ignored_jump == JUMP_BACK ? time->latest_ms : time->earliest_ms);
+    int64_t last_ms = image_recorded_ms(image), agreed_ms = now + time->earliest_ms;
     bool lost_others = quorum->clocks.had_others && !has_others && quorum->raft.voters.count == 1;
     quorum->clocks.had_others = has_others;
 
-    /* If the time of one clock that is far behind were recorded, its correction would look like a jump. */
-    bool is_disputed = time->latest_ms > time->earliest_ms + CLOCK_IGNORED_MS / 2;
-    if (is_disputed && !time->ignored_jump && (!last_ms || agreed_ms < last_ms))
+    /* If the time of one clock that is far behind were recorded, its correction would leave a gap. */
+    bool is_disputed =
+        time->source == TIME_AGREED && time->latest_ms > time->earliest_ms + CLOCK_IGNORED_MS / 2;
+    if (is_disputed && (!last_ms || agreed_ms < last_ms))
         return;
 
     if ((lost_others || llabs(agreed_ms - last_ms) >= CLOCKS_RECORD_INTERVAL_MS) && is_time(agreed_ms))
         record_time(quorum, agreed_ms);
-}
-
-/* The only node can compare its clock only with its own last run. */
-static void review_as_only_node(struct quorum *quorum)
-{
-    int64_t last_ms = image_recorded_ms(quorum->controller->image);
-    wall_clock_resume(quorum->replicas, last_ms);
-
-    int64_t believed_ms = wall_clock_believed(quorum->replicas);
-    if (llabs(believed_ms - last_ms) >= CLOCKS_RECORD_INTERVAL_MS && is_time(believed_ms))
-        record_time(quorum, believed_ms);
 }
 
 /* Returns whether there were enough clocks to agree on a time. */
@@ -303,7 +236,7 @@ static bool agree(struct quorum *quorum, struct clock_reading own)
     if (range.earliest_ms == EARLIEST_UNKNOWN)
         return false;
 
-    take_range(quorum, range, own.now_ms);
+    cluster_time_take(time_of(quorum), range);
     return true;
 }
 
@@ -319,13 +252,13 @@ static void review(struct quorum *quorum, struct clock_reading own)
     quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
 
     if (quorum->controller && quorum_still_leads(quorum)) {
-        if (quorum->raft.voters.count == 1 && !has_others)
+        bool is_alone = quorum->raft.voters.count == 1 && !has_others;
+        if (is_alone && time_of(quorum)->source == TIME_OWN && image_checks_nodes(quorum->controller->image))
+            review_as_only_node(quorum, own);
+        else if (is_alone)
             review_as_only_voter(quorum, own);
         review_record(quorum, has_others, own.now_ms);
     }
-    if (time_of(quorum)->source == TIME_OWN && quorum->controller &&
-        image_checks_nodes(quorum->controller->image))
-        review_as_only_node(quorum);
     list_clocks_off(quorum);
 }
 
@@ -340,7 +273,6 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
     response->cut_bound_ms = cut_bound_to_send(quorum);
     wire_array(arena, &response->agreed_times, fetch_response_agreed_time, 1);
     struct fetch_response_agreed_time *out = &response->agreed_times.items[0];
-    out->ignored_jump = (int8_t)time->ignored_jump;
     out->earliest_ms = now + time->earliest_ms;
     out->latest_ms = time->latest_ms == LATEST_UNKNOWN ? 0 : now + time->latest_ms;
 
@@ -370,12 +302,6 @@ void clocks_on_response(struct quorum *quorum, const struct fetch_response *resp
     struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
-    time_of(quorum)->ignored_jump =
-        (enum clock_jump)((leader->ignored_jump > 0) - (leader->ignored_jump < 0));
-    if (leader->ignored_jump) {
-        time_of(quorum)->earliest_ms = range.earliest_ms;
-        time_of(quorum)->latest_ms = range.latest_ms;
-    }
     cluster_time_take(time_of(quorum), range);
     wall_clock_note_reached(quorum->replicas, response->cut_bound_ms);
 
@@ -402,10 +328,9 @@ static enum time_source find_source(const struct quorum *quorum)
     return is_only_node || !image_checks_nodes(image) ? TIME_OWN : TIME_AGREED;
 }
 
-static void log_own_clock(struct quorum *quorum, struct clock_reading own)
+static void log_own_clock(struct quorum *quorum)
 {
-    const struct cluster_time *time = time_of(quorum);
-    int64_t error_ms = time->source == TIME_OWN ? 0 : cluster_time_error_ms(time, own);
+    int64_t error_ms = wall_clock_error_ms(quorum->replicas);
 
     if (error_ms && !quorum->clocks.is_own_off)
         log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
@@ -414,18 +339,13 @@ static void log_own_clock(struct quorum *quorum, struct clock_reading own)
     quorum->clocks.is_own_off = error_ms != 0;
 }
 
-/* One clock that is ahead must not lock everybody out, and a jump back revives no credential. */
-static void publish_lag(const struct quorum *quorum, struct clock_reading own)
+/* A clock that is behind revives no credential, and one that is ahead must not lock everybody out. */
+static void publish_lag(const struct quorum *quorum)
 {
     const struct env_ops *ops = quorum->runtime->env->ops;
-    const struct cluster_time *time = time_of(quorum);
-    if (!ops->set_clock_lag)
-        return;
-
-    int64_t lag_ms = time->source == TIME_OWN || time->ignored_jump == JUMP_BACK
-                         ? replicas_stamp(quorum->replicas) - own.wall_ms
-                         : -cluster_time_error_ms(time, own);
-    ops->set_clock_lag(lag_ms > CLOCK_TOLERANCE_MS ? lag_ms : 0);
+    int64_t error_ms = wall_clock_error_ms(quorum->replicas);
+    if (ops->set_clock_lag)
+        ops->set_clock_lag(error_ms < 0 ? -error_ms : 0);
 }
 
 bool clocks_own_may_be_ahead(const struct quorum *quorum)
@@ -444,8 +364,6 @@ void clocks_settle(struct quorum *quorum)
     enum time_source source = find_source(quorum);
     bool has_changed = source != time_of(quorum)->source;
     time_of(quorum)->source = source;
-    if (source == TIME_OWN)
-        time_of(quorum)->ignored_jump = JUMP_NONE;
     if (!has_changed && !is_due)
         return;
 
@@ -454,12 +372,9 @@ void clocks_settle(struct quorum *quorum)
     if (quorum->raft.role == RAFT_LEADER)
         review(quorum, own);
 
-    bool awaits_confirmation = source == TIME_OWN && replicas_doubt_wall(quorum->replicas);
-    if ((has_changed || awaits_confirmation) && quorum->runtime->published)
-        replicas_review_wall(quorum->replicas);
     wall_clock_review_cut(quorum->replicas);
-    log_own_clock(quorum, own);
-    publish_lag(quorum, own);
+    log_own_clock(quorum);
+    publish_lag(quorum);
 }
 
 void clocks_free(struct clocks *clocks)

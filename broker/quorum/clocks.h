@@ -8,10 +8,9 @@
  * WHOSE CLOCKS COUNT. Those of a majority of the voters. Fewer than three voters cannot outvote one of their
  * own, so there the registered brokers count too, and it takes a majority of the nodes that are fetching.
  *
- * THE RECORDED TIME. The controller writes the agreed time to the metadata (clock_record.h) at intervals.
- * Clocks that share a machine or a time server are wrong together. If they are over a day ahead of both the
- * running and the recorded time, the earliest time does not follow until the operator confirms it. If they
- * are as far behind the recorded time, the latest time does not. metadata/time_gaps.h covers shorter steps.
+ * THE RECORDED TIME. The agreed time follows those clocks at once, however far they step. The controller
+ * writes it to the metadata (clock_record.h) at intervals and after a step, which is how metadata/time_gaps.h
+ * learns of gaps.
  *
  * AN ONLY VOTER can lead while all other nodes are down. After a restart it then goes on from the recorded
  * time, which it also writes when the last other node stops fetching. Its retention is late by the time that

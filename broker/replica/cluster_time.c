@@ -16,6 +16,7 @@ void cluster_time_init(struct cluster_time *time, int64_t now_ms)
     time->source = TIME_PENDING;
     time->earliest_ms = EARLIEST_UNKNOWN;
     time->latest_ms = LATEST_UNKNOWN;
+    time->controller_ms = LATEST_UNKNOWN;
     time->start_ms = now_ms;
 }
 
@@ -85,7 +86,7 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
         stamp_ms = agreed_ms;
 
     bool is_disputed = stamp_ms - CLOCK_IGNORED_MS > agreed_ms;
-    bool may_be_recorded = latest_ms == LATEST_UNKNOWN || time->ignored_jump == JUMP_AHEAD;
+    bool may_be_recorded = latest_ms == LATEST_UNKNOWN;
     if (!is_disputed || (!may_be_recorded && agreed_ms + CLOCK_TOLERANCE_MS < reached_ms))
         return stamp_ms;
 

@@ -39,9 +39,6 @@ enum time_source {
     TIME_AGREED,
 };
 
-/* Of a majority of the clocks. The earliest time ignores one ahead, and the latest time one back. */
-enum clock_jump { JUMP_BACK = -1, JUMP_NONE, JUMP_AHEAD };
-
 struct time_range {
     int64_t earliest_ms, latest_ms; /* Offsets. */
 };
@@ -49,7 +46,9 @@ struct time_range {
 struct cluster_time {
     _Atomic enum time_source source;
     _Atomic int64_t earliest_ms, latest_ms; /* Offsets. */
-    _Atomic enum clock_jump ignored_jump;
+    /* Below CAIRN_NODE_CHECKS: the offset of the controller's clock when it last changed this broker's state.
+     */
+    _Atomic int64_t controller_ms;
     int64_t start_ms; /* When the node started, by its monotonic clock. */
     struct cut_clock cut;
 };

@@ -57,7 +57,7 @@ void expiry_hurry(struct partition *partition, int64_t now)
     const struct replicas *replicas = partition->replicas;
     struct producers *producers = &partition->log->producers;
     int64_t silence_ms = replicas->silence_ms;
-    if (!silence_ms || !replicas->wall_known)
+    if (!silence_ms)
         return;
-    producers_expire(producers, now + replicas->wall_ahead_ms - silence_ms, now - silence_ms);
+    producers_expire(producers, replicas_wall(replicas) - silence_ms, now - silence_ms);
 }

@@ -116,14 +116,9 @@ struct replicas {
     _Atomic int64_t
         silence_ms; /* After which producers are forgotten, as there are too many; 0: there are not. */
     int64_t silence_since_ms;
-    size_t producers;              /* That partitions know, about. */
-    int64_t newcomer_ms;           /* When the next new one would be welcome. */
-    _Atomic int64_t wall_ahead_ms; /* How far the wall clock was ahead of the monotonic one when it was
-                              believed last. */
+    size_t producers;    /* That partitions know, about. */
+    int64_t newcomer_ms; /* When the next new one would be welcome. */
     struct cluster_time time;
-    _Atomic bool wall_known;
-    bool wall_jump_logged;
-    bool wall_compared;   /* With that of the controller. */
     bool is_frozen;       /* No log grows any more: see backup/closing.h. Set with all loops paused. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
@@ -184,12 +179,7 @@ int64_t replicas_stamp(const struct replicas *replicas);
 int64_t replicas_stamp_at(const struct replicas *replicas, int64_t now_ms); /* Saves reading env_now(). */
 /* The time for the backup's checkpoints and bases, and for the decisions of transactions. */
 int64_t replicas_cut_time(const struct replicas *replicas);
-bool replicas_doubt_wall(const struct replicas *replicas); /* Is this node's clock known to be off? */
-void replicas_review_wall(struct replicas *replicas);      /* Before each check of retention. */
-/*
- * Below CAIRN_NODE_CHECKS: what the controller's clock showed a moment ago. A process has seen no jump that
- * was before its start, so it takes the first of these for what its own clock showed before.
- */
+/* For a cluster below CAIRN_NODE_CHECKS: what the controller's clock showed a moment ago. */
 void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms);
 /* At the end of each turn. */
 void replicas_settle(struct replicas *replicas);

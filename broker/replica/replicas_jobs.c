@@ -349,6 +349,8 @@ void partition_retain(struct partition *partition)
     int64_t watermark = partition->isr.high_watermark,
             lag_ms = replicas_wall(partition->replicas) - env_wall(partition->replicas->env);
     partition->log->file_clock_lag_ms = lag_ms > 0 ? lag_ms : 0;
+    partition->log->expired_ahead =
+        wall_clock_expired_ahead(partition->replicas, partition->log->config.retention_ms);
     int64_t warm = partition_warm_ages(partition, wall);
     int64_t limit = tiered_retention_limit(partition);
     limit = limit < watermark ? limit : watermark;
@@ -365,7 +367,6 @@ void partition_retain(struct partition *partition)
 static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
-    replicas_review_wall(replicas);
     int64_t forget = cluster_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)

@@ -76,7 +76,9 @@ static bool remote_may_expire(const struct tier_work *work, int64_t local_size)
     if (tier_segment_count(state) == 0 || (tier->retention_ms < 0 && tier->retention_bytes < 0))
         return false;
 
-    struct tier_retention retention = {.before_ms = INT64_MIN};
+    struct tier_retention retention = {
+        .before_ms = INT64_MIN,
+        .expired_ahead = wall_clock_expired_ahead(work->tiers->replicas, tier->retention_ms)};
     if (tier->retention_ms >= 0)
         retention.before_ms =
             wall_clock_for_retention(work->tiers->replicas, tier->retention_ms) - span_of(tier->retention_ms);

@@ -35,6 +35,7 @@ bool retention_plan(struct tier_work *work, struct task *task)
         tier->retention_ms < 0
             ? INT64_MIN
             : wall_clock_for_retention(partition->replicas, tier->retention_ms) - span_of(tier->retention_ms);
+    retention->expired_ahead = wall_clock_expired_ahead(partition->replicas, tier->retention_ms);
     if (has_bug(BUG_REMOTE_AGED_LOCALLY) && partition->log->config.retention_ms >= 0)
         retention->before_ms = replicas_wall(partition->replicas) - partition->log->config.retention_ms;
     retention->excess_bytes = tier->retention_bytes < 0

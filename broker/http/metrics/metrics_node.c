@@ -4,6 +4,7 @@
 #include "broker/http/node_health.h"
 #include "broker/http/replica_health.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/replica/wall_clock.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
 #include "messages.h"
@@ -217,9 +218,8 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    "ISR expansions of partitions that this broker leads", admin->events.isr_expands);
     metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Offline log directories", dirs);
     metric_gauge(out, "cairn_log_full_directories", "Log directories whose disk is full", full);
-    metric_gauge(out, "cairn_clock_doubted",
-                 "1 while the system clock differs from the other nodes', or has jumped forward",
-                 replicas_doubt_wall(replicas) || replicas->time.ignored_jump);
+    metric_gauge(out, "cairn_clock_doubted", "1 while the system clock differs from the other nodes'",
+                 wall_clock_error_ms(replicas) != 0);
     metric_gauge(out, "cairn_log_damaged", "Corrupt log ranges that are not repaired yet", rotten);
     metric_counter(out, "cairn_log_damage_found_total", "Corrupt log ranges found", replicas->rot_found);
     metric_counter(out, "cairn_log_damage_repaired_total", "Corrupt log ranges repaired",

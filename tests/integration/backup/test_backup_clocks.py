@@ -2,6 +2,7 @@
 import time
 
 import pytest
+from confluent_kafka import Producer
 
 from support.backup_tools import Counter, backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
 from support.bad_clock import SkewedCluster
@@ -38,7 +39,7 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     else:
         cluster.turn_all(seconds)
     wait_for_rounds(cluster, tmp_path)
-    if wrong == "one" or seconds == MONTH_S:
+    if wrong == "one":
         assert wait_for_backup(cluster)["cut_ms"] <= time.time() * 1000
 
     for node in cluster.nodes.values() if restarts else ():
@@ -52,6 +53,7 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     wait_for(lambda: counter.done >= 10 and holding(segments_in(tmp_path), "afterwards"), "uploads")
     decided_ms = max(int(line) for line in cluster.cairn("consume", "__consumer_offsets", "--until-end", "--format", "%T\n").split())
     wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > decided_ms, "a later cut")
+    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.run("doctor").returncode == 0, "a current backup")
 
     counter.stop()
     lose_and_restore(cluster)
@@ -59,11 +61,11 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     assert counter.check_restored() >= 9
 
 
-def test_clocks_that_are_ahead_from_the_start_do_not_date_the_backup(clusters, tmp_path):
-    cluster = clusters(**{**backup_settings(tmp_path, 400), **PATIENT})
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_after_a_downtime_the_backup_goes_by_the_clocks(clusters, tmp_path, nodes):
+    cluster = clusters(nodes, **{**backup_settings(tmp_path, 400), **PATIENT})
     cluster.create("t")
-    cluster.turn_all(600)  # The backup passes the recorded time.
-    wait_for_rounds(cluster, tmp_path)
+    wait_for_backup(cluster)
     for node in cluster.nodes.values():
         node.kill()
 
@@ -71,11 +73,29 @@ def test_clocks_that_are_ahead_from_the_start_do_not_date_the_backup(clusters, t
     cluster.start()
     write(cluster, "t", ["meanwhile"])
     wait_for_rounds(cluster, tmp_path)
-    assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] < (time.time() + HOUR_S) * 1000
+    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.run("doctor").returncode == 0, "a current backup")
+    assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > (time.time() + MONTH_S - HOUR_S) * 1000
 
     cluster.turn_all(0)
     lose_and_restore(cluster)
     assert values_of(cluster, "t") == ["meanwhile"]
+
+
+@pytest.mark.parametrize("tiered", ["false", "true"])
+def test_markers_expire_after_clocks_that_were_far_ahead_are_corrected(clusters, tmp_path, tiered):
+    cluster = clusters(1, **{**backup_settings(tmp_path, 400), **PATIENT, "log_retention_check_interval_ms": 50, "num_io_threads": 3})
+    cluster.create("t", retention_ms=500, segment_ms=100, remote_storage_enable=tiered)
+    cluster.turn_all(120 * MONTH_S)
+    wait_for_rounds(cluster, tmp_path)
+    cluster.turn_all(0)
+    wait_for(lambda: "the clocks were set back" in cluster.run("doctor").stderr, "the note")
+
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "billing"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", "a")
+    producer.commit_transaction()
+    wait_for(lambda: cluster.ask("topic", "offsets", "t")[0]["earliest"] == 2, "the record and its marker to expire")
 
 
 def restore_ahead(cluster, monkeypatch):
@@ -95,16 +115,16 @@ def test_restored_nodes_compare_their_clocks_with_their_backup(clusters, tmp_pat
     cluster.cairn("consume", "kept", "--group", "g", "--until-end")
     wait_for_backup(cluster)
 
-    for _ in range(2):
-        restore_ahead(cluster, monkeypatch)
-        for node in cluster.nodes.values():
-            cluster.boot(node, MONTH_S)
-        wait_for(lambda: "ahead of the time that it last knew" in cluster.run("doctor").stdout, "the finding")
-        wait_for_rounds(cluster, tmp_path)
-        assert values_of(cluster, "kept") == ["one"]
-
     # Only the command's clock is wrong.
     restore_ahead(cluster, monkeypatch)
     cluster.start()
     assert wait_for_backup(cluster)["cut_ms"] <= time.time() * 1000
     assert cluster.cairn("consume", "kept", "--group", "g", "--until-end") == ""
+
+    for _ in range(2):
+        restore_ahead(cluster, monkeypatch)
+        for node in cluster.nodes.values():
+            cluster.boot(node, MONTH_S)
+        wait_for(lambda: "stepped ahead, for 30 days" in cluster.run("doctor").stderr, "the note")
+        wait_for_rounds(cluster, tmp_path)
+        assert values_of(cluster, "kept") == ["one"]

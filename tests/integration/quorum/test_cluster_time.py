@@ -1,4 +1,5 @@
-"""One node's clock is wrong, and the others outvote it (broker/quorum/clocks.h)."""
+"""One wrong clock is outvoted (broker/quorum/clocks.h), and a step of most is a gap (broker/metadata/time_gaps.h)."""
+import re
 import time
 
 import pytest
@@ -11,7 +12,7 @@ from support.mirror_tools import stored
 
 DAY_S = 86400
 MONTH_S = 30 * DAY_S
-MOST_AHEAD = "most clocks of the cluster are more than a day ahead"
+GAP = "the cluster was down, or its clocks stepped ahead, for "
 QUICK = {"log_retention_check_interval_ms": 50, "offsets_retention_check_interval_ms": 50, "num_io_threads": 3}
 
 
@@ -127,14 +128,6 @@ def test_the_only_voter_goes_on_from_the_recorded_time_while_the_others_are_down
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
 
 
-def kept_by_retention(cluster):
-    """A topic that expires by size shows that retention has run."""
-    name = "short-%d" % time.monotonic_ns()
-    cluster.create(name, retention_bytes=0, segment_ms=1)
-    wait_for(lambda: cluster.run("produce", name, text="x\n") and cluster.ask("topic", "offsets", name)[0]["earliest"], "retention")
-    return cluster.cairn("consume", "kept", "--until-end")
-
-
 def reboot(cluster, days, **settings):
     assert cluster.nodes[1].stop() == 0
     cluster.boot(cluster.nodes[1], days * DAY_S, **settings)
@@ -145,23 +138,54 @@ def in_days(days):
     return int((time.time() + days * DAY_S) * 1000)
 
 
-def test_a_jump_of_all_clocks_waits_for_a_confirmation(clusters):
-    cluster = clusters(**QUICK, **PATIENT)
-    fill(cluster, "kept", "1:2:3")
+def wait_for_health(cluster, gap):
+    """`doctor` passes, and has a note on a gap of this length, or on none. Returns its notes."""
+    def passes():
+        done = cluster.run("doctor")
+        has_gap = GAP + gap in done.stderr if gap else GAP not in done.stderr
+        return done.returncode == 0 and has_gap and done
+
+    return wait_for(passes, "a healthy cluster with a gap of %s" % gap).stderr
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_step_of_all_clocks_delays_only_older_records_until_it_is_confirmed(clusters, nodes):
+    cluster = clusters(nodes, **QUICK, **PATIENT)
+    fill(cluster, "kept", ":".join(map(str, cluster.nodes)))
     wait_for_retention(cluster, *cluster.nodes.values())
     cluster.turn_all(MONTH_S)
-    wait_for_finding(cluster, MOST_AHEAD)
 
     for node in cluster.nodes.values():
+        wait_for_health(cluster, "30 days")
         assert node.stop() == 0
         node.start()
         cluster.wait_ready()
         wait_for_retention(cluster, node)
-        assert len(stored(node, "kept")) == metric(node, "cairn_clock_doubted") == 1
+        assert (len(stored(node, "kept")), metric(node, "cairn_clock_doubted")) == (1, 0)
 
-    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
+    (command,) = re.findall(r"clocks are right: cairn (.*)", wait_for_health(cluster, "30 days"))
+    cluster.cairn(*command.split())
     wait_for(lambda: not any(stored(node, "kept") for node in cluster.nodes.values()), "retention by the confirmed time")
-    wait_for(lambda: MOST_AHEAD not in cluster.run("doctor").stdout, "each node to learn of it")
+    wait_for_health(cluster, None)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_deletion_catches_up_once_the_cluster_has_run_as_long_as_the_gap(clusters, nodes):
+    cluster = clusters(nodes, **QUICK, **PATIENT)
+    fill(cluster, "kept", ":".join(map(str, cluster.nodes)), "retention.ms=%d" % (20 * 60000))
+    cluster.turn_all(12 * 60)
+    wait_for_health(cluster, "12 minutes")
+
+    # Steps of a recording interval count as running.
+    for minutes in 17, 22:
+        cluster.turn_all(minutes * 60)
+        time.sleep(1.5)  # The clocks are compared and recorded, which nothing shows.
+        wait_for_retention(cluster, *cluster.nodes.values())
+        assert read_all(cluster, "kept")[0] == [(0, b"a")]
+
+    cluster.turn_all(25 * 60)
+    wait_for(lambda: not any(stored(node, "kept") for node in cluster.nodes.values()), "retention to catch up")
+    wait_for_health(cluster, None)
 
 
 def reboot_all(cluster, *days):
@@ -173,24 +197,26 @@ def reboot_all(cluster, *days):
 
 
 @pytest.mark.parametrize("days", [(30, 30, 30), (0, 30, 400), (30, 30, 30)], ids=["all", "most", "only_voter"])
-def test_clocks_that_are_ahead_from_the_start_wait_for_a_confirmation(clusters, days):
+def test_clocks_that_are_ahead_from_the_start_leave_a_gap(clusters, days):
     cluster = clusters(**QUICK, **PATIENT)
     nodes = cluster.nodes.values()
     fill(cluster, "kept", "1:2:3")
 
     for boot in days, (0, 0, 0), days, days:
         reboot_all(cluster, *boot)
-        wait_for(lambda boot=boot: (MOST_AHEAD in cluster.run("doctor").stdout) == any(boot), "the doctor's verdict")
-        for node in nodes:
-            topic = "old-%d" % time.monotonic_ns()
-            cluster.place(topic, str(node.id), "retention.ms=1")
-            cluster.cairn("produce", topic, "--input", "json", text='{"value": "a", "timestamp": %d}\n' % in_days(-1))
-            wait_for(lambda node=node, topic=topic: not stored(node, topic), "retention on node %d" % node.id)
+        wait_for(lambda boot=boot: (GAP + "30 days" in cluster.run("doctor").stderr) == any(boot), "the doctor's note")
+        wait_for_retention(cluster, *nodes)
         assert [len(stored(node, "kept")) for node in nodes] == [1, 1, 1]
 
-    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
-    wait_for(lambda: not any(stored(node, "kept") for node in nodes), "retention by the confirmed time")
-    wait_for(lambda: MOST_AHEAD not in cluster.run("doctor").stdout, "each node to learn of it")
+
+def wait_until_stamps_are(cluster, days):
+    cluster.place("stamps", "1", "message.timestamp.type=LogAppendTime")
+
+    def follows():
+        cluster.cairn("produce", "stamps", text="a\n")
+        return abs(int(lines_of(cluster, "stamps", "%T")[-1]) - in_days(days)) < 600000
+
+    wait_for(follows, "timestamps by the clocks")
 
 
 @pytest.mark.parametrize("how", ["jump", "boot", "only_voter"])
@@ -200,14 +226,15 @@ def test_what_is_written_while_all_clocks_are_behind_does_not_expire(clusters, h
         cluster.turn_all(-MONTH_S)
     else:
         reboot_all(cluster, -30, -30, -30)
-    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
+    wait_until_stamps_are(cluster, -30)
+    wait_for_health(cluster, None)
     fill(cluster, "kept", "1:2:3", "message.timestamp.type=LogAppendTime")
     cluster.cairn("consume", "kept", "--group", "g", "--until-end")
 
     cluster.turn_all(0)
     reboot_all(cluster, 0, 0, 0)
     wait_for_retention(cluster, *cluster.nodes.values())
-    assert "clock" not in cluster.run("doctor").stdout
+    wait_for_health(cluster, "30 days")
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
     assert ["g", "kept", "0", "1"] in [line.split()[:4] for line in offsets_of(cluster, "g").splitlines()]
 
@@ -259,30 +286,28 @@ def test_a_step_of_all_clocks_does_not_age_tombstones_or_transactional_ids(clust
     assert "billing" in cluster.cairn("kafka-transactions", "list")
 
 
-def test_clocks_that_were_behind_need_no_confirmation_if_the_controllers_was_right(clusters):
-    cluster = clusters(**QUICK, **PATIENT)
-    controller = cluster.controller()
-    others = [node for node in cluster.nodes.values() if node is not controller]
-    assert others[0].stop() == 0
-    cluster.boot(others[0], -MONTH_S)
-    cluster.wait_ready()
-    cluster.turn(others[1], -MONTH_S)
-    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
+def test_what_is_written_after_a_gap_expires_on_time(clusters):
+    cluster = clusters(1, **QUICK, **PATIENT, log_cleaner_backoff_ms=50, transactional_id_expiration_ms=1000, offsets_retention_minutes=1,
+                       transaction_remove_expired_transaction_cleanup_interval_ms=50, deleted_topic_retention_ms=1000)
+    cluster.create("t", cleanup_policy="compact", delete_retention_ms=100, segment_ms=1, min_cleanable_dirty_ratio=0)
+    cluster.create("gone")
+    cluster.turn_all(3 * DAY_S)
+    wait_for_health(cluster, "3 days")
 
-    cluster.turn_all(0)
-    wait_for(lambda: cluster.run("doctor").returncode == 0, "the finding to go")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "billing"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", key="deleted")
+    producer.commit_transaction()
+    cluster.cairn("consume", "t", "--group", "readers", "--until-end")
+    cluster.cairn("topic", "delete", "gone", "--yes")
+    cluster.turn_all(3 * DAY_S + 120)
 
-
-def test_the_only_voter_may_be_corrected_first(clusters):
-    cluster = clusters(**QUICK, **PATIENT)
-    reboot_all(cluster, -30, -30, -30)
-    wait_for_finding(cluster, "most clocks of the cluster are more than a day behind")
-
-    cluster.turn(cluster.nodes[3], 0)
-    for _ in range(20):
-        assert "more than a day behind" in cluster.run("doctor").stdout
-    cluster.turn_all(0)
-    wait_for(lambda: "clock" not in cluster.run("doctor").stdout, "the finding to go")
+    wait_for(lambda: "deleted" not in compact_until_gone(cluster, "t"), "the tombstone to expire")
+    wait_for(lambda: "billing" not in cluster.cairn("kafka-transactions", "list"), "the transactional id to expire")
+    wait_for(lambda: "readers" not in cluster.cairn("group", "list"), "the offsets to expire")
+    wait_for(lambda: "gone" not in cluster.cairn("topic", "list", "--deleted"), "the deleted topic to expire")
+    wait_for_health(cluster, "3 days")
 
 
 def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_clock(clusters):
@@ -291,7 +316,7 @@ def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_c
     cluster.turn_all(MONTH_S)
     cluster.start()
     cluster.turn_all(0)
-    wait_for_finding(cluster, "more than a day behind")
+    wait_until_stamps_are(cluster, 0)
     wait_for_retention(cluster, broker, voter)
     fill(cluster, "kept", "2")
 
@@ -302,47 +327,30 @@ def test_the_only_voter_of_a_cluster_that_began_ahead_deletes_by_the_corrected_c
     wait_for_retention(cluster, voter)
     assert len(stored(voter, "kept")) == 1
 
-    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(0), "--all-brokers")
     broker.start()
-    wait_for(lambda: cluster.run("doctor").stdout and "clock" not in cluster.run("doctor").stdout, "the finding to go")
+    wait_for_health(cluster, None)
 
 
-def test_a_clock_that_was_behind_needs_no_confirmation(clusters):
+def test_one_clock_that_was_behind_leaves_no_gap(clusters):
     cluster = clusters(nodes=2, **QUICK, **PATIENT)
     reboot_all(cluster, -30, 0)
     wait_for_finding(cluster, "30 days ahead of another node's")
 
     reboot_all(cluster, 0, 0)
     wait_for_retention(cluster, *cluster.nodes.values())
-    assert "clock" not in cluster.run("doctor").stdout
+    wait_for_health(cluster, None)
 
 
-def test_the_only_node_never_believes_a_jump_by_itself(clusters):
+def test_the_only_node_keeps_its_records_whatever_time_it_boots_with(clusters):
     cluster = clusters(1, **QUICK)
     fill(cluster, "kept", "1")
 
     for days in 30, 30, 0, 30, 32, 400:
         reboot(cluster, days)
-        assert kept_by_retention(cluster) == "a\n"
-        assert ("ahead of the time that it last knew" in cluster.run("doctor").stdout) == (days > 0)
-
-
-def test_the_only_node_believes_the_time_that_is_confirmed_and_no_other(clusters):
-    cluster = clusters(1, **QUICK)
-    fill(cluster, "kept", "1", "retention.ms=%d" % (40 * DAY_S * 1000))
-    fill(cluster, "week", "1")
-    reboot(cluster, 30)
-    for wrong_ms in in_days(0), in_days(30) // 1000, in_days(32), 2**63 - 1:
-        cluster.cairn("config", "set", "clock.confirmed.ms=%d" % wrong_ms, "--all-brokers")
-        assert kept_by_retention(cluster) == cluster.cairn("consume", "week", "--until-end") == "a\n"
-
-    cluster.cairn("config", "set", "clock.confirmed.ms=%d" % in_days(30), "--all-brokers")
-    wait_for(lambda: not stored(cluster.nodes[1], "week"), "retention by the confirmed time")
-    assert "that it last knew" not in cluster.run("doctor").stdout
-
-    reboot(cluster, 60)
-    assert kept_by_retention(cluster) == "a\n"
-    wait_for_finding(cluster, "ahead of the time that it last knew")
+        wait_for_retention(cluster, cluster.nodes[1])
+        assert read_all(cluster, "kept")[0] == [(0, b"a")]
+        if days:
+            wait_for_health(cluster, "%d days" % days)
 
 
 def test_the_file_can_confirm_the_time(clusters):
@@ -356,9 +364,10 @@ def test_the_file_can_confirm_the_time(clusters):
 def test_what_the_only_node_writes_while_its_clock_is_behind_does_not_expire(clusters):
     cluster = clusters(1, **QUICK)
     reboot(cluster, -30)
-    wait_for_finding(cluster, "30 days behind the time that it last knew")
+    wait_for_health(cluster, None)
     fill(cluster, "kept", "1", "message.timestamp.type=LogAppendTime")
 
     reboot(cluster, 0)
-    assert kept_by_retention(cluster) == "a\n"
-    assert "clock" not in cluster.run("doctor").stdout
+    wait_for_retention(cluster, cluster.nodes[1])
+    assert read_all(cluster, "kept")[0] == [(0, b"a")]
+    wait_for_health(cluster, "30 days")

@@ -103,23 +103,19 @@ def test_sessions_and_connections_end_with_the_certificate(clusters, tmp_path, e
     assert "certificate has expired during the connection" in node.log()
 
 
-@pytest.mark.parametrize("nodes, behind", [(3, "one"), (3, "all"), (1, "all")])
-def test_a_clock_that_is_behind_keeps_no_certificate_valid(clusters, tmp_path, nodes, behind):
+def test_a_clock_that_is_behind_keeps_no_certificate_valid(clusters, tmp_path):
     ca = Identity(tmp_path, "ca")
     brief, lasting = Identity(tmp_path, "brief", ca), Identity(tmp_path, "lasting", ca)
     shorten(brief, ca)
 
-    cluster = clusters(nodes, start=False, ssl_keystore_location=Identity(tmp_path, "node", ca).pem, ssl_truststore_location=ca.crt,
+    cluster = clusters(3, start=False, ssl_keystore_location=Identity(tmp_path, "node", ca).pem, ssl_truststore_location=ca.crt,
                        ssl_client_auth="required", admin_access="full", listener_name_admin_ssl_client_auth="requested")
     for node in cluster.nodes.values():
         cluster.boot(node, 25 * 3600, listeners=listeners(node), admin_listeners=f"https://{node.host}:{ADMIN_PORT}")
     cluster.wait_ready()
 
     late = cluster.nodes[1]
-    if behind == "all":
-        cluster.turn_all(0)
-    else:
-        cluster.turn(late, 0)
+    cluster.turn(late, 0)
     wait_for(lambda: not Client(late, KAFKA_PORT, context_of(brief, VERSIONS[1])).is_served(), "the node to notice")
 
     assert Client(late, KAFKA_PORT, context_of(lasting, VERSIONS[1])).is_served()

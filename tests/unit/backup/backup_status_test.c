@@ -73,6 +73,17 @@ Test(backup_status, a_point_from_the_future_is_not_current)
     cr_expect_eq(judge(&node, NULL).health, BACKUP_HEALTH_NOT_EXAMINED);
 }
 
+Test(backup_status, after_the_clocks_were_set_back_it_goes_by_the_time_of_the_backup)
+{
+    struct describe_node_response node = current_node(1);
+    node.backup.ahead_ms = 1000L * MAX_AGE_MS;
+    cr_expect_eq(judge(&node, NULL).health, BACKUP_HEALTH_NOT_EXAMINED);
+
+    node.backup.cut_ms += node.backup.ahead_ms;
+    node.backup.examined_ms += node.backup.ahead_ms;
+    cr_expect_eq(judge(&node, NULL).health, BACKUP_HEALTH_CURRENT);
+}
+
 Test(backup_status, only_a_new_backup_may_lack_a_point)
 {
     struct describe_node_response node = current_node(1);

@@ -10,8 +10,17 @@ static struct image *image;
 static struct settings settings = {.config = &config};
 static struct logger quiet;
 static struct plog log_of_t;
-static struct replicas replicas = {
-    .settings = &settings, .logger = &quiet, .settled = true, .wall_known = true};
+static int64_t clock_ms;
+
+static int64_t read_clock(struct env *env)
+{
+    (void)env;
+    return clock_ms;
+}
+
+static const struct env_ops ops = {.now_ms = read_clock, .wall_ms = read_clock};
+static struct env clocks = {.ops = &ops};
+static struct replicas replicas = {.env = &clocks, .settings = &settings, .logger = &quiet, .settled = true};
 static struct partition partition = {.replicas = &replicas, .log = &log_of_t};
 
 static void begin(void)
@@ -37,6 +46,7 @@ static void write_one(int64_t id, int64_t now)
 static void pass(int64_t *now, int64_t ms)
 {
     for (int64_t until = *now + ms; *now < until; *now += MINUTE_MS) {
+        clock_ms = *now;
         expiry_measure(&replicas, log_of_t.producers.by_id.count, *now);
         expiry_hurry(&partition, *now);
     }

@@ -1,4 +1,4 @@
-/* wall_clock_test.c - a node that has no other clock to compare with: see wall_clock.c. */
+/* wall_clock_test.c - the time by which a node deletes: see wall_clock.h. */
 #include "broker/replica/wall_clock.h"
 
 #include "broker/replica/replicas.h"
@@ -51,20 +51,72 @@ static void confirm(void)
     cr_assert_eq(config_set(&config, STR("clock.confirmed.ms"), str_of(text), &why), OK);
 }
 
-Test(wall_clock, a_jump_is_ignored_until_it_is_confirmed, .init = begin, .fini = end)
+static void record(const char *key, const char *value)
+{
+    image_apply(image, &(struct meta_record){.type = META_CONFIG,
+                                             .config = {.type = RESOURCE_CLOCKS,
+                                                        .name = STR(""),
+                                                        .key = str_of(key),
+                                                        .value = str_of(value)}});
+}
+
+Test(wall_clock, a_confirmation_closes_the_gaps_before_it_and_no_later_one, .init = begin, .fini = end)
 {
     replicas.time.source = TIME_OWN;
-    replicas_review_wall(&replicas);
+    record(CLOCKS_KEY_RECORDED, "1800000000000");
 
     error_ms = 30 * DAY_MS;
-    for (; now_ms < 400 * DAY_MS; now_ms += DAY_MS / 2) {
-        replicas_review_wall(&replicas);
-        cr_assert_eq(replicas_wall(&replicas), START_MS + now_ms);
-    }
+    cr_expect_eq(replicas_wall(&replicas), read_wall(&clocks));
+    cr_expect_eq(wall_clock_for_retention(&replicas, DAY_MS), START_MS);
 
     confirm();
-    replicas_review_wall(&replicas);
+    cr_expect_eq(wall_clock_for_retention(&replicas, DAY_MS), read_wall(&clocks));
+
+    error_ms = 31 * DAY_MS;
+    cr_expect_eq(wall_clock_for_retention(&replicas, DAY_MS), START_MS + 30 * DAY_MS);
+
+    error_ms = 20 * DAY_MS;
+    cr_expect_eq(wall_clock_for_retention(&replicas, DAY_MS), START_MS, "it is too far in the future");
+}
+
+Test(wall_clock, a_full_disk_waits_for_no_gap, .init = begin, .fini = end)
+{
+    replicas.time.source = TIME_OWN;
+    record(CLOCKS_KEY_RECORDED, "1800000000000");
+    record(CLOCKS_KEY_GAPS, "1800000000000,86400000");
+
+    cr_expect_eq(wall_clock_for_retention(&replicas, 1), START_MS - DAY_MS);
+    cr_expect_eq(wall_clock_if_full(&replicas, &(struct plog){0}), START_MS);
+}
+
+Test(wall_clock, among_older_nodes_a_clock_far_ahead_of_the_controllers_is_ignored, .init = begin,
+     .fini = end)
+{
+    replicas.time.source = TIME_OWN;
+    for (int32_t id = 1; id <= 2; id++)
+        image_apply(image, &(struct meta_record){.type = META_BROKER, .broker = {.id = id}});
+
+    error_ms = 30 * DAY_MS;
+    replicas_compare_wall(&replicas, START_MS);
+    cr_expect_eq(replicas_wall(&replicas), START_MS);
+
+    replicas_compare_wall(&replicas, read_wall(&clocks));
     cr_expect_eq(replicas_wall(&replicas), read_wall(&clocks));
+}
+
+Test(wall_clock, timestamps_of_clocks_that_were_ahead_age_by_the_cut, .init = begin, .fini = end)
+{
+    int64_t written_ms = START_MS + 400 * DAY_MS;
+    replicas.time.source = TIME_OWN;
+    cut_clock_raise(&replicas.time.cut, now_ms, written_ms);
+
+    now_ms = 2 * DAY_MS;
+    cr_expect_not(time_span_has(wall_clock_expired_ahead(&replicas, DAY_MS), written_ms));
+
+    now_ms += 2;
+    cr_expect(time_span_has(wall_clock_expired_ahead(&replicas, DAY_MS), written_ms));
+    cr_expect_not(time_span_has(wall_clock_expired_ahead(&replicas, -1), written_ms));
+    cr_expect_not(time_span_has(wall_clock_expired_ahead(&replicas, DAY_MS), START_MS + 30 * DAY_MS));
 }
 
 Test(wall_clock, a_full_disk_is_no_reason_to_believe_a_clock, .init = begin, .fini = end)
@@ -78,7 +130,7 @@ Test(wall_clock, a_full_disk_is_no_reason_to_believe_a_clock, .init = begin, .fi
     cr_expect_eq(wall_clock_if_full(&replicas, &log), read_wall(&clocks));
 
     error_ms = 30 * DAY_MS;
-    cr_expect_eq(wall_clock_if_full(&replicas, &log), START_MS);
+    cr_expect_eq(wall_clock_if_full(&replicas, &log), START_MS + now_ms);
 
     confirm();
     cr_expect_eq(wall_clock_if_full(&replicas, &log), read_wall(&clocks));
