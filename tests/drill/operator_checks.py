@@ -50,7 +50,7 @@ def check_in_sync(cluster):
         expect(brokers == ids, "%s lists the brokers %s instead of %s" % (node, brokers, ids))
         for name, one in partitions.items():
             replicas = set(one["replica_nodes"])
-            is_whole = len(replicas) == cluster.factors.get(name[0], 3) and replicas <= ids and replicas == set(one["isr_nodes"])
+            is_whole = len(replicas) == cluster.factors.get(name[0], cluster.factor) and replicas <= ids and replicas == set(one["isr_nodes"])
             expect(is_whole and one["leader_id"] in replicas, "%s has %s-%d as %s" % (node, *name, one))
 
 

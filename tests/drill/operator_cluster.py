@@ -91,7 +91,7 @@ class Node:
         self.cluster, self.site, self.id, self.binary, self.loops = cluster, cluster.site, node_id, binary, loops
         self.host = self.site.hosts.pop()
         self.directory = cluster.directory / (name or str(node_id))
-        self.environment = {}
+        self.environment, self.wrapper = {}, []  # The wrapper is a command that runs the node's.
         self.data, self.config = self.directory / "data", self.directory / "server.properties"
         self.data.mkdir(parents=True)
         self.voter = "%d@%s:%d" % (node_id, self.host, CONTROLLER_PORT)
@@ -111,9 +111,11 @@ class Node:
             "remote.log.storage.url": "file://%s" % self.cluster.store})
 
     def start(self):
+        command = [*self.wrapper, self.binary, "server", self.config]
+        state = {"XDG_STATE_HOME": str(self.directory / "state")}  # Release 1.2.0 writes there.
         with open(self.directory / "log", "a") as log:
-            self.process = subprocess.Popen([self.binary, "server", self.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**os.environ, "XDG_STATE_HOME": str(self.directory / "state"), **self.environment})
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env={**os.environ, **state, **self.environment})
 
     def wait_stopped(self):
         """After SIGTERM. A process that has only just started has no handler for it yet."""
@@ -137,15 +139,18 @@ class Node:
 
 
 class Cluster:
+    node_class = Node
+    factor = 3  # The number of its first nodes, and the default replication factor.
+
     def __init__(self, site, binary, random):
         self.site, self.name = site, chr(ord("a") + len(site.clusters))
         self.directory = site.directory / self.name
         self.store = self.directory / "store"
         self.store.mkdir(parents=True)
         self.partitions = list(PARTITIONS)  # Those that denied users try.
-        self.factors = {}  # Of the topics that do not have three replicas.
+        self.factors = {}  # Of the topics that do not have the default.
         self.nodes, self.last_id = [], 0
-        self.voters = [self.add(binary, random) for _ in range(3)]
+        self.voters = [self.add(binary, random) for _ in range(self.factor)]
         site.clusters.append(self)
 
         for node in self.nodes:
@@ -153,7 +158,7 @@ class Cluster:
 
     def add(self, binary, random):
         self.last_id += 1
-        self.nodes.append(Node(self, self.last_id, binary, random.choice((2, 3, 4))))
+        self.nodes.append(self.node_class(self, self.last_id, binary, random.choice((2, 3, 4))))
         return self.nodes[-1]
 
     def voter_list(self):

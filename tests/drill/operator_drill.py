@@ -87,13 +87,13 @@ def rest(run, end):
         time.sleep(1)
 
 
-def report(seed, steps, directory, error):
+def report(drill, seed, steps, directory, error):
     print("\n" + (directory / "steps").read_text())
     if not isinstance(error, Finding):
         traceback.print_exception(error)
     given = "".join(" %s=%s" % (name, os.environ[name]) for name in ("CAIRN", "OTHER", "STEPS", "KILLS") if os.environ.get(name))
     print("FAILED: %s\nSeed %d, steps: %s" % (error, seed, ", ".join(steps)))
-    print("Logs and data: %s\nRepeat it: make drill W=operator SEED=%d%s" % (directory, seed, given))
+    print("Logs and data: %s\nRepeat it: make drill W=%s SEED=%d%s" % (directory, drill, seed, given))
 
 
 def run_seed(seed, steps, binary, end):
@@ -115,7 +115,7 @@ def run_seed(seed, steps, binary, end):
                 break
         run.site.check_alive()
     except Exception as error:
-        report(seed, begun, directory, error)
+        report("operator", seed, begun, directory, error)
         return False
     finally:
         run.close()

@@ -5,7 +5,9 @@ It appends a line to a journal before it requests a commit, and another one when
 import itertools
 import json
 import os
+import pathlib
 import select
+import struct
 import subprocess
 import sys
 import time
@@ -23,19 +25,25 @@ def now_ms():
     return time.time_ns() // 1000000
 
 
+def timestamp_ms():
+    """By the nodes' clock, if the drill turns it: see support/bad_clock.c."""
+    path = os.environ.get("BAD_CLOCK")
+    return now_ms() + (struct.unpack("qq", pathlib.Path(path).read_bytes())[1] * 1000 if path else 0)
+
+
 class Load:
     def __init__(self, directory):
         self.path = directory / "journal"
         self.path.touch()
         self.history = History()
-        self.process = None
+        self.process, self.environment = None, {}
         self.starts = self.pos = self.acknowledged = 0
 
     def start(self, config):
         self.starts += 1
         with open(self.path, "a") as journal, open(self.path.with_name("producer.log"), "a") as log:
             self.process = subprocess.Popen([sys.executable, "-B", __file__, str(self.starts), json.dumps(config)],
-                                            stdin=subprocess.PIPE, stdout=journal, stderr=log)
+                                            stdin=subprocess.PIPE, stdout=journal, stderr=log, env={**os.environ, **self.environment})
 
     def stop(self):
         """Lets it end its transaction."""
@@ -82,7 +90,7 @@ def transact(producer, number):
 
     producer.begin_transaction()
     for topic, index in PARTITIONS:
-        producer.produce(topic, value_of(number, (topic, index)), partition=index, on_delivery=on_delivery)
+        producer.produce(topic, value_of(number, (topic, index)), partition=index, timestamp=timestamp_ms(), on_delivery=on_delivery)
     producer.flush(TIMEOUT_S)
     if len(offsets) < len(PARTITIONS):
         raise KafkaException("not all records were acknowledged")

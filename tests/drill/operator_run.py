@@ -25,6 +25,8 @@ def says(text):
 
 
 class Run:
+    cluster_class = Cluster
+
     def __init__(self, seed, directory):
         self.random = random.Random(seed)  # No draw may depend on timing or on a response.
         self.site, self.load = Site(directory), Load(directory)
@@ -49,7 +51,7 @@ class Run:
     # ---- setting up ----
 
     def new_cluster(self, binary):
-        cluster = Cluster(self.site, binary, self.random)
+        cluster = self.cluster_class(self.site, binary, self.random)
         self.kill_chance = 0
         self.start(*cluster.nodes)
         self.wait_in_sync(cluster)

@@ -12,7 +12,6 @@ A test fails if its page gets a block that it does not run.
 import contextlib
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
