@@ -1,0 +1,196 @@
+"""Files of a stopped node can be moved between its disks: a partition's directory, and the metadata log."""
+import json
+import pathlib
+import shutil
+
+import pytest
+from support.blank_replicas import start
+from support.cluster import GUARD_S, wait_for
+
+EARLY, LATE = ["one", "two", "three"], ["four", "five"]
+METADATA = "__cluster_metadata-0"
+
+
+def write(cluster, values):
+    cluster.cairn("produce", "t", text="".join(value + "\n" for value in values))
+
+
+def read(cluster):
+    cluster.leader("t")
+    return cluster.cairn("consume", "t", "--until-end").split()
+
+
+def with_topic(clusters, nodes, disks=2):
+    cluster = clusters(nodes, disks=disks, num_io_threads=8)
+    cluster.create("t")
+    write(cluster, EARLY)
+    cluster.wait_in_sync("t")
+    return cluster
+
+
+def stop(cluster):
+    for node in cluster.nodes.values():
+        assert node.stop() == 0
+
+
+def restart(cluster):
+    for node in cluster.nodes.values():
+        node.start()
+    cluster.wait_ready()
+
+
+def assert_healthy(cluster, values):
+    assert read(cluster) == values
+    cluster.wait_in_sync("t")
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
+
+
+def home_of(node):
+    found, = (pathlib.Path(disk, "t-0") for disk in node.disks if pathlib.Path(disk, "t-0").exists())
+    return found
+
+
+def other_disk(node):
+    return pathlib.Path(next(disk for disk in node.disks if disk != str(home_of(node).parent)))
+
+
+def add_disk(node):
+    disk = pathlib.Path(node.directory, "added")
+    disk.mkdir()
+    node.disks.append(str(disk))
+    return disk
+
+
+def move(node):
+    shutil.move(home_of(node), other_disk(node))
+
+
+def copy(node):
+    shutil.copytree(home_of(node), other_disk(node) / "t-0")
+
+
+def move_to_new_disk(node):
+    shutil.move(home_of(node), add_disk(node))
+
+
+def retire_disk(node):
+    old, new = home_of(node).parent, other_disk(node)
+    for directory in old.glob("*-[0-9]*"):
+        shutil.move(directory, new)
+    node.disks = [str(new)]
+
+
+@pytest.mark.parametrize("change", [move, copy, move_to_new_disk, retire_disk])
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_partition_serves_from_another_log_directory(clusters, nodes, change):
+    cluster = with_topic(clusters, nodes)
+    stop(cluster)
+    for node in cluster.nodes.values():
+        change(node)
+    restart(cluster)
+    assert_healthy(cluster, EARLY)
+
+    write(cluster, LATE)
+    for node in cluster.nodes.values():
+        node.kill()
+    restart(cluster)
+    assert read(cluster) == EARLY + LATE
+
+
+def test_a_partition_can_be_moved_after_a_crash(clusters):
+    cluster = with_topic(clusters, 1)
+    cluster.nodes[1].kill()
+    move(cluster.nodes[1])
+    restart(cluster)
+    assert read(cluster) == EARLY
+
+
+def test_deleted_records_stay_deleted_in_the_other_directory(clusters, tmp_path):
+    cluster = with_topic(clusters, 1)
+    plan = tmp_path / "delete.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 2}]}))
+    cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+
+    for _ in range(2):
+        stop(cluster)
+        move(cluster.nodes[1])
+        restart(cluster)
+        assert read(cluster) == EARLY[2:]
+
+
+def test_an_older_copy_in_the_other_directory_does_not_lead(clusters, tmp_path):
+    cluster = with_topic(clusters, 1)
+    node = cluster.nodes[1]
+    stop(cluster)
+    shutil.copytree(home_of(node), tmp_path / "old")
+    restart(cluster)
+    write(cluster, LATE)
+    stop(cluster)
+
+    home, other = home_of(node), other_disk(node)
+    shutil.move(home, tmp_path / "true")
+    shutil.move(tmp_path / "old", other / "t-0")
+    for _ in range(2):
+        start(node)
+        wait_for(lambda: cluster.run("topic", "describe", "t").returncode == 0, "the metadata")
+        assert cluster.run("doctor").returncode == 1
+        assert cluster.partition("t")["leader"] == -1
+        stop(cluster)
+
+    shutil.rmtree(other / "t-0")
+    shutil.move(tmp_path / "true", home)
+    restart(cluster)
+    assert read(cluster) == EARLY + LATE
+
+
+def voters(cluster):
+    return sorted(row["node"] for row in cluster.quorum() if row["role"] != "observer")
+
+
+@pytest.mark.parametrize("target", ["empty", "with meta.properties", "second log directory"])
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_the_voters_keep_their_votes_when_the_metadata_moves_and_returns(clusters, nodes, target):
+    cluster = with_topic(clusters, nodes)
+    places = {node: pathlib.Path(node.disks[1] if target == "second log directory" else f"{node.directory}/metadata")
+              for node in cluster.nodes.values()}
+    stop(cluster)
+    for node, place in places.items():
+        place.mkdir(exist_ok=True)
+        shutil.move(f"{node.disks[0]}/{METADATA}", place)
+        if target == "with meta.properties":
+            shutil.copy(f"{node.disks[0]}/meta.properties", place)
+
+    for _ in range(2):
+        for node, place in places.items():
+            node.start(metadata_log_dir=place)
+        cluster.wait_ready()
+        assert_healthy(cluster, EARLY)
+        assert voters(cluster) == list(cluster.nodes)
+        stop(cluster)
+
+    for node, place in places.items():
+        shutil.move(place / METADATA, node.disks[0])
+    restart(cluster)
+    assert_healthy(cluster, EARLY)
+    assert voters(cluster) == list(cluster.nodes)
+
+
+@pytest.mark.parametrize("is_copied", [False, True])
+def test_a_voter_does_not_start_while_its_metadata_is_still_in_a_log_directory(clusters, is_copied):
+    cluster = with_topic(clusters, 1, disks=1)
+    node = cluster.nodes[1]
+    old, place = pathlib.Path(node.disks[0], METADATA), pathlib.Path(node.directory, "metadata")
+    stop(cluster)
+    if is_copied:
+        shutil.copytree(old, place / METADATA)
+
+    assert node.start(metadata_log_dir=place).process.wait(GUARD_S) == 1
+    assert ("the metadata log is in both" if is_copied else f"or set metadata.log.dir={node.disks[0]}") in node.log()
+
+    if is_copied:
+        shutil.rmtree(old)
+    else:
+        shutil.move(old, place)
+    node.start(metadata_log_dir=place)
+    cluster.wait_ready()
+    assert_healthy(cluster, EARLY)
