@@ -166,10 +166,17 @@ static void dispatch_after_wait(struct request *request)
     dispatch(all, find_api(request->key), request, needs_controller(request->key));
 }
 
-static void admit_after_audit(struct request *request)
+static void admit_after_partitions(struct request *request)
 {
     if (!api_common_of(request)->loop->loops->started || !request_awaits_pause(request, dispatch_after_wait))
         dispatch_after_wait(request);
+}
+
+static void admit_after_audit(struct request *request)
+{
+    struct apis *all = container_of(api_common_of(request), struct apis, common);
+    if (!request_awaits_partitions(&all->new_partitions, request, admit_after_partitions))
+        admit_after_partitions(request);
 }
 
 /* Decodes it, and dispatches it as soon as the loops that its handler needs are paused. */
@@ -202,6 +209,8 @@ static void admit(struct apis *all, const struct api *api, struct request *reque
     if (tokens_refuse(request))
         return;
     if (audit_is_on(&request->server->audit) && request_awaits_audit(request, admit_after_audit))
+        return;
+    if (request_awaits_partitions(&all->new_partitions, request, admit_after_partitions))
         return;
     if (!all->common.loop->loops->started || !request_awaits_pause(request, dispatch_after_wait))
         dispatch(all, api, request, forwarded);

@@ -13,6 +13,7 @@
 #include "broker/api/data/metadata_api.h"
 #include "broker/api/data/produce_api.h"
 #include "broker/api/group/group_api.h"
+#include "broker/api/new_partitions.h"
 #include "broker/api/security/security_api.h"
 #include "broker/api/share/share_api.h"
 #include "broker/api/txn/txn_api.h"
@@ -28,6 +29,7 @@ struct apis {
     struct controller_api controller;
     struct admin_api admin;
     struct security_api security;
+    struct new_partitions new_partitions;
 };
 
 #endif

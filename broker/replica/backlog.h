@@ -7,9 +7,10 @@
  * votes and clients. Only the first replicas of an internal topic are created at once: see
  * replicas_apply_update().
  *
- * A replica that waits for its creation has no struct partition. To clients, leaders and the controller the
- * broker looks as if it had not applied that record yet: requests get NOT_LEADER_OR_FOLLOWER, and nothing is
- * reported offline. It starts in the state that the image has by then, if that still assigns it here.
+ * A replica that waits for its creation has no struct partition. A client's request waits for it
+ * (api/new_partitions.h). To other nodes the broker looks as if it had not applied that record yet: they get
+ * NOT_LEADER_OR_FOLLOWER, and nothing is reported offline. The replica starts in the state that the image has
+ * by then, if that still assigns it here.
  *
  * A deleted replica loses its struct partition at once. Closing its files and renaming its directory wait.
  *
