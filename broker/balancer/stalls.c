@@ -80,7 +80,7 @@ static struct str subject_of(const struct balancer *balancer, const struct stall
         return STR("Running reassignments wait");
 
     switch (stall->reason) {
-    case MOVE_REPAIR: return arena_printf(arena, "The lost replicas of broker %d are not replaced", id);
+    case MOVE_REPAIR: return arena_printf(arena, "The offline replicas of broker %d are not replaced", id);
     case MOVE_REMOVE: return arena_printf(arena, "The replicas of broker %d cannot be moved", id);
     case MOVE_REPLICATION: return STR("The replication factor cannot be changed");
     case MOVE_DISK:

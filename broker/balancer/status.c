@@ -2,7 +2,7 @@
  * status.c - DescribeBalancer.
  *
  * Replicas, leaders, marks and running moves are counted in the image, so "empty" is never an old finding.
- * Sizes, waiting moves and stalls are those of the last plan.
+ * Sizes, waiting moves and stalls are those of the last plan, without the repair of a broker that is back.
  */
 #include "broker/balancer/state.h"
 
@@ -32,6 +32,24 @@ static int by_id(const void *a, const void *b)
     return (first->broker_id > second->broker_id) - (first->broker_id < second->broker_id);
 }
 
+/* The balancer learns of a return at its next tick, and its plan only after that. */
+static bool has_returned(const struct status *status, int32_t id)
+{
+    const struct watched_broker *watched = balancer_watched(status->balancer, id);
+    bool was_down = watched && watched->down_ms >= 0;
+    return was_down && image_broker_alive(status->image, id);
+}
+
+static bool is_repair_outdated(const struct status *status, const struct stall *stall)
+{
+    for (size_t i = 0; stall->reason == MOVE_REPAIR && i < status->plan->brokers.count; i++) {
+        const struct plan_broker *broker = &status->plan->brokers.items[i];
+        if (broker->id == stall->broker_id)
+            return broker->is_down && image_broker_alive(status->image, broker->id);
+    }
+    return false;
+}
+
 static void describe_broker(const struct status *status, const struct meta_broker *broker,
                             struct describe_balancer_response_broker *out)
 {
@@ -46,7 +64,7 @@ static void describe_broker(const struct status *status, const struct meta_broke
     out->repairs_held_ms =
         broker->repairs_held_until_ms > wall_ms ? broker->repairs_held_until_ms - wall_ms : 0;
 
-    int64_t left_ms = watched && !broker->removing
+    int64_t left_ms = watched && !broker->removing && !has_returned(status, broker->id)
                           ? balancer_repair_in_ms(status->balancer, watched, status->call->now_ms)
                           : 0;
     out->repair_in_ms = left_ms > 0 ? left_ms : -1;
@@ -218,7 +236,8 @@ static void describe_stalls(struct status *status)
                       &(struct stall){STALL_NO_PROGRESS, reason, -1, stall->partition_count, stall->first});
     }
     for (size_t i = 0; i < planned; i++)
-        add_stall(status, &plan->stalls.items[i]);
+        if (!is_repair_outdated(status, &plan->stalls.items[i]))
+            add_stall(status, &plan->stalls.items[i]);
 }
 
 static struct str state_of(const struct describe_balancer_response *response)

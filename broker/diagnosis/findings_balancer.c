@@ -147,7 +147,7 @@ static void note_broker(struct diagnosis *diagnosis, const struct describe_balan
              "--end",
              id, duration_text(diagnosis, broker->repairs_held_ms), id);
     if (broker->repair_in_ms > 0)
-        NOTE("the balancer starts to replace the lost replicas of broker %d in %s, unless they return", id,
+        NOTE("the balancer starts to replace the offline replicas of broker %d in %s, unless they return", id,
              duration_text(diagnosis, broker->repair_in_ms));
 }
 
