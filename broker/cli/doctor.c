@@ -44,7 +44,6 @@ struct doctor {
     struct map reachable;   /* The set of brokers that respond at their advertised address. */
     int32_t unread_configs; /* Topics whose min.insync.replicas is not known. */
     int16_t config_error;
-    bool has_controller;
     struct map reassignments; /* "TOPIC-PARTITION" -> its entry in ListPartitionReassignments. */
     VEC(struct diagnosed_partition) lagging; /* Partitions with a replica that is not in the ISR. */
 };
@@ -79,9 +78,8 @@ static void on_versions(void *context, enum err err, void *body, struct arena *a
 }
 
 /* Calls each broker at the address that clients are told, all at once. */
-static void call_brokers(struct doctor *doctor)
+static void call_brokers(struct doctor *doctor, const struct describe_cluster_response *cluster)
 {
-    const struct describe_cluster_response *cluster = cluster_brokers(doctor->client, true, &doctor->arena);
     doctor->patient_count = cluster->brokers.count;
     doctor->patients =
         arena_alloc(&doctor->arena, ((size_t)cluster->brokers.count + 1) * sizeof(struct patient));
@@ -125,6 +123,8 @@ static void check_brokers(struct doctor *doctor)
         int32_t id = broker->broker_id;
         if (broker->is_fenced)
             diagnose_fenced(&doctor->diagnosis, id);
+        else if (patient->err && doctor->diagnosis.lacks_quorum)
+            diagnose_unfenced_absence(&doctor->diagnosis, id);
         else if (patient->err)
             diagnosis_add(
                 &doctor->diagnosis,
@@ -180,8 +180,9 @@ static void list_reassignments(struct doctor *doctor)
 {
     struct list_partition_reassignments_request request = {.timeout_ms = REACH_MS, .topics.count = -1};
     void *body;
-    if (!doctor->has_controller || client_ask(doctor->client, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0,
-                                              &request, &doctor->arena, &body))
+    if (doctor->diagnosis.lacks_quorum ||
+        client_ask(doctor->client, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, &request, &doctor->arena,
+                   &body))
         return;
 
     struct list_partition_reassignments_response *response = body;
@@ -277,6 +278,26 @@ static void check_partitions(struct doctor *doctor)
 
 /* ---- the balancer ---- */
 
+/* Null unless all brokers that respond say why they know no leader: a single one may just be cut off. */
+static struct str find_quorum_problem(struct doctor *doctor)
+{
+    struct describe_cluster_request *request = wire_new(&doctor->arena, describe_cluster_request);
+    struct str problem = STR_NULL;
+
+    for (int32_t i = 0; i < doctor->patient_count; i++) {
+        int32_t id = doctor->patients[i].broker->broker_id;
+        void *body;
+        if (!map_get_int(&doctor->reachable, id) ||
+            client_ask(doctor->client, id, API_DESCRIBE_CLUSTER, 2, request, &doctor->arena, &body))
+            continue;
+
+        problem = ((const struct describe_cluster_response *)body)->quorum_problem;
+        if (str_empty(problem))
+            break;
+    }
+    return problem;
+}
+
 /* NULL: no response. */
 static const struct describe_balancer_response *ask_balancer(struct doctor *doctor, int32_t broker)
 {
@@ -294,7 +315,7 @@ static void read_balancer(struct doctor *doctor)
         if (doctor->patients[i].level >= CAIRN_BALANCER &&
             map_get_int(&doctor->reachable, doctor->patients[i].broker->broker_id))
             forwarder = &doctor->patients[i];
-    if (!forwarder || !doctor->has_controller)
+    if (!forwarder || doctor->diagnosis.lacks_quorum)
         return;
 
     int64_t until_ms = client_now(doctor->client) + BALANCER_CURRENT_MS_MAX;
@@ -303,7 +324,12 @@ static void read_balancer(struct doctor *doctor)
         cluster_pause(doctor->client, BALANCER_RETRY_MS);
         status = ask_balancer(doctor, forwarder->broker->broker_id);
     }
-    diagnosis_set_balancer(&doctor->diagnosis, status);
+
+    /* A leader that has lost the other voters describes the quorum for some more seconds. */
+    if (!status && doctor->client->no_controller)
+        diagnose_no_quorum(&doctor->diagnosis, find_quorum_problem(doctor));
+    else
+        diagnosis_set_balancer(&doctor->diagnosis, status);
 }
 
 /* ---- quorum, clocks, disks ---- */
@@ -320,7 +346,7 @@ static const struct describe_quorum_response_partition *look_at_quorum(struct do
         *asked_ms = env_wall(&doctor->client->shell.env);
         const struct describe_quorum_response_partition *quorum =
             cluster_quorum(doctor->client, &doctor->arena);
-        bool heard = quorum != NULL;
+        bool heard = quorum && !quorum_majority_is_late(quorum);
         for (int32_t i = 0; heard && i < quorum->current_voters.count; i++)
             heard = quorum->current_voters.items[i].log_end_offset >= 0;
         if (heard || client_now(doctor->client) >= until)
@@ -328,14 +354,19 @@ static const struct describe_quorum_response_partition *look_at_quorum(struct do
     }
 }
 
-/* Returns whether it has a leader. */
-static bool check_quorum(struct doctor *doctor)
+static void check_quorum(struct doctor *doctor)
 {
-    int64_t asked;
-    const struct describe_quorum_response_partition *quorum = look_at_quorum(doctor, &asked);
+    int64_t asked = 0;
+    struct str problem = find_quorum_problem(doctor);
+    const struct describe_quorum_response_partition *quorum =
+        str_empty(problem) ? look_at_quorum(doctor, &asked) : NULL;
+    if (!quorum) {
+        diagnose_no_quorum(&doctor->diagnosis, str_empty(problem) ? find_quorum_problem(doctor) : problem);
+        return;
+    }
+
     diagnose_quorum(&doctor->diagnosis, quorum, asked, env_wall(&doctor->client->shell.env));
     diagnose_dedicated_controllers(&doctor->diagnosis, quorum);
-    return quorum != NULL;
 }
 
 static void check_disks(struct doctor *doctor, int32_t broker)
@@ -386,7 +417,7 @@ static void check_machines(struct doctor *doctor)
 static void check_mirrors(struct doctor *doctor)
 {
     struct mirror_view view = {0};
-    if (mirror_level(doctor->client).finalized >= CAIRN_MIRRORS) {
+    if (!doctor->diagnosis.lacks_quorum && mirror_level(doctor->client).finalized >= CAIRN_MIRRORS) {
         mirror_view_load(&view, doctor->client, NULL);
         diagnose_mirror_responses(&doctor->diagnosis, view.responses, view.error);
     }
@@ -428,8 +459,16 @@ static int print_report(const struct doctor *doctor, const struct args *args)
 
 static void examine(struct doctor *doctor)
 {
-    call_brokers(doctor);
-    doctor->has_controller = check_quorum(doctor);
+    const struct describe_cluster_response *cluster = cluster_brokers(doctor->client, true, &doctor->arena);
+
+    /* A controller listener is open also while its node waits for the quorum, and can report nothing else. */
+    if (cluster->error_code && !str_empty(cluster->quorum_problem)) {
+        diagnose_no_quorum(&doctor->diagnosis, cluster->quorum_problem);
+        return;
+    }
+
+    call_brokers(doctor, cluster);
+    check_quorum(doctor);
     read_balancer(doctor);
     check_brokers(doctor);
     check_partitions(doctor);
@@ -438,7 +477,7 @@ static void examine(struct doctor *doctor)
     check_machines(doctor);
 
     /* Without a controller the leaders in the metadata may be down, and would be waited for. */
-    if (doctor->has_controller)
+    if (!doctor->diagnosis.lacks_quorum)
         lag_diagnose(doctor->client, &doctor->reachable, &doctor->readable, &doctor->diagnosis);
 }
 
@@ -454,12 +493,32 @@ static void forget(struct doctor *doctor)
     *doctor = (struct doctor){.client = doctor->client};
 }
 
+/* A closed port does not show whether its node is down or waits for the quorum. */
+static void exit_if_refused(struct doctor *doctor)
+{
+    struct client *client = doctor->client;
+    void *response;
+    if (!client_ask(client, ANY_BROKER, API_API_VERSIONS, 0, &(struct api_versions_request){0},
+                    &doctor->arena, &response))
+        return;
+    if (!client->silent || !client->silent->gone)
+        client_exit_unanswered(client);
+
+    fprintf(stderr,
+            "cairn: no response from %s. A node that starts keeps this port closed until the metadata quorum "
+            "has a leader: its /readyz then names the missing voters, and so does this command with its "
+            "controller listener as --bootstrap-server\n",
+            client_silence(client));
+    exit(1);
+}
+
 int cli_doctor(const struct args *args)
 {
     struct doctor doctor = {.client = client_open(args)};
     const struct diagnosis *diagnosis = &doctor.diagnosis;
     int64_t until_ms = client_now(doctor.client) + SETTLE_MS;
 
+    exit_if_refused(&doctor);
     examine(&doctor);
     while (diagnosis->transient && diagnosis->transient == diagnosis->findings.count &&
            client_now(doctor.client) < until_ms) {

@@ -1,7 +1,7 @@
 /* findings.c - see findings.h. */
 #include "broker/diagnosis/findings.h"
 
-enum { BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
+enum { LATE_MS = 1000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
 
 #define TEXT(diagnosis, ...) arena_printf(&(diagnosis)->arena, __VA_ARGS__)
 
@@ -348,23 +348,49 @@ static bool has_new_disk(const struct describe_quorum_response_partition *quorum
     return false;
 }
 
+static int64_t leader_time(const struct describe_quorum_response_partition *quorum)
+{
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (quorum->current_voters.items[i].replica_id == quorum->leader_id)
+            return quorum->current_voters.items[i].last_fetch_timestamp;
+    return 0;
+}
+
+bool quorum_majority_is_late(const struct describe_quorum_response_partition *quorum)
+{
+    int64_t since_ms = leader_time(quorum) - LATE_MS;
+    int32_t heard = 0;
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        heard += quorum->current_voters.items[i].last_fetch_timestamp >= since_ms;
+    return heard <= quorum->current_voters.count / 2;
+}
+
+void diagnose_no_quorum(struct diagnosis *diagnosis, struct str voters)
+{
+    struct str text = STR("the metadata quorum has no leader");
+    if (!str_empty(voters))
+        text = TEXT(diagnosis, "%.*s: %.*s", STR_ARG(text), STR_ARG(voters));
+
+    diagnosis->lacks_quorum = true;
+    diagnosis_add(diagnosis, text,
+                  "There is no active controller: metadata cannot be changed, no partition leaders are "
+                  "elected, and brokers that start do not serve.",
+                  STR("start the controllers that are down, and repair those that are unreachable or "
+                      "withhold their vote, until more than half of the voters can vote. If that many are "
+                      "lost for good, see 'Lost quorum' in the operations manual"));
+    vec_push(&diagnosis->unchecked,
+             STR("the balancer, mirrors and the lag of groups: there is no active controller"));
+}
+
+void diagnose_unfenced_absence(struct diagnosis *diagnosis, int32_t broker)
+{
+    vec_push(&diagnosis->unchecked, TEXT(diagnosis, "broker %d: it does not respond", broker));
+}
+
 void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_response_partition *quorum,
                      int64_t sent_ms, int64_t received_ms)
 {
-    int64_t there = 0;
-    if (!quorum) {
-        diagnosis_add(
-            diagnosis, STR("the metadata quorum has no leader"),
-            "There is no active controller: metadata cannot be changed, and no partition leaders are "
-            "elected.",
-            STR("start controllers until more than half of controller.quorum.voters are up"));
-        vec_push(&diagnosis->unchecked,
-                 STR("the voters, the balancer and the lag of groups: there is no active controller"));
-        return;
-    }
-    for (int32_t i = 0; i < quorum->current_voters.count; i++)
-        if (quorum->current_voters.items[i].replica_id == quorum->leader_id)
-            there = quorum->current_voters.items[i].last_fetch_timestamp;
+    int64_t there = leader_time(quorum);
     for (int32_t i = 0; i < quorum->current_voters.count; i++) {
         const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
         if (has_new_disk(quorum, voter))

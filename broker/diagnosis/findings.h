@@ -51,6 +51,7 @@ struct diagnosis { /* All zero at first. */
     VEC(struct str) notes;     /* Worth knowing, but no problem. */
     VEC(struct str) unchecked; /* "WHAT: WHY" */
     size_t transient;          /* How many of the findings are normal for a moment after a restart. */
+    bool lacks_quorum;         /* That is reported, and what only follows from it is not. */
     bool has_hidden_topics;
     bool has_authorizer;             /* Some broker has one. */
     VEC(int32_t) without_authorizer; /* Brokers that have not been reported for it yet. */
@@ -101,7 +102,14 @@ void diagnose_certificate(struct diagnosis *diagnosis, int32_t broker, double da
 void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_partition *partition);
 void diagnose_partition_totals(struct diagnosis *diagnosis); /* After the last partition. */
 void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag);
-/* `quorum` is NULL if it has no leader. The times are those of the request, by this machine's wall clock. */
+/* Its leader has not heard from a majority lately, and may be about to resign. Then it is worth asking again.
+ */
+bool quorum_majority_is_late(const struct describe_quorum_response_partition *quorum);
+/* `voters` is the quorum_problem of a node, or empty. */
+void diagnose_no_quorum(struct diagnosis *diagnosis, struct str voters);
+/* Without a quorum no broker is fenced, so this one is probably just down. */
+void diagnose_unfenced_absence(struct diagnosis *diagnosis, int32_t broker);
+/* The times are those of the request, by this machine's wall clock. */
 void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_response_partition *quorum,
                      int64_t sent_ms, int64_t received_ms);
 void diagnose_stuck_tiers(struct diagnosis *diagnosis, int32_t broker,

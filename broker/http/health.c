@@ -8,6 +8,7 @@
 #include "broker/http/admin.h"
 #include "broker/http/node_health.h"
 #include "broker/http/replica_health.h"
+#include "broker/quorum/voter_checks.h"
 #include "broker/sasl/provider.h"
 #include "broker/sasl/sasl.h"
 #include "common/printable.h"
@@ -70,6 +71,18 @@ static const char *quorum_problem(const struct quorum *quorum)
 
     const char *problem = voters_vote_problem(quorum);
     return problem ? problem : "";
+}
+
+static void check_quorum(struct report *report, const struct quorum *quorum)
+{
+    struct arena arena = {0};
+    struct str voters = voter_checks_describe(quorum, false, &arena);
+    const char *problem = quorum_problem(quorum);
+    if (voters.size > 0)
+        problem = arena_printf(&arena, "%s: %.*s", problem, STR_ARG(voters)).data;
+
+    check(report, "quorum", true, problem);
+    arena_free(&arena);
 }
 
 static const char *controller_problem(const struct quorum *quorum)
@@ -245,7 +258,7 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     if (json)
         buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", admin->runtime->id,
                    states[admin->runtime->state]);
-    check(&report, "quorum", true, quorum_problem(admin->quorum));
+    check_quorum(&report, admin->quorum);
     check(&report, "metadata", true,
           awaits_metadata(admin) ? "the broker is still catching up with the cluster metadata" : "");
     check(&report, "service", true, service_problem(admin));

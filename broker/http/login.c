@@ -3,6 +3,7 @@
 
 #include "broker/http/access.h"
 #include "broker/net/conn.h"
+#include "broker/quorum/voter_checks.h"
 #include "broker/sasl/jwt.h"
 #include "broker/sasl/oauth_message.h"
 #include "broker/sasl/provider.h"
@@ -498,6 +499,22 @@ static void reject_without_passwords(struct http_conn *conn, enum login_result r
     buf_free(&message);
 }
 
+/* A node that starts without a quorum has no metadata to check a login by, not even for /v1/doctor. */
+static void reject_unavailable(struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    struct arena arena = {0};
+    struct str voters = voter_checks_describe(admin->quorum, false, &arena);
+    struct str why = STR("it is starting, or the identity provider is slow; try again");
+    if (voters.size > 0 && !access_has_metadata(admin))
+        why = arena_printf(&arena, "it cannot start, as the metadata quorum has no leader: %.*s",
+                           STR_ARG(voters));
+
+    access_fail(conn, 503, "BROKER_NOT_AVAILABLE",
+                arena_printf(&arena, "this node cannot check the login: %.*s", STR_ARG(why)).data);
+    arena_free(&arena);
+}
+
 /* The challenge never names Basic: a browser would show its own dialog, and then send the password by itself.
  */
 void login_reject(struct http_conn *conn, enum login_result result)
@@ -529,9 +546,7 @@ void login_reject(struct http_conn *conn, enum login_result result)
         access_fail(conn, 429, "TOO_MANY_REQUESTS",
                     "too many logins have failed from this address, or are in progress; try again later");
     else
-        access_fail(
-            conn, 503, "BROKER_NOT_AVAILABLE",
-            "this node cannot check the login: it is starting, or the identity provider is slow; try again");
+        reject_unavailable(conn);
 }
 
 struct logins *logins_new(void)

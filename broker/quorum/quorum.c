@@ -9,6 +9,7 @@
 #include "broker/quorum/bootstrap.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/second_cluster.h"
+#include "broker/quorum/voter_checks.h"
 #include "broker/quorum/voter_presence.h"
 #include "broker/quorum/watchman.h"
 #include "broker/replica/replicas.h"
@@ -489,6 +490,7 @@ void quorum_settle(struct quorum *quorum)
         log_event(&quorum->runtime->logger, LOG_INFO, "raft",
                   "this controller has heard from all other voters and can vote again", "epoch=%d",
                   raft->durable.epoch);
+    voter_checks_settle(quorum);
     if (!state_writer_settle(quorum))
         return;
     node_note_vote(quorum);

@@ -169,6 +169,7 @@ struct quorum {
     struct id_claim *claim;
     struct id_holders *holders;
     struct voter_removal *removal;
+    struct voter_checks *voter_checks;
     struct list knocks; /* In watchman.c. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */

@@ -9,6 +9,7 @@
 #include "broker/quorum/moved_metadata.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/second_cluster.h"
+#include "broker/quorum/voter_checks.h"
 #include "broker/quorum/voter_removal.h"
 #include "broker/replica/replicas.h"
 #include "storage/scrub.h"
@@ -527,6 +528,7 @@ void quorum_close(struct quorum *quorum)
     quorum_drop_fetches(quorum);
     state_writer_free(quorum);
     voter_removal_free(quorum);
+    voter_checks_free(quorum);
     clocks_free(&quorum->clocks);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);

@@ -9,6 +9,7 @@
 #include "broker/metadata/deleted_topics.h"
 #include "broker/net/migration.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/voter_checks.h"
 #include "broker/replication/replication.h"
 #include "common/bugs.h"
 #include "common/sort.h"
@@ -396,6 +397,16 @@ static int32_t list_controllers(struct metadata_api *api, struct request *reques
     return count;
 }
 
+/* For `cairn doctor`, and for nodes that look for the reason why no leader is elected. */
+static void describe_quorum_problem(const struct metadata_api *api, struct request *request,
+                                    struct describe_cluster_response *response)
+{
+    bool sees_addresses = may_quietly(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    response->quorum_problem = voter_checks_describe(api->quorum, sees_addresses, &request->arena);
+    if (request->conn->controller)
+        response->vote_refusal = str_of(voter_checks_own_refusal(api->quorum));
+}
+
 void handle_describe_cluster(struct metadata_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
@@ -409,6 +420,7 @@ void handle_describe_cluster(struct metadata_api *api, struct request *request)
         request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED, STR_NULL);
         return;
     }
+    describe_quorum_problem(api, request, response);
     response->endpoint_type = asked->endpoint_type;
     response->cluster_id = str_of(node_cluster_id(api->log_dirs));
     if (asked->include_cluster_authorized_operations)

@@ -3,8 +3,9 @@
 #include "broker/http/routes/rest_balancer.h"
 #include "broker/http/routes/rest_groups.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/quorum/voter_checks.h"
 
-enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10 };
+enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10, LEADERLESS_RETRIES = 70 };
 
 struct examination {
     struct group_query groups; /* First. */
@@ -129,6 +130,11 @@ static struct str features_of(struct arena *arena, const struct meta_broker *bro
 
 static void report_unresponsive(struct rest_call *call, struct diagnosis *diagnosis, int32_t id)
 {
+    if (diagnosis->lacks_quorum) {
+        diagnose_unfenced_absence(diagnosis, id);
+        return;
+    }
+
     diagnosis_add(
         diagnosis,
         arena_printf(&call->arena, "broker %d does not respond to broker %d", id, call->admin->runtime->id),
@@ -234,7 +240,7 @@ static void check_txns(struct rest_call *call)
     }
 
     examination->unresponsive = examination->groups.unreachable.count;
-    if (described_quorum(examination->quorum))
+    if (!examination->diagnosis.lacks_quorum)
         group_query_list(call, describe_active_groups);
     else /* The leaders in the metadata may be down, and would be waited for. */
         reply_findings(call);
@@ -245,7 +251,8 @@ static void check_cluster(struct rest_call *call)
     struct examination *examination = call->state;
     struct mirror_view view = {0};
     check_brokers(call, examination);
-    diagnose_dedicated_controllers(&examination->diagnosis, described_quorum(examination->quorum));
+    if (!examination->diagnosis.lacks_quorum)
+        diagnose_dedicated_controllers(&examination->diagnosis, described_quorum(examination->quorum));
     check_partitions(call, examination);
     diagnose_balancer(&examination->diagnosis);
 
@@ -270,8 +277,23 @@ static void ask_brokers(struct rest_call *call)
     examination->dirs =
         rest_ask_all(call, API_DESCRIBE_LOG_DIRS, 4,
                      &(struct describe_log_dirs_request){.topics.count = -1, .check_store = true});
-    examination->mirrors = rest_ask_mirrors(call);
+    if (!examination->diagnosis.lacks_quorum)
+        examination->mirrors = rest_ask_mirrors(call);
     rest_then(call, check_cluster);
+}
+
+/* true: this node knows why the quorum has no leader, and the examination goes on without one. */
+static bool goes_on_without_quorum(struct rest_call *call)
+{
+    struct examination *examination = call->state;
+    struct str voters = voter_checks_describe(call->admin->quorum, true, &call->arena);
+    if (str_empty(voters))
+        return false;
+
+    diagnose_no_quorum(&examination->diagnosis, voters);
+    call->timeout_ms = REST_BRIEF_TIMEOUT_MS;
+    ask_brokers(call);
+    return true;
 }
 
 /* ---- the balancer ---- */
@@ -282,6 +304,8 @@ static void read_balancer(struct rest_call *call)
 {
     struct examination *examination = call->state;
     const struct describe_balancer_response *status = examination->balancer->response;
+    if (goes_on_without_quorum(call)) /* A leader that has lost the other voters resigns after seconds. */
+        return;
     if (balancer_status_is_incomplete(status) &&
         env_now(call->admin->runtime->env) < examination->balancer_until_ms) {
         rest_then_after(call, BALANCER_RETRY_MS, ask_balancer);
@@ -320,24 +344,30 @@ static void check_quorum(struct rest_call *call)
 {
     struct examination *examination = call->state;
     const struct describe_quorum_response_partition *quorum = described_quorum(examination->quorum);
-    bool may_improve = quorum ? awaits_voter(call->admin->view->image, quorum) : !examination->quorum->err;
-    if (may_improve && examination->retries++ < QUORUM_RETRIES) {
+    bool is_in_doubt = quorum ? quorum_majority_is_late(quorum) : !examination->quorum->err;
+    bool may_improve = is_in_doubt || (quorum && awaits_voter(call->admin->view->image, quorum));
+    if (may_improve && examination->retries++ < (is_in_doubt ? LEADERLESS_RETRIES : QUORUM_RETRIES)) {
         rest_then_after(call, QUORUM_RETRY_MS, ask_quorum);
         return;
     }
-    diagnose_quorum(&examination->diagnosis, quorum, examination->sent_ms,
-                    env_wall(call->admin->runtime->env));
 
-    examination->balancer_until_ms = env_now(call->admin->runtime->env) + BALANCER_CURRENT_MS_MAX;
-    if (quorum)
+    if (quorum) {
+        diagnose_quorum(&examination->diagnosis, quorum, examination->sent_ms,
+                        env_wall(call->admin->runtime->env));
+        examination->balancer_until_ms = env_now(call->admin->runtime->env) + BALANCER_CURRENT_MS_MAX;
         ask_balancer(call);
-    else
+    } else if (!goes_on_without_quorum(call)) {
+        diagnose_no_quorum(&examination->diagnosis, STR_NULL);
         ask_brokers(call);
+    }
 }
 
 static void ask_quorum(struct rest_call *call)
 {
     struct examination *examination = call->state;
+    if (goes_on_without_quorum(call))
+        return;
+
     examination->sent_ms = env_wall(call->admin->runtime->env);
     examination->quorum = rest_ask_quorum(call);
     rest_then(call, check_quorum);

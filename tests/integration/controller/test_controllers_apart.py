@@ -1,4 +1,5 @@
 """Three controllers that are no brokers, and two brokers that are no controllers."""
+import json
 import struct
 
 import pytest
@@ -97,3 +98,21 @@ def test_a_controller_of_an_older_version_holds_a_feature_back(clusters):
     wait_for(is_refused, "the next controller to give the same reason")
     old.start()
     wait_for(lambda: change("upgrade", 2).returncode == 0, "its new version to be known")
+
+
+def test_doctor_names_the_controllers_that_are_down(clusters):
+    cluster = clusters(nodes=5, admin_access="full", **PATIENT)
+    cluster.create("t")
+    survivor = cluster.controller()
+    dead = [cluster.nodes[number] for number in CONTROLLERS if number != survivor.id]
+    for node in dead:
+        node.kill()
+
+    # For some seconds the survivor still takes itself for the leader.
+    done = wait_for(lambda: (run := cluster.run("doctor", "-o", "json")) and "controller" in run.stdout and run, "a finding")
+    wait_for(lambda: "is down" in cluster.nodes[4].get("/readyz", None), "the check of the voters")
+    for findings in json.loads(done.stdout), json.loads(cluster.nodes[4].get("/v1/doctor"))["findings"]:
+        finding, = (finding["finding"] for finding in findings if "quorum has no leader" in finding["finding"])
+        assert all(f"controller {node.id} at {node.address} is down" in finding for node in dead)
+        assert f"controller {survivor.id} at {survivor.address} is running" in finding
+        assert "could not be checked" not in str(findings)

@@ -1,5 +1,7 @@
 """A healthy cluster raises no alarm, and a lost quorum is named."""
+import json
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -8,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, OneController, wait_for
+from support.http_api import Api
 
 
 def total(cluster, metric):
@@ -106,6 +109,33 @@ def test_a_reassignment_away_from_the_leader_is_no_unclean_election(clusters):
     assert '"unclean"' in behind.get("/v1/cluster")
 
 
+@pytest.mark.parametrize("how", ["maintenance", "kill"])
+def test_a_broker_that_is_back_has_no_replicas_to_replace(clusters, how):
+    cluster = clusters(balancer_enable="true", admin_access="full", **PATIENT)
+    cluster.create("t", partitions=3)
+    controller = cluster.controller()
+    api, node = Api(controller), next(node for node in cluster.nodes.values() if node is not controller)
+
+    def repairs():
+        status = api.get("/v1/balancer")
+        waits = [stall["message"] for stall in status["stalls"] if stall["reason"] == "repair"]
+        return waits + [broker["id"] for broker in status["brokers"] if broker["repairInMs"]]
+
+    if how == "maintenance":
+        cluster.cairn("broker", "maintenance", node.id)
+        node.stop()
+    else:
+        node.kill()
+    wait_for(lambda: len(repairs()) == 2, "the repair to be announced")
+    assert "lost" not in str(repairs()) + cluster.cairn("rebalance", "--status") + cluster.run("doctor").stderr
+
+    node.start()
+    wait_for(lambda: not any(broker["fenced"] for broker in api.get("/v1/balancer")["brokers"]), "the return")
+    assert repairs() == []
+    done = cluster.run("doctor")
+    assert "replace" not in done.stdout + done.stderr + cluster.cairn("rebalance", "--status") + str(api.get("/v1/doctor"))
+
+
 def run_at(address, line, option="--bootstrap-server"):
     return subprocess.run([CAIRN, *line.split(), option, address], input="secret\n", stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=GUARD_S, check=False)
@@ -114,7 +144,7 @@ def run_at(address, line, option="--bootstrap-server"):
 NEED_THE_CONTROLLER = [
     "topic create u", "topic delete t", "topic add-partitions t", "topic elect-leaders", "config set retention.ms=1 --topic t",
     "config set log.retention.ms=1 --broker {id}", "acl add alice read --topic t", "user add alice", "quorum describe",
-    "quorum add 9@{host}:1", "quorum remove 1", "rebalance", "doctor", "ready", "kafka-topics --create --topic v",
+    "quorum add 9@{host}:1", "quorum remove 1", "rebalance", "ready", "kafka-topics --create --topic v",
     "kafka-reassign-partitions --list", "kafka-metadata-quorum describe --status",
 ]
 
@@ -140,6 +170,47 @@ def test_a_lost_quorum_is_named(clusters, survivor_leads, fault):
             assert done.returncode == 1 and "no active controller" in done.stdout, (done.args, done.stdout)
             assert "until more than half" in done.stdout
     assert rerouted.result().returncode == 0 and healthy.partition("rerouted")["leader"] == 1
+
+
+def test_doctor_says_of_each_voter_why_no_leader_is_elected(clusters):
+    cluster = clusters(admin_access="full")
+    cluster.create("t", partitions=3)
+    survivor = cluster.controller()
+    dead, other = (node for node in cluster.nodes.values() if node is not survivor)
+
+    def named(node, state):
+        return f"controller {node.id} at {node.host}:{CONTROLLER_PORT} {state}"
+
+    def only_finding(findings):
+        finding, = (finding["finding"] for finding in findings if "% full" not in finding["finding"])
+        assert "quorum has no leader: an election needs 2 of 3 voters" in finding and named(dead, "is down") in finding
+        return finding
+
+    def by_command(address):
+        done = subprocess.run([CAIRN, "doctor", "-o", "json", "--bootstrap-server", address], capture_output=True,
+                              text=True, timeout=GUARD_S, check=False)
+        assert done.returncode == 1
+        return only_finding(json.loads(done.stdout))
+
+    dead.kill()
+    other.signal(signal.SIGSTOP)
+    wait_for(lambda: "does not respond" in survivor.get("/readyz", None), "the check of the voters")
+    assert named(other, "does not respond") in by_command(survivor.address)
+    assert named(other, "does not respond") in only_finding(Api(survivor).get("/v1/doctor")["findings"])
+
+    other.kill()
+    shutil.rmtree(other.disks[0])
+    other.start()
+    wait_for(lambda: "withholds" in survivor.get("/readyz", 503), "the voter without its disk")
+    assert named(other, "is running, but withholds its vote (its metadata directory") in by_command(survivor.address)
+
+    survivor.kill()
+    survivor.start()
+    wait_for(lambda: "withholds" in run_at(f"{survivor.host}:{CONTROLLER_PORT}", "doctor").stdout, "the start")
+    assert f"controller {survivor.id} is running" in by_command(f"{survivor.host}:{CONTROLLER_PORT}")
+    assert "until the metadata quorum has a leader" in run_at(survivor.address, "doctor").stdout
+    for path in "/readyz", "/v1/doctor":  # These need no login, and so name no address.
+        assert f"controller {dead.id} is down" in survivor.get(path, 503) and dead.host not in survivor.get(path, 503)
 
 
 @pytest.mark.parametrize("fault, seconds", [(signal.SIGKILL, 3), (signal.SIGSTOP, 9)], ids=["an election", "a slow controller"])
