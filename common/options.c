@@ -254,7 +254,7 @@ const struct option broker_options[] = {
     {.name = "log.retention.check.interval.ms", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "300000", .min = 1, .max = INT64_MAX,
      .doc = "How often the broker checks for segments that retention should delete."},
     {.name = "clock.confirmed.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "0", .min = 0, .max = INT64_MAX,
-     .doc = "The current time as you confirm it, in milliseconds since 1970. Retention ignores a clock jump or a downtime of over a day until the clocks are within a day of this time."},
+     .doc = "Deletion by age catches up at once with any downtime or step of the clocks before this time, in milliseconds since 1970. A time over a day in the future confirms nothing."},
     {.name = "log.segment.bytes", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1073741824", .min = 1048576, .max = INT64_MAX,
      .doc = "Size at which a new log segment is rolled."},
     {.name = "log.roll.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 1, .max = INT64_MAX,
