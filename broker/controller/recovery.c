@@ -153,10 +153,12 @@ static bool goes_beyond(const idle_log *a, const idle_log *b)
            (b->end_offset == 0 || a->last_epoch == b->last_epoch || a->high_watermark > b->end_offset);
 }
 
-static struct mirrored_topic mirrored_topic_of(const struct controller *controller, struct uuid topic_id)
+/* Does it end in an epoch of a mirror's source? */
+static bool is_copy(const struct controller *controller, const idle_log *log)
 {
-    const struct topic *topic = image_topic_by_id(controller->image, topic_id);
-    return image_mirrored_topic(controller->image, str_of(topic->name));
+    const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
+    struct mirrored_topic mirrored = image_mirrored_topic(controller->image, str_of(topic->name));
+    return mirrored.set && (!mirrored.detached_epoch || log->last_epoch < mirrored.detached_epoch);
 }
 
 /*
@@ -165,9 +167,7 @@ static struct mirrored_topic mirrored_topic_of(const struct controller *controll
  */
 static bool missed_truncation(const struct controller *controller, const idle_log *log, const idle_log *best)
 {
-    struct mirrored_topic mirrored = mirrored_topic_of(controller, log->topic_id);
-    bool is_copy = mirrored.set && (!mirrored.detached_epoch || log->last_epoch < mirrored.detached_epoch);
-    return is_copy && log->last_epoch >= 0 && log->last_epoch < best->last_epoch;
+    return is_copy(controller, log) && log->last_epoch >= 0 && log->last_epoch < best->last_epoch;
 }
 
 /*
@@ -194,27 +194,22 @@ int32_t controller_best_log(const struct controller *controller, const struct me
 }
 
 /*
- * A mirror copies again what it lacks. An out-of-sync replica may know of records that were given up before:
- * by an unclean election, or by a mirror.
+ * A high watermark proves nothing if its records may have been given up on purpose: by a mirror, or by an
+ * unclean election that the replica has missed.
  */
 bool controller_sees_loss(const struct controller *controller, const struct meta_partition *partition,
                           int32_t leader)
 {
     const idle_log *elected = controller_reported_log(controller, partition, leader);
-    struct mirrored_topic mirrored = mirrored_topic_of(controller, partition->topic_id);
-    if (!elected || (mirrored.set && !mirrored.detached_epoch))
-        return false;
 
-    int32_t first_epoch = partition->unclean_epoch > mirrored.detached_epoch ? partition->unclean_epoch
-                                                                             : mirrored.detached_epoch;
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
+    for (int32_t i = 0; elected && i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         const idle_log *log = controller_reported_log(controller, partition, id);
-        if (!log || log->high_watermark <= elected->end_offset)
+        if (!log || log->high_watermark <= elected->end_offset || is_copy(controller, log))
             continue;
 
-        bool is_outdated = first_epoch > 0 && log->last_epoch < first_epoch && !meta_counts_on(partition, id);
-        if (!is_outdated)
+        bool precedes_unclean = partition->unclean_epoch > 0 && log->last_epoch < partition->unclean_epoch;
+        if (!precedes_unclean || meta_counts_on(partition, id))
             return true;
     }
     return has_bug(BUG_CRASH_IS_LOSS);

@@ -208,7 +208,7 @@ def test_a_removal_that_stays_stalled_ends_the_command_and_stays_in_force(cluste
     check_complete(cluster, "t", writer)
 
 
-def test_a_partition_is_drained_after_an_unclean_election(clusters):
+def test_a_partition_is_drained_after_a_crash_of_its_only_replica(clusters):
     """Its leader is marked as recovering until the ISR grows, which here only the move can bring about."""
     cluster = clusters(nodes=2, **SETTINGS)
     cluster.place("t", "1")
@@ -216,7 +216,7 @@ def test_a_partition_is_drained_after_an_unclean_election(clusters):
     lose(cluster, 1)
     cluster.nodes[1].start()
     cluster.wait_ready()
-    wait_for(lambda: "UNCLEAN leader election" in cluster.nodes[2].log(), "the election")
+    wait_for(lambda: cluster.partition("t")["leader"] == 1, "the election")
     cluster.cairn("broker", "remove", 1)
     check_complete(cluster, "t", writer)
 

@@ -173,6 +173,20 @@ Test(recovery, loses_nothing_that_a_mirror_copies_again)
     cr_expect_not(is_loss(old, shortened, mirror_topic));
 }
 
+static void promote_topic(void)
+{
+    controller_set_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_DETACHED),
+                          STR("5"));
+}
+
+Test(recovery, reports_a_loss_of_a_promoted_topic_only_in_its_own_epochs)
+{
+    const idle_log promoted = {.last_epoch = 6, .end_offset = 150, .high_watermark = 150};
+    const idle_log torn = {.last_epoch = 6, .end_offset = 150, .high_watermark = 160};
+    cr_expect_not(is_loss(committed, promoted, promote_topic), "the first has missed a truncation");
+    cr_expect(is_loss(promoted, torn, promote_topic));
+}
+
 static void record_unclean_election(void)
 {
     struct meta_record record = {.type = META_PARTITION, .partition = *cluster_partition(0)};
