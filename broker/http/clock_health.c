@@ -4,6 +4,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/wall_clock.h"
+#include "common/bugs.h"
 
 #include <stdlib.h>
 
@@ -41,6 +42,8 @@ static void note_gaps(const struct replicas *replicas, struct arena *arena,
         return;
 
     struct str length = describe_span(arena, time_gaps_delay_ms(&gaps, wall_ms, INT64_MAX));
+    if (has_bug(BUG_GAP_FAILS_DOCTOR))
+        node_health_add_finding(arena, response, length, length, length);
     node_health_add_note(
         arena, response,
         arena_printf(

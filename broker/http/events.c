@@ -78,7 +78,9 @@ static void note_isr(struct events *events, struct happening event, const struct
 static bool is_unclean_election(const struct image *image, const struct meta_partition *old,
                                 const struct meta_partition *next)
 {
-    if (image_checks_nodes(image) && !has_bug(BUG_CRASH_COUNTED))
+    if (has_bug(BUG_CRASH_COUNTED) && ids_has(&old->last_eligible, next->leader))
+        return true;
+    if (image_checks_nodes(image))
         return next->unclean_epoch > old->unclean_epoch;
     return next->leader >= 0 && next->recovering && !meta_counts_on(old, next->leader);
 }
