@@ -1,7 +1,7 @@
 # Which sources make up the binary. Included by the Makefile at the top level.
 
 # CORE runs in the simulator as well. OUTER uses the operating system.
-OUTER := $(wildcard $(patsubst %,broker/%/*.c,main shell shell/store client server cli cli/kafka cli/migrate cli/restore))
+OUTER := $(wildcard $(patsubst %,broker/%/*.c,main shell shell/store client server cli cli/kafka cli/migrate cli/recover cli/restore))
 CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
 	$(filter-out $(OUTER),$(wildcard broker/*/*.c broker/api/*/*.c broker/http/*/*.c broker/table/*/*.c))
 

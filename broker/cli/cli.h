@@ -115,6 +115,7 @@ int cli_cluster_confirm_store(const struct args *args);
 int cli_quorum_describe(const struct args *args);
 int cli_quorum_add(const struct args *args);
 int cli_quorum_update(const struct args *args);
+int cli_quorum_recover(const struct args *args);
 int cli_quorum_remove(const struct args *args);
 
 #endif

@@ -1,6 +1,7 @@
 /* directories.c - the numbers and stamps of log directories; see directories.h. */
 #include "broker/controller/directories.h"
 
+#include "broker/metadata/recovery.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -98,7 +99,10 @@ static uint16_t recognize(struct controller *controller, const struct broker_reg
     return give_number(controller, broker_id, id);
 }
 
-/* After months a stamp can count into the next epoch, which no later registration has. */
+/*
+ * After months a stamp can count into the next epoch, which no later registration has. A recovery of the
+ * quorum gives up later registrations on purpose.
+ */
 bool directories_are_newer(const struct controller *controller,
                            const struct broker_registration_request *request)
 {
@@ -110,7 +114,8 @@ bool directories_are_newer(const struct controller *controller,
         int64_t epoch = shown->stamp >> STAMP_EPOCH_SHIFT;
 
         if (known.stamp && uuid_eq(known.id, shown->id) && epoch > broker->epoch &&
-            epoch - 1 > known.stamp >> STAMP_EPOCH_SHIFT)
+            epoch - 1 > known.stamp >> STAMP_EPOCH_SHIFT &&
+            broker->epoch >= image_recovery(controller->image).offset)
             return true;
     }
     return false;

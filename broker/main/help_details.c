@@ -286,6 +286,11 @@ static const struct help_details details[] = {
     {"quorum add", NULL, "", "cairn quorum add 4@kafka4:9093\n"},
     {"quorum update", NULL, "", "cairn quorum update 3@kafka3:9093\n"},
     {"quorum remove", NULL, "", "cairn quorum remove 4\n"},
+    {"quorum recover", NULL,
+     "--dry-run\tCheck and report, and write nothing\n"
+     "--join\tSet this node's metadata aside instead, so that it joins a recovered quorum\n" HELP_OVERRIDE,
+     "cairn quorum recover /etc/cairn/server.properties --dry-run\n"
+     "cairn quorum recover /etc/cairn/server.properties --join\n"},
     {"import", NULL, HELP_MIGRATION, "cairn import server.properties --dry-run --to /var/lib/cairn\n"},
     {"table list", NULL, "", "cairn table list\n"},
     {"table describe", NULL, "--id ID\tThe table's id, if several have the name\n",

@@ -197,6 +197,10 @@ const struct command commands[] = {
     {"quorum update", cli_quorum_update, "ID@HOST:PORT",
      "Update the address of a voter whose own config has no host name; connects to the controller listeners"},
     {"quorum remove", cli_quorum_remove, "ID", "Remove a voter from the metadata quorum"},
+    {"quorum recover", cli_quorum_recover, "FILE [--dry-run] [--join] [--override KEY=VALUE]...",
+     "Begin a new quorum from the metadata of a stopped node, whose server.properties is FILE, when a\n"
+     "      majority of the voters or the only controller is lost for good. Run it on one controller, or on\n"
+     "      a broker if none is left; it says what may be lost, and what to do next"},
     {"import", cli_import,
      "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
      "[--override KEY=VALUE]...",
@@ -257,6 +261,7 @@ static const struct {
     {"backup verify", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"backup read", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"restore", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
+    {"quorum recover", "--bootstrap-server --command-config", "it changes the files of a stopped node"},
     {"export", "--bootstrap-server --command-config", "it reads the files of a stopped node"},
     {"completion", "-o", "it prints a script"},
     {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},

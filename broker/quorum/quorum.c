@@ -422,14 +422,15 @@ static const char *why_lost(const struct quorum *quorum)
     if (founding_is_blocked(quorum) && quorum->founding.is_forbidden)
         return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
                "because one has been formed before. Mount its data volume, or start the other controllers. "
+               "If most of them are lost, or it was the only one, see `cairn help quorum recover`. "
                "Only for a new cluster, delete controller.quorum.formation.marker.file and remove "
                "controller.quorum.formation.enable=false";
     if (founding_is_blocked(quorum))
         return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
                "because an existing one has contacted it. To join that cluster, use its cluster id and list "
                "its controllers in controller.quorum.voters or controller.quorum.bootstrap.servers. If it "
-               "has lost a majority of them, see 'Lost quorum' in the operations manual. To form a new "
-               "cluster all the same, stop the nodes of the existing one and restart this node";
+               "has lost a majority of them, or its only one, see `cairn help quorum recover`. To form a "
+               "new cluster all the same, stop the nodes of the existing one and restart this node";
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
         return "the metadata quorum has no known leader. If this node joins a cluster or replaces one of its "
@@ -438,18 +439,15 @@ static const char *why_lost(const struct quorum *quorum)
                "--initial-controllers";
     if (quorum->raft.durable.lost_vote)
         return "the metadata quorum has no known leader, and this node cannot vote until it has heard from "
-               "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
-               "controller and the other controller with the longest metadata log, copy that "
-               "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
+               "all other voters. If a voter is permanently lost and the rest are not a majority, see "
+               "`cairn help quorum recover`";
     if (raft_lacks_committed(&quorum->raft))
         return "the metadata quorum has no known leader, and this controller's metadata log is an older "
                "copy. Start the other controllers, or put the newer volume back. See 'A controller was "
                "rolled back' in the operations manual";
     if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
         return "the metadata quorum has no known leader, and this node cannot vote until it has caught up "
-               "with a leader. If the other voters are not a majority: stop this controller and the "
-               "controller with the longest metadata log, copy that controller's " METADATA_TOPIC
-               "-0 directory in place of this node's, and start both";
+               "with a leader. If the other voters are not a majority, see `cairn help quorum recover`";
     return "the metadata quorum has no known leader; check that a majority of the controllers is running and "
            "reachable";
 }

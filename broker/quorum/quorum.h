@@ -8,6 +8,7 @@
  *   founding.c      an empty controller forms no second cluster
  *   second_cluster.c  one that has formed all the same stops
  *   committed_batch.c  no node follows a leader that lacks committed metadata
+ *   recovered.c     after `cairn quorum recover`, the old voters stay out
  *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   applying.c      committed records reach the image; spare_image.c keeps a second one on a standby
@@ -165,6 +166,7 @@ struct quorum {
     struct leader_probe leader_probe;
     struct founding founding;
     struct second_cluster *second_cluster;
+    struct buf offered_snapshot; /* What has arrived of it: see recovered.h. */
     struct committed_batch *committed_batch;
     struct id_claim *claim;
     struct id_holders *holders;

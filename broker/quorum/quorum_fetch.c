@@ -13,6 +13,7 @@
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/id_holders.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/voter_removal.h"
 #include "broker/replica/replicas.h"
@@ -206,6 +207,8 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
     const struct fetch_request *asked = request->body;
     const struct fetch_request_partition *partition = &asked->topics.items[0].partitions.items[0];
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
+    if (recovered_on_fetch(quorum, request))
+        return;
     int16_t error = check_sender(quorum, request);
     if (error) {
         reject(request, error);
@@ -377,14 +380,14 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     struct raft *raft = &quorum->raft;
     struct quorum_peer *from = fetching->from;
     int32_t leader_id = from->id;
-    int64_t offset = fetching->offset, asked_ms = fetching->asked_ms;
+    int64_t offset = fetching->offset, asked_ms = fetching->asked_ms, now = env_now(quorum->runtime->env);
     const struct fetch_response *response = body;
     bool late = quorum->fetching != fetching; /* Another leader was asked meanwhile. */
     (void)arena;
     if (!err) { /* Also from a leader that was given up too soon: the next one gets more time. */
-        int64_t now_ms = env_now(quorum->runtime->env);
-        raft_note_delay(raft, now_ms, now_ms - asked_ms - fetching->wait_ms);
+        raft_note_delay(raft, now, now - asked_ms - fetching->wait_ms);
         raft_on_response(raft, leader_id);
+        recovered_on_response(from, response);
     }
     mem_free(fetching);
     if (late)
@@ -404,7 +407,6 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         quorum_learn(quorum, response->node_endpoints.items[i].node_id,
                      response->node_endpoints.items[i].host, response->node_endpoints.items[i].port);
     const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
-    int64_t now = env_now(quorum->runtime->env);
     quorum_note_portion(quorum, partition->records.size, asked_ms);
     raft_on_epoch(raft, now, partition->current_leader.leader_epoch, partition->current_leader.leader_id);
     if (partition->error_code == KE_NOT_LEADER_OR_FOLLOWER &&

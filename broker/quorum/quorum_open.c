@@ -8,6 +8,7 @@
 #include "broker/quorum/id_holders.h"
 #include "broker/quorum/moved_metadata.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
 #include "broker/quorum/voter_checks.h"
 #include "broker/quorum/voter_removal.h"
@@ -346,7 +347,8 @@ static void move_aside(void *context, const char *name)
     snprintf(from, sizeof from, "%s/%s", quorum->dir, name);
     snprintf(to, sizeof to, "%s%s", from, damaged);
     if (!moving->err && strcmp(name, "quorum-state") != 0 && strcmp(name, "id-in-use") != 0 &&
-        strcmp(name, "second-cluster") != 0 && !text_ends_with(name, damaged))
+        strcmp(name, "second-cluster") != 0 && strcmp(name, RECOVERED_FILE) != 0 &&
+        !text_ends_with(name, damaged))
         moving->err = disk->ops->rename(disk, from, to);
 }
 
@@ -396,10 +398,8 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
                    quorum->runtime->id, quorum->runtime->id, node_host(quorum->view, own),
                    own->advertised_port);
     else
-        buf_printf(why,
-                   " No other controller has a copy. To recover: stop a broker, copy its %s-0 directory in "
-                   "place of this one, and start both nodes.",
-                   METADATA_TOPIC);
+        buf_printf(why, " No other controller has a copy. Recover the quorum from a broker, and then let "
+                        "this node join it: see `cairn help quorum recover`.");
     return err;
 }
 
@@ -426,7 +426,7 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     /* No record comes before its epoch is written down, here or in Kafka: so there was such a file. */
     if (!err && votes && !*formed && quorum->log->end_offset > 0)
         *formed = durable->lost_vote = true;
-    if (durable->lost_vote)
+    if (durable->lost_vote && !durable->lost_records)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "this controller has lost its quorum-state file and cannot vote until it has heard from "
                   "all other voters; remove a permanently lost voter with `cairn quorum remove`",
@@ -506,7 +506,9 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
     if (err)
         return explain(quorum, why, err);
-    err = committed_batch_open(quorum, why);
+    err = recovered_open(quorum, why);
+    if (!err)
+        err = committed_batch_open(quorum, why);
     if (!err)
         err = id_claim_open(quorum, why);
     return err ? err : founding_open(quorum, why);
@@ -545,6 +547,7 @@ void quorum_close(struct quorum *quorum)
     id_claim_free(quorum);
     id_holders_free(quorum);
     second_cluster_free(quorum);
+    buf_free(&quorum->offered_snapshot);
     vec_free(&quorum->brokers);
     vec_free(&quorum->voter_sets);
     timer_cancel(&quorum->runtime->timers, &quorum->timer);

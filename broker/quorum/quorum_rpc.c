@@ -2,6 +2,7 @@
 #include "broker/cluster/identity.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
 #include "common/bugs.h"
 #include "messages.h"
@@ -224,6 +225,9 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
     const struct vote_request *asked = request->body;
     struct vote_response *response = wire_new(&request->arena, vote_response);
     struct raft *raft = &quorum->raft;
+    if (recovered_on_vote(quorum, request))
+        return;
+
     founding_on_vote(quorum, request);
     if ((node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) ||
         second_cluster_rejects_vote(quorum, asked)) {
@@ -270,6 +274,9 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
     const struct begin_quorum_epoch_request *asked = request->body;
     struct begin_quorum_epoch_response *response = wire_new(&request->arena, begin_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
+    if (recovered_on_begin(quorum, request))
+        return;
+
     founding_on_begin(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
         second_cluster_rejects_begin(quorum, asked)) {

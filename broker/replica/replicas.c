@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/recovery.h"
 #include "broker/replica/aside.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/mirrored.h"
@@ -120,6 +121,20 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
     return partition ? partition : create_empty(replicas, dir, topic, index, NULL);
 }
 
+/*
+ * After a recovery of the quorum no other replica may be left that could lead. Its high watermark may lag,
+ * and would hide acknowledged records and group offsets until min.insync.replicas are back.
+ */
+static bool is_last_survivor(const struct partition *partition)
+{
+    const struct meta_partition *state = &partition->state;
+    const struct plog *log = partition->log;
+
+    return state->unclean_epoch > 0 && state->isr.count == 1 && state->eligible.count == 0 &&
+           epochs_at(&log->epochs, log->end_offset - 1) < state->unclean_epoch &&
+           image_recovery(partition->replicas->settings->image).ms > 0;
+}
+
 void partition_lead(struct partition *partition)
 {
     struct replicas *replicas = partition->replicas;
@@ -133,6 +148,8 @@ void partition_lead(struct partition *partition)
             return;
         partition->isr.epoch_start = partition->log->end_offset;
         partition->old_watermark = 0;
+        if (is_last_survivor(partition))
+            partition->isr.high_watermark = partition->log->end_offset;
         if (partition->mirror.phase != PHASE_COPYING)
             plog_begin_epoch(partition->log, partition->state.leader_epoch);
     }

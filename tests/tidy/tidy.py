@@ -90,6 +90,7 @@ MAY_SEE = {
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
     "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share"),
+    "broker/cli/recover": CLI | {"raft"} | broker("cli/migrate", "cli/restore", "quorum"),
     "broker/cli/restore": CLI | broker("checkpoint", "cli/migrate", "restore", "shell/store"),
     "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
@@ -98,7 +99,7 @@ FREE = ("tests/", "protocol/gen/", "broker/precompiled.h")
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
 CRYPTO = {"common/crypto.c", "common/md5.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
 OUTER = broker("main", "shell", "shell/store", "client", "server", "cli", "cli/kafka", "cli/migrate",
-               "cli/restore")       # May know the operating system.
+               "cli/recover", "cli/restore")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 

@@ -88,6 +88,8 @@ static const char *identity_fault(struct import *import, struct import_dir *dir,
         return "is that of a broker in ZooKeeper mode (version=0), which cannot be imported. Move that "
                "cluster "
                "with `cairn mirror`, or migrate it to KRaft first";
+    if (cluster.size == 0 && id.size > 0)
+        return "has no cluster.id, so this node has never been part of a cluster and has no metadata";
     if (!str_is(property(draft, "version"), "1") || !item_number(property(draft, "node.id"), &node) ||
         cluster.size == 0 || strpbrk(cluster.data, "\r\n"))
         return "is corrupt: it needs version=1, node.id and cluster.id";
@@ -100,6 +102,8 @@ static const char *identity_fault(struct import *import, struct import_dir *dir,
     import->cluster_id = arena_str(arena, cluster).data;
     if (id.size > 0 && !uuid_parse(id, &dir->id))
         return "is corrupt: directory.id is not a valid ID";
+    if (!uuid_parse(property(draft, "cairn.quorum.directory.id"), &dir->quorum_id))
+        dir->quorum_id = UUID_ZERO;
     for (const struct import_dir *other = import->dirs.items; id.size > 0 && other < dir; other++)
         if (uuid_eq(other->id, dir->id))
             return arena_printf(arena, "has the same directory.id as %s: one is a copy of the other",

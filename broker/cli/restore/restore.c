@@ -101,7 +101,7 @@ static bool read_voters(struct restore_command *restore)
 
 /* ---- the configs ---- */
 
-static enum err read_configs(struct import *node, struct buf *why)
+enum err restore_read_configs(struct import *node, struct buf *why)
 {
     VEC(char *) words = {0};
     const char *value;
@@ -130,7 +130,7 @@ bool restore_open_store(struct restore_command *restore)
     for (int at = 0; (topic = arg_next(node->args, "--ignore-topic", &at));)
         map_put_str(&restore->core.options.ignored_topics, str_of(topic), restore);
 
-    enum err err = read_configs(node, &why);
+    enum err err = restore_read_configs(node, &why);
     if (!err)
         err = encryption_check_config(&node->config, &why);
     if (!err)

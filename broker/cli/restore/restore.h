@@ -33,6 +33,7 @@ struct restore_command {
 };
 
 /* ---- restore.c ---- */
+NODISCARD enum err restore_read_configs(struct import *node, struct buf *why); /* As `cairn server` does. */
 bool restore_open_store(
     struct restore_command *restore); /* Reads the configs of node.file, and sets `store`. */
 const struct voters_record_voter *
@@ -64,6 +65,7 @@ bool restore_target_check(struct restore_command *restore);
 bool restore_target_write(struct restore_command *restore);
 
 /* ---- restore_start.c ---- */
+void restore_print_server(const struct import *node); /* An indented command, without a newline. */
 void restore_print_start(const struct restore_command *restore);
 
 /* ---- restore_report.c ---- */

@@ -39,12 +39,20 @@ static void print_override(const char *text)
     printf(":?}\"");
 }
 
+void restore_print_server(const struct import *node)
+{
+    const char *text;
+    printf("  cairn server ");
+    print_quoted(str_of(node->file));
+    for (int at = 0; (text = arg_next(node->args, "--override", &at));)
+        print_override(text);
+}
+
 void restore_print_start(const struct restore_command *restore)
 {
     const struct import_plan *metadata = &restore->core.plan.metadata;
     const struct import *node = &restore->node;
     bool has_others = metadata->image->brokers.count > 1 || metadata->voter_count > 1;
-    const char *text;
 
     if (restore->core.options.drill)
         printf(
@@ -53,12 +61,10 @@ void restore_print_start(const struct restore_command *restore)
         printf(
             "Stop all clients of the lost cluster before a node starts: with their later offsets they could "
             "skip or delete restored records.\n");
-    printf("%s in the same environment with:\n  cairn server ",
+    printf("%s in the same environment with:\n",
            has_others ? "Run the same command on the other nodes, and start each" : "Start the node");
 
-    print_quoted(str_of(node->file));
-    for (int at = 0; (text = arg_next(node->args, "--override", &at));)
-        print_override(text);
+    restore_print_server(node);
     if (restore->core.options.drill && config_given(&node->config, "cluster.id"))
         printf(" --override cluster.id=%s", metadata->image->cluster_id);
     putchar('\n');
