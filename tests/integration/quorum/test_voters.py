@@ -111,11 +111,12 @@ def test_a_voter_that_lost_its_state_is_helped_as_it_says_if_another_is_gone(clu
     gone.kill()
     lose_state(victim)
     third.kill()
-    shutil.rmtree(victim.disks[0] + "/__cluster_metadata-0")
-    shutil.copytree(third.disks[0] + "/__cluster_metadata-0", victim.disks[0] + "/__cluster_metadata-0")
+    subprocess.check_call([CAIRN, "quorum", "recover", third.directory + "/server.properties"])
+    subprocess.check_call([CAIRN, "quorum", "recover", "--join", victim.directory + "/server.properties"])
     victim.start()
     third.start()
-    assert cluster.controller() in (victim, third)
+    assert cluster.controller() is third
+    wait_for(lambda: victim.id in cluster.partition("t")["isr"], "its replica")
 
 
 @pytest.mark.parametrize("nodes", [1, 3])

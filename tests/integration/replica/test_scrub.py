@@ -7,12 +7,13 @@ import shutil
 import signal
 import socket
 import struct
+import subprocess
 
 import confluent_kafka
 import pytest
 
 from support.clients import Writer, check_complete, committed_offsets, lines_of, metric, text
-from support.cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Node, wait_for
+from support.cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, Node, wait_for
 from support.compaction import wait_compacted
 from support.corruption import batches, damage, fill, read
 from support.segments import settle_replicas
@@ -438,10 +439,10 @@ def test_the_only_controller_gets_its_metadata_from_a_broker(clusters):
     writer = fill(cluster, "t")
     controller.kill()
     damage_middle(metadata_files(controller, ".log")[0])
-    assert "stop a broker, copy its __cluster_metadata-0 directory in place of this one, and start both" in complaint(controller)
+    assert "Recover the quorum from a broker, and then let this node join it" in complaint(controller)
     broker.stop()
-    shutil.rmtree(controller.disks[0] + "/__cluster_metadata-0")
-    shutil.copytree(broker.disks[0] + "/__cluster_metadata-0", controller.disks[0] + "/__cluster_metadata-0")
+    subprocess.check_call([CAIRN, "quorum", "recover", broker.directory + "/server.properties"])
+    subprocess.check_call([CAIRN, "quorum", "recover", "--join", controller.directory + "/server.properties"])
     controller.start(controller_quorum_voters=how["controller_quorum_voters"])
     broker.start(**how)
     cluster.wait_ready()
