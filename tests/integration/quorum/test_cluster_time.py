@@ -72,6 +72,23 @@ def test_a_jump_is_outvoted_and_named(clusters, role, seconds, words):
     wait_for(lambda: "clock" not in cluster.run("doctor").stdout, "the finding to go")
 
 
+def test_a_broker_accepts_timestamps_of_its_own_clock_before_the_others_agree(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    for node in (1, 2):
+        fill(cluster, "on-%d" % node, str(node))
+    cluster.turn(cluster.nodes[1], MONTH_S)
+    wait_for_finding(cluster, "the clock of node 1 is 30 days ahead")
+
+    def error_of(topic, ahead_s):
+        errors, producer = [], Producer({"bootstrap.servers": cluster.bootstrap})
+        producer.produce(topic, b"x", timestamp=int(time.time() + ahead_s) * 1000, on_delivery=lambda error, _: errors.append(error))
+        producer.flush(30)
+        return errors[0] and errors[0].name()
+
+    assert [error_of("on-1", ahead_s) for ahead_s in (0, MONTH_S, 2 * MONTH_S)] == [None, None, "INVALID_TIMESTAMP"]
+    assert error_of("on-2", MONTH_S) == "INVALID_TIMESTAMP"
+
+
 def test_offsets_of_a_coordinator_that_is_behind_do_not_expire(clusters):
     cluster = clusters(**QUICK, **PATIENT)
     fill(cluster, "t", "1:2:3")
