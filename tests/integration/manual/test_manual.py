@@ -181,6 +181,7 @@ class Operator:
         text = re.sub(r"\bkafka([1-4])\b", lambda name: self.nodes[int(name[1])].host, text)
         text = text.replace("/mnt/backup", str(self.terminal.directory))
         if node:
+            text = text.replace("/etc/cairn", node.directory)
             return text.replace("/var/lib/cairn", node.disks[0]).replace("$(hostname)", "kafka%d" % node.id)
         assert "/var/lib/cairn" not in text, "on which host? " + text
         return text
@@ -378,7 +379,8 @@ def test_lost_quorum(operator):
         shutil.rmtree(node.disks[0])
         os.mkdir(node.disks[0])
     operator.follow("Lost quorum")
-    operator.follow("Replace a node")
+    operator.run_on([cluster.nodes[3]], "systemctl start cairn")
+    operator.run("cairn quorum add 3@%s:9093" % cluster.nodes[3].host)
     assert operator.records() == RECORDS
     cluster.nodes[1].kill()  # The two rebuilt nodes are a majority, and have all records.
     wait_for(lambda: cluster.run("topic", "create", "new", "--replication-factor", 1).returncode == 0, "a controller")
@@ -396,6 +398,7 @@ def test_rebuild_the_only_controller(clusters, terminal):
     operator = Operator(cluster, terminal)
     wait_for(lambda: len({row["end"] for row in cluster.quorum()}) == 1, "the brokers to have all metadata")
     controller.kill()
+    shutil.rmtree(controller.disks[0])
     operator.follow("Rebuild the only controller")
     assert operator.records() == RECORDS
     operator.produce(["afterwards"])
