@@ -207,7 +207,8 @@ static void check(const struct opts *opts)
         opts_usage(opts,
                    "Command must include exactly one action: --create, --renew, --expire or --describe");
     opts_need(opts, "bootstrap-server");
-    opts_need(opts, "command-config");
+    if (!opts_config_file(opts, "command-config"))
+        opts_need(opts, "command-config");
     if (opts_has(opts, "create"))
         opts_need(opts, "max-life-time-period");
     if (opts_has(opts, "renew") || opts_has(opts, "expire"))

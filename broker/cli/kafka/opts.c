@@ -181,6 +181,34 @@ bool opts_want_help(const struct tool *tool, int argc, char **argv)
     return false;
 }
 
+/* NULL: it is not set, or is empty. */
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
+}
+
+/* The first option that takes addresses names the brokers: --bootstrap-server, or --broker-list. */
+static struct given default_servers(const struct tool *tool)
+{
+    for (const struct flag *flag = tool->flags; flag->name; flag++)
+        if (flag->value && strcmp(flag->value, "HOST:PORT,...") == 0)
+            return (struct given){flag, variable("CAIRN_BOOTSTRAP")};
+    return (struct given){0};
+}
+
+static void add_default_servers(struct opts *opts)
+{
+    struct given servers = default_servers(opts->tool);
+    for (size_t i = 0; i < opts->given.count; i++)
+        if (opts->given.items[i].flag == servers.flag)
+            return;
+
+    opts->has_default_servers = servers.value && !opts_has(opts, "bootstrap-controller");
+    if (opts->has_default_servers)
+        vec_push(&opts->given, servers);
+}
+
 void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv)
 {
     *opts = (struct opts){.tool = tool, .argc = argc, .argv = argv, .action = ""};
@@ -189,7 +217,8 @@ void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv
         opts_print_help(tool);
         exit(0);
     }
-    if (help || (argc == 0 && !tool->long_way)) /* On stderr and with status 1, as Kafka's commands do. */
+    bool lacks_all = argc == 0 && !tool->long_way && !default_servers(tool).value;
+    if (help || lacks_all) /* On stderr and with status 1, as Kafka's commands do. */
         opts_usage(opts, "%s", tool->help);
     for (int i = 0; i < argc;) {
         if (argv[i][0] == '-' && argv[i][1]) {
@@ -208,6 +237,7 @@ void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv
         exit(printf(KAFKA_RELEASE "\n") < 0);
     if (tool->actions && !*opts->action)
         opts_usage(opts, "too few arguments");
+    add_default_servers(opts);
 }
 
 void opts_free(struct opts *opts)
@@ -250,6 +280,12 @@ const char *opts_text(const struct opts *opts, const char *name)
     if (value && opts_next(opts, name, &at))
         opts_fail(opts, "Found multiple arguments for option %s, but you asked for only one", name);
     return value;
+}
+
+const char *opts_config_file(const struct opts *opts, const char *name)
+{
+    const char *path = opts_text(opts, name);
+    return path || strcmp(name, "command-config") != 0 ? path : variable("CAIRN_CONFIG");
 }
 
 int64_t opts_int(const struct opts *opts, const char *name, int64_t otherwise)

@@ -51,6 +51,7 @@ struct opts {
     char **argv;
     const char *action; /* "" for commands without actions. */
     VEC(struct given) given;
+    bool has_default_servers; /* `given` has CAIRN_BOOTSTRAP, since no option names the cluster. */
 };
 
 void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv);
@@ -58,6 +59,9 @@ void opts_free(struct opts *opts);
 /* -h or --help is among the options, whatever is wrong with the others. */
 bool opts_want_help(const struct tool *tool, int argc, char **argv);
 void opts_print_help(const struct tool *tool); /* On stdout. */
+
+/* The file of the client's configs: by this option, or CAIRN_CONFIG for --command-config. NULL: none. */
+const char *opts_config_file(const struct opts *opts, const char *name);
 
 bool opts_has(const struct opts *opts, const char *name);
 /* NULL: not given, or without a value. Given twice is an error. */

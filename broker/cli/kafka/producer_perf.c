@@ -360,7 +360,7 @@ static int run(struct opts *opts)
     struct writer_how how = read_how(opts, &props, &load);
     const char *client_id = props_get(&props, "client.id", "perf-producer-client");
     const char *servers = props_get(&props, "bootstrap.servers", NULL);
-    if (servers && !opts_has(opts, "bootstrap-server"))
+    if (servers && (opts->has_default_servers || !opts_has(opts, "bootstrap-server")))
         admin_open_at(&admin, opts, servers, false, client_id);
     else
         admin_open_as(&admin, opts, client_id);

@@ -38,7 +38,7 @@ void props_read_file(struct props *props, const struct opts *opts, const char *p
 void props_read(struct props *props, const struct opts *opts, const char *file, const char *single,
                 struct arena *arena)
 {
-    const char *path = file ? opts_text(opts, file) : NULL, *text;
+    const char *path = file ? opts_config_file(opts, file) : NULL, *text;
     *props = (struct props){.arena = arena};
     if (path)
         props_read_file(props, opts, path, arena);
