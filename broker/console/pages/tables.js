@@ -14,8 +14,9 @@ const GAP_REASONS = {
 
 /** @param {Api.Table} table */
 function statusOf(table) {
+    // Without a lag there is no report, as while its broker restarts.
     if (table.problem) {
-        return status("Failing", "bad");
+        return table.lagSeconds === null ? status("Not written", "warn") : status("Failing", "bad");
     }
     return status(sentence(table.status.replaceAll("-", "_")), table.status === "active" ? "good" : "warn");
 }
