@@ -1,5 +1,6 @@
 /* stalls.c - says why moves do not start or end, and what to do about it. */
 #include "broker/balancer/state.h"
+#include "common/shell_word.h"
 
 enum { PERCENT = 100 };
 
@@ -10,18 +11,20 @@ static const struct cause {
     [STALL_NO_SPARE_BROKER] =
         {"no_spare_broker",
          "every other broker has a replica already, is cordoned or is down, or its config differs",
-         "Add or start a broker, or lower the replication factor with `cairn topic set-replication`.", false},
+         "Add or start a broker, or lower the replication factor with `cairn topic set-replication TOPIC N`.",
+         false},
     [STALL_NO_DISK_SPACE] = {"no_disk_space", "no other broker has room below balancer.disk.max.load",
                              "Add a broker or disk space, or shorten retention.", false},
-    [STALL_NO_LEADER] =
-        {"no_leader", "there is no leader to copy from",
-         "Start a broker that `cairn topic describe` lists as eligible, or delete the topic permanently.",
-         false},
+    [STALL_NO_LEADER] = {"no_leader", "there is no leader to copy from",
+                         "Start a broker that `cairn topic describe TOPIC` lists as eligible, or delete the "
+                         "topic permanently.",
+                         false},
     [STALL_TOO_MANY_DOWN] = {"too_many_down", "more than 40% of the brokers are down",
-                             "Start them, or remove those that are lost with `cairn broker remove`.", false},
-    [STALL_MANUAL_REASSIGNMENT] =
-        {"manual_reassignment", "a manual reassignment is in progress",
-         "Wait for it, or cancel it with `cairn kafka-reassign-partitions --cancel`.", false},
+                             "Start them, or remove each one that is lost, as with `cairn broker remove ID`.",
+                             false},
+    [STALL_MANUAL_REASSIGNMENT] = {"manual_reassignment", "a manual reassignment is in progress",
+                                   "Wait for it, or cancel all moves with `cairn rebalance --cancel`.",
+                                   false},
     [STALL_EXCLUDED_TOPIC] = {"excluded_topic",
                               "its topics are excluded, or have fewer replicas than min.insync.replicas",
                               "Change balancer.exclude.topic.names and .prefixes, or free disk space.",
@@ -31,10 +34,11 @@ static const struct cause {
          "Raise balancer.throttle.bytes.per.second above the rate at which these partitions are written, and "
          "run `cairn doctor`.",
          false},
-    [STALL_TARGET_DOWN] = {"target_down", "a broker that they move to is down",
-                           "Start it, remove it with `cairn broker remove`, or cancel a manual reassignment "
-                           "with `cairn rebalance --cancel`.",
-                           false},
+    [STALL_TARGET_DOWN] =
+        {"target_down", "a broker that they move to is down",
+         "Start it, remove it with `cairn broker remove ID`, or cancel a manual reassignment "
+         "with `cairn rebalance --cancel`.",
+         false},
     [STALL_UPGRADE_NEEDED] =
         {"upgrade_needed", "a registered node does not support cairn.version 6",
          "Finish the rolling upgrade. Move replicas off a lost broker of the old version with "
@@ -42,7 +46,8 @@ static const struct cause {
          false},
     [STALL_TOO_MANY_REPLICAS] = {"too_many_replicas",
                                  "a partition can have at most 12 replicas, also while it moves",
-                                 "Lower the replication factor with `cairn topic set-replication`.", false},
+                                 "Lower the replication factor with `cairn topic set-replication TOPIC N`.",
+                                 false},
     [STALL_OUT_OF_SYNC] = {"out_of_sync", "fewer replicas are in sync than are to stay",
                            "Start the brokers that are down, and wait until they have caught up.", true},
     [STALL_WAITING_FOR_SIZES] = {"waiting_for_sizes",
@@ -90,6 +95,38 @@ static struct str subject_of(const struct balancer *balancer, const struct stall
     }
 }
 
+/* One replica less than a partition has, or its present number if the stall is about raising that. */
+static int32_t lower_factor(const struct stall *stall, const struct topic *topic)
+{
+    const struct meta_partition *partition = topic_partition(topic, stall->first.index);
+    int32_t factor = partition ? meta_target(partition).count : 1;
+    return stall->reason == MOVE_REPLICATION || factor == 1 ? factor : factor - 1;
+}
+
+static struct str with_value(struct arena *arena, struct str text, const char *placeholder, struct str value)
+{
+    const char *at = strstr(text.data, placeholder);
+    if (!at)
+        return text;
+    return arena_printf(arena, "%.*s %.*s`%s", (int)(at - text.data), text.data, STR_ARG(value),
+                        at + strlen(placeholder));
+}
+
+/* Its commands get the broker and the first topic of the stall. */
+static struct str remedy_of(const struct stall *stall, const struct topic *topic, struct arena *arena)
+{
+    struct str remedy = str_of(causes[stall->cause].remedy);
+    if (remedy.size > 0 && stall->broker_id >= 0)
+        remedy = with_value(arena, remedy, " ID`", arena_printf(arena, "%d", stall->broker_id));
+    if (remedy.size <= 0 || !topic)
+        return remedy;
+
+    const char *name = shell_operand(arena, str_of(topic->name));
+    remedy = with_value(arena, remedy, " TOPIC`", str_of(name));
+    return with_value(arena, remedy, " TOPIC N`",
+                      arena_printf(arena, "%s %d", name, lower_factor(stall, topic)));
+}
+
 void stall_describe(const struct balancer *balancer, const struct stall *stall, struct arena *arena,
                     struct describe_balancer_response_stall *out)
 {
@@ -113,5 +150,5 @@ void stall_describe(const struct balancer *balancer, const struct stall *stall, 
         .topic = topic ? arena_str(arena, str_of(topic->name)) : STR_NULL,
         .message = arena_printf(arena, "%.*s%.*s: %s.", STR_ARG(subject_of(balancer, stall, arena)),
                                 STR_ARG(which), cause->because),
-        .remedy = str_of(cause->remedy)};
+        .remedy = remedy_of(stall, topic, arena)};
 }

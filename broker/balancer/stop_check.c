@@ -7,6 +7,7 @@
  * ISR.
  */
 #include "broker/balancer/state.h"
+#include "common/shell_word.h"
 
 enum { SILENCE_MS = 3000 };   /* A node that was not heard for so long counts as stopped. */
 enum { FETCH_WAIT_MS = 600 }; /* A voter's waiting fetch makes it look caught up for so long. */
@@ -53,10 +54,15 @@ static bool endangers(const struct controller *controller, const struct meta_par
            falls_short(controller, &later, id, since_ms, least(min_isr, meta_target(partition).count));
 }
 
-static const char *remedy_for(const struct meta_partition *partition, int32_t min_isr)
+static const char *remedy_for(const struct topic *topic, const struct meta_partition *partition,
+                              int32_t min_isr, struct arena *arena)
 {
     if (meta_target(partition).count <= min_isr)
-        return "It has no replica to spare: raise its factor with `cairn topic set-replication`";
+        return arena_printf(
+                   arena,
+                   "It has no replica to spare: raise its factor with `cairn topic set-replication %s %d`",
+                   shell_operand(arena, str_of(topic->name)), min_isr + 1)
+            .data;
     return "Wait until its other brokers are running, in sync and out of maintenance";
 }
 
@@ -79,7 +85,8 @@ static struct str partition_objection(const struct controller *controller, int32
                 min_isr = (int32_t)topic_setting_int(&controller->settings, str_of(topic->name),
                                                      "min.insync.replicas");
             if (endangers(controller, partition, id, since_ms, min_isr) && count++ == 0)
-                example = arena_printf(arena, "%s-%d. %s", topic->name, i, remedy_for(partition, min_isr));
+                example = arena_printf(arena, "%s-%d. %s", topic->name, i,
+                                       remedy_for(topic, partition, min_isr, arena));
         }
     }
 

@@ -9,6 +9,7 @@
 #include "broker/sasl/jaas.h"
 #include "broker/shell/shell.h"
 #include "common/crypto.h"
+#include "common/shell_word.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -185,8 +186,11 @@ static void make_node(const char *dir)
     buf_free(&password);
 }
 
-static void explain(const char *dir, const char *user)
+static void explain(const char *path, const char *user)
 {
+    struct arena arena = {0};
+    const char *dir = shell_word(&arena, str_of(path));
+
     printf("Keys, certificates and config files are in %s.\n\n"
            "Try:\n"
            "  cairn server %s/server.properties &\n"
@@ -195,7 +199,8 @@ static void explain(const char *dir, const char *user)
            "%s/admin.properties\n"
            "  kcat -b localhost:9095 -X security.protocol=sasl_ssl -X ssl.ca.location=%s/ca.crt \\\n"
            "    -X sasl.mechanisms=SCRAM-SHA-512 -X sasl.username=bob -X sasl.password=secret -L\n",
-           dir, dir, dir, user, dir, dir);
+           path, dir, dir, shell_word(&arena, str_of(user)), dir, dir);
+    arena_free(&arena);
 }
 
 static void put_settings(struct table *table, const char *dir, const char *name)

@@ -96,7 +96,7 @@ static bool read_id(const struct args *args, struct alter_deleted_topic_request 
     if (!id || (uuid_parse(str_of(id), &request->topic_id) && !uuid_is_zero(request->topic_id)))
         return true;
 
-    note(STR("--id must be a topic id, as cairn topic list --deleted shows it"));
+    note(STR("--id must be a topic id, as `cairn topic list --deleted` shows it"));
     return false;
 }
 
@@ -130,7 +130,8 @@ static const char *hint_for(const struct alter_deleted_topic_request *request,
     case KE_TOPIC_ALREADY_EXISTS: return "use --as NEW or --replace";
     case KE_UNKNOWN_TOPIC_OR_PARTITION:
     case KE_UNKNOWN_TOPIC_ID: return "see cairn topic list --deleted";
-    case KE_DUPLICATE_RESOURCE: return "use --id ID; cairn topic list --deleted shows when each was deleted";
+    case KE_DUPLICATE_RESOURCE:
+        return "use --id ID; `cairn topic list --deleted` shows when each was deleted";
     case KE_INVALID_CONFIG:
         return request->configs.count == 0 ? "use --config retention.ms=MS, or -1 to keep all records" : NULL;
     case KE_REQUEST_TIMED_OUT: return "it may have been done; see cairn topic list --deleted";

@@ -2,11 +2,9 @@
 #include "broker/cli/dev_status.h"
 
 #include "broker/cli/dev_registry.h"
-#include "common/printable.h"
+#include "common/shell_word.h"
 
 #include <unistd.h>
-
-#define SHELL_SAFE "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-+:@"
 
 enum { PORT_MAX = 65535 };
 
@@ -65,16 +63,9 @@ void dev_print_urls(const char *dir, int nodes)
 
 void dev_put_stop_command(struct buf *out, const char *dir)
 {
-    const char *quote = dir[strspn(dir, SHELL_SAFE)] ? "'" : "";
-    buf_printf(out, "cairn dev --stop --dir %s", quote);
-
-    for (const char *at = dir; *at;) {
-        size_t size = strcspn(at, "'");
-        printable_put(out, (struct str){at, (int32_t)size});
-        buf_printf(out, "%s", at[size] ? "'\\''" : "");
-        at += size + (at[size] != '\0');
-    }
-    buf_printf(out, "%s", quote);
+    struct arena arena = {0};
+    buf_printf(out, "cairn dev --stop --dir %s", shell_word(&arena, str_of(dir)));
+    arena_free(&arena);
 }
 
 void dev_print_stop_command(FILE *to, const char *dir)

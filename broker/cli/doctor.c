@@ -344,8 +344,14 @@ static const struct describe_quorum_response_partition *look_at_quorum(struct do
     int64_t until = client_now(doctor->client) + REACH_MS;
     for (;; cluster_pause(doctor->client, 50)) {
         *asked_ms = env_wall(&doctor->client->shell.env);
+        void *response;
+        if (client_ask(doctor->client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(&doctor->arena),
+                       &doctor->arena, &response))
+            response = NULL;
+
         const struct describe_quorum_response_partition *quorum =
-            cluster_quorum(doctor->client, &doctor->arena);
+            response ? quorum_partition(response) : NULL;
+        doctor->diagnosis.voters = response;
         bool heard = quorum && !quorum_majority_is_late(quorum);
         for (int32_t i = 0; heard && i < quorum->current_voters.count; i++)
             heard = quorum->current_voters.items[i].log_end_offset >= 0;

@@ -5,6 +5,7 @@
 #include "broker/cli/table.h"
 #include "broker/cli/workload.h"
 #include "broker/client/cluster.h"
+#include "common/shell_word.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -163,10 +164,13 @@ static bool find_nodes(struct drill *drill, struct buf *servers)
     char last[LOCAL_PATH];
     local_path(drill->dir, WORKLOAD_REPLICAS, "server.properties", last);
     bool has_enough = access(last, F_OK) == 0;
+    struct arena arena = {0};
     fprintf(stderr,
             "cairn: a drill needs %d nodes, but the cluster in %s has %d running. Start them: cairn dev "
-            "--dir %s --detach%s\n",
-            WORKLOAD_REPLICAS, drill->dir, drill->node_count, drill->dir, has_enough ? "" : " --nodes 3");
+            "--detach --dir %s%s\n",
+            WORKLOAD_REPLICAS, drill->dir, drill->node_count, shell_word(&arena, str_of(drill->dir)),
+            has_enough ? "" : " --nodes 3");
+    arena_free(&arena);
     return false;
 }
 

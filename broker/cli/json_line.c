@@ -100,8 +100,9 @@ bool json_line_read(struct json_line *line, struct str text, int64_t now_ms, str
     if (!parse(line, encoding_skip_mark(text), error))
         return false;
     if (is_truncated(line->tree)) {
-        buf_printf(error,
-                   "the HTTP API has truncated this record; get all of it with `cairn consume -o json`");
+        buf_printf(
+            error,
+            "the HTTP API has truncated this record; get all of it with `cairn consume TOPIC -o json`");
         return false;
     }
 

@@ -192,8 +192,8 @@ static bool sync_topics(struct promotion *self)
             warn_of_problems(self, true);
             fprintf(stderr,
                     "cairn: nothing was promoted, because the mirror cannot sync with its source: %.*s\n"
-                    "cairn: `cairn mirror alter` changes its settings. If the source is lost, --force "
-                    "promotes what is here without it\n",
+                    "cairn: `cairn mirror alter --help` shows how to change its settings. If the source is "
+                    "lost, --force promotes what is here without it\n",
                     TERMINAL_ARG(wait));
             return false;
         }

@@ -136,9 +136,10 @@ static bool require_partition(struct json_load *load, int32_t partition)
                topic->name, topic->known - 1);
     if (error)
         buf_printf(out, ", and adding more failed with %s", kafka_error_name(error));
-    buf_printf(
-        out,
-        "; add partitions with `cairn topic add-partitions`, or use --repartition to choose them by key");
+    buf_printf(out,
+               "; add partitions with `cairn topic add-partitions %s --count %d`, or use --repartition to "
+               "choose them by key",
+               topic->name, partition - topic->known + 1);
     return false;
 }
 
@@ -262,7 +263,9 @@ bool produce_json_run(struct feed *feed, const struct produce_json *options)
         fprintf(stderr, "cairn: created topic %s with %d partition%s%s\n", load.topic->name,
                 load.topic->known, load.topic->known == 1 ? "" : "s", advice);
     if (load.count_is_guessed)
-        fprintf(stderr, "cairn: warning: if the source has more partitions, producers will hash its keys "
-                        "differently here; add the others with `cairn topic add-partitions`\n");
+        fprintf(stderr,
+                "cairn: warning: if the source has more partitions, producers will hash its keys "
+                "differently here; add each of the others with `cairn topic add-partitions %s`\n",
+                load.topic->name);
     return is_complete;
 }

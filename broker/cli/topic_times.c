@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { DAY_MS = 86400000 };
+
 #define BEFORE_MAX "message.timestamp.before.max.ms"
 #define AFTER_MAX "message.timestamp.after.max.ms"
 
@@ -72,9 +74,9 @@ bool topic_times_accept(struct client *client, const char *topic, int64_t timest
         (void)fprintf(
             stderr,
             "cairn: --timestamp is %lld ms in the %s, and topic %s allows %lld; to raise that, run: "
-            "cairn config set --topic %s %s=MILLISECONDS\n",
+            "cairn config set --topic %s %s=%lld\n",
             (long long)distance_ms, is_ahead ? "future" : "past", topic, (long long)limit_ms, topic,
-            is_ahead ? AFTER_MAX : BEFORE_MAX);
+            is_ahead ? AFTER_MAX : BEFORE_MAX, (long long)(distance_ms / DAY_MS + 2) * DAY_MS);
         return false;
     }
 

@@ -159,8 +159,8 @@ static void delete_topic(struct workload *workload)
     request->topics.items[0].name = str_of(workload->name);
     request->timeout_ms = CALL_MS;
     if (client_ask(workload->client, ANY_BROKER, API_DELETE_TOPICS, 6, request, &arena, &response))
-        fprintf(stderr, "cairn: cannot delete the test topic %s; delete it with `cairn topic delete`\n",
-                workload->name);
+        fprintf(stderr, "cairn: cannot delete the test topic %s; delete it with `cairn topic delete %s`\n",
+                workload->name, workload->name);
     arena_free(&arena);
 }
 

@@ -26,8 +26,10 @@ static enum err read_marker(struct log_dirs *log_dirs, const struct log_dir *dir
     bool marked = !dir->failed && !plog_read_file(dir->disk, path, &text), interrupted = marked && !text.size;
     buf_put_u8(&text, 0);
     if (interrupted)
-        buf_printf(why, "%s: a restore into this directory has not finished. Run `cairn restore` again",
-                   dir->path);
+        buf_printf(
+            why,
+            "%s: a restore into this directory has not finished. Repeat the same `cairn restore` command",
+            dir->path);
     else if (marked)
         log_dirs->restored_generation = strtoull((const char *)text.data, NULL, HEX);
     *found += marked;

@@ -4,6 +4,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/cluster/replay_log.h"
 #include "broker/net/login.h"
+#include "common/shell_word.h"
 #include "storage/plog.h"
 
 const struct image *scram_fallback_image(const struct listener_auth *auth)
@@ -40,10 +41,13 @@ static void warn_once(struct listener_auth *auth, int listener, enum sasl_mechan
                       const char *message)
 {
     struct sasl_node *own = auth->doors[listener]->nodes[mechanism];
+    struct arena arena = {0};
     if (!own->warned)
         log_event(&auth->runtime->logger, LOG_WARN, "net", message,
-                  "listener=%s user=\"%s\" fix=\"store the credential: cairn user add USER --mechanism %s\"",
-                  auth->view->listeners.list[listener].name, own->user, sasl_names[mechanism]);
+                  "listener=%s user=\"%s\" fix=\"store the credential: cairn user add --mechanism %s %s\"",
+                  auth->view->listeners.list[listener].name, own->user, sasl_names[mechanism],
+                  shell_operand(&arena, str_of(own->user)));
+    arena_free(&arena);
     own->warned = true;
 }
 

@@ -105,9 +105,10 @@ bool restored_rejects(struct controller *controller, const struct broker_registr
 
     const struct meta_partition *partition = find_last_replica(image, id);
     if (partition && is_new_reason(controller, id, partition->topic_id))
-        log_event(controller->logger, LOG_WARN, "controller",
-                  "rejected a broker registration: the broker was not restored, and has a partition's last "
-                  "replica; run `cairn restore` on it, or delete the topic with --permanent",
-                  "broker=%d topic=%s partition=%d", id, topic_of(image, partition), partition->index);
+        log_event(
+            controller->logger, LOG_WARN, "controller",
+            "rejected a broker registration: the broker was not restored, and has a partition's last "
+            "replica; restore it as the others, with `cairn restore`, or delete the topic with --permanent",
+            "broker=%d topic=%s partition=%d", id, topic_of(image, partition), partition->index);
     return partition != NULL;
 }

@@ -1,6 +1,7 @@
 /* backup_status.c - the rule and its words; see backup_status.h. */
 #include "broker/diagnosis/backup_status.h"
 
+#include "common/shell_word.h"
 #include "common/timers.h"
 
 struct judging {
@@ -225,7 +226,7 @@ static void explain_limit(const struct judging *self)
         const char *reason, *remedy;
     } limits[CUT_LIMITS] = {
         [LIMIT_UPLOAD] = {"has records, or an open transaction, that are not in the store's checkpoints yet",
-                          "check the leader's log, open transactions (cairn txn describe TOPIC) and "
+                          "check the leader's log, open transactions and "
                           "remote.log.manager.copy.max.bytes.per.second"},
         [LIMIT_NO_LEADER] = {"has no leader", "start a broker that has one of its replicas"},
         [LIMIT_FIRST_UPLOAD] = {"has not finished its first upload",
@@ -254,6 +255,10 @@ static void explain_limit(const struct judging *self)
     status->reason = arena_printf(self->arena, "%.*s%.*s %s", STR_ARG(partition), STR_ARG(leader),
                                   limits[facts->limit].reason);
     status->remedy = str_of(limits[facts->limit].remedy);
+    if (facts->limit == LIMIT_UPLOAD && !str_empty(facts->limit_topic))
+        status->remedy =
+            arena_printf(self->arena, "%.*s. To list the transactions: cairn txn describe %s",
+                         STR_ARG(status->remedy), shell_operand(self->arena, facts->limit_topic));
 }
 
 static void explain_request(const struct judging *self)
@@ -293,7 +298,7 @@ static void explain_store_error(const struct judging *self)
 {
     self->status->reason = STR("the restorable point is recent, but a broker cannot use the remote store, so "
                                "a restore may lack what only that broker has");
-    self->status->remedy = STR("correct the error; cairn doctor lists that of each broker");
+    self->status->remedy = STR("correct the error; `cairn doctor` lists that of each broker");
 }
 
 static void explain(const struct judging *self)

@@ -1,5 +1,6 @@
 /* findings.c - see findings.h. */
 #include "broker/diagnosis/findings.h"
+#include "common/shell_word.h"
 
 enum { LATE_MS = 1000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
 
@@ -147,8 +148,11 @@ static bool includes(const int32_t *ids, int32_t count, int32_t id)
 static void count_one(struct diagnosis *diagnosis, struct partition_tally *tally,
                       const struct diagnosed_partition *partition)
 {
-    if (tally->count++ == 0)
-        tally->example = TEXT(diagnosis, "%.*s-%d", STR_ARG(partition->topic), partition->index);
+    if (tally->count++ > 0)
+        return;
+
+    tally->example = TEXT(diagnosis, "%.*s-%d", STR_ARG(partition->topic), partition->index);
+    tally->topic = arena_str(&diagnosis->arena, partition->topic);
 }
 
 /*
@@ -278,11 +282,14 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
             TEXT(diagnosis, "%lld partitions are offline (no leader), for example %.*s",
                  (long long)diagnosis->offline.count, STR_ARG(diagnosis->offline.example)),
             "Produce and fetch requests fail: no replica that has all committed records is online.",
-            STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
+            TEXT(
+                diagnosis,
+                "start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
                 "(ELIGIBLE). If a broker came back with an empty or an older disk, put back the disk that it "
                 "had last. With a backup, or on a broker that a restore has skipped, `cairn restore` brings "
-                "the records back. To accept data loss instead: cairn topic elect-leaders "
-                "--unclean TOPIC"));
+                "the records back. To accept data loss instead, for each topic: cairn topic elect-leaders "
+                "--unclean %s",
+                shell_operand(&diagnosis->arena, diagnosis->offline.topic)));
     if (diagnosis->unwritable.count)
         diagnosis_add_transient(
             diagnosis,
@@ -319,17 +326,16 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
 void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag)
 {
     if (lag->age_ms > LAG_MS)
-        diagnosis_add(
-            diagnosis,
-            TEXT(diagnosis, "group %.*s has a lag of %lld minutes in %.*s-%d (%lld records)",
-                 STR_ARG(lag->group), (long long)(lag->age_ms / 60000), STR_ARG(lag->topic), lag->partition,
-                 (long long)lag->records),
-            "The consumers are slower than the producers, or have stalled. Records older than "
-            "retention.ms are deleted even if they were not consumed.",
-            TEXT(diagnosis,
-                 "cairn group describe %.*s shows the assigned consumer; check its log. If it is slow, "
-                 "add consumers, up to one per partition",
-                 STR_ARG(lag->group)));
+        diagnosis_add(diagnosis,
+                      TEXT(diagnosis, "group %.*s has a lag of %lld minutes in %.*s-%d (%lld records)",
+                           STR_ARG(lag->group), (long long)(lag->age_ms / 60000), STR_ARG(lag->topic),
+                           lag->partition, (long long)lag->records),
+                      "The consumers are slower than the producers, or have stalled. Records older than "
+                      "retention.ms are deleted even if they were not consumed.",
+                      TEXT(diagnosis,
+                           "check the log of the assigned consumer. If it is slow, add consumers, up to one "
+                           "per partition. To see which it is: cairn group describe %s",
+                           shell_operand(&diagnosis->arena, lag->group)));
 }
 
 /* ---- quorum, clocks, disks ---- */
@@ -346,6 +352,18 @@ static bool has_new_disk(const struct describe_quorum_response_partition *quorum
             return true;
     }
     return false;
+}
+
+static const char *address_of_voter(struct diagnosis *diagnosis, int32_t id)
+{
+    for (int32_t i = 0; diagnosis->voters && i < diagnosis->voters->nodes.count; i++) {
+        const struct describe_quorum_response_node *node = &diagnosis->voters->nodes.items[i];
+        if (node->node_id == id && node->listeners.count > 0)
+            return shell_word(&diagnosis->arena,
+                              TEXT(diagnosis, "%.*s:%d", STR_ARG(node->listeners.items[0].host),
+                                   node->listeners.items[0].port));
+    }
+    return "HOST:PORT";
 }
 
 static int64_t leader_time(const struct describe_quorum_response_partition *quorum)
@@ -402,8 +420,8 @@ void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_r
                      voter->replica_id),
                 "It counts as a voter but cannot vote. Another controller failure may stop all metadata "
                 "changes.",
-                TEXT(diagnosis, "cairn quorum remove %d, then cairn quorum add %d@HOST:PORT",
-                     voter->replica_id, voter->replica_id));
+                TEXT(diagnosis, "`cairn quorum remove %d`, then `cairn quorum add %d@%s`", voter->replica_id,
+                     voter->replica_id, address_of_voter(diagnosis, voter->replica_id)));
         else if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
             diagnosis_add(
                 diagnosis,
@@ -474,14 +492,13 @@ void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                      TEXT(diagnosis, "the free space of %.*s on broker %d: the broker does not know it",
                           STR_ARG(dir->log_dir), broker));
         else if (used >= FULL_PERCENT)
-            diagnosis_add(
-                diagnosis,
-                TEXT(diagnosis, "the disk of %.*s on broker %d is %lld %% full", STR_ARG(dir->log_dir),
-                     broker, (long long)used),
-                "When it is full the broker cannot write, and its replicas go offline.",
-                TEXT(diagnosis,
-                     "reduce the retention of the largest topic: cairn config set retention.ms=... --topic "
-                     "%.*s",
-                     STR_ARG(largest_topic(dir))));
+            diagnosis_add(diagnosis,
+                          TEXT(diagnosis, "the disk of %.*s on broker %d is %lld %% full",
+                               STR_ARG(dir->log_dir), broker, (long long)used),
+                          "When it is full the broker cannot write, and its replicas go offline.",
+                          TEXT(diagnosis,
+                               "add disk space, or reduce the retention of the largest topic. To see it: "
+                               "cairn config get retention.ms retention.bytes --topic %.*s",
+                               STR_ARG(largest_topic(dir))));
     }
 }

@@ -27,7 +27,7 @@ struct finding {
 
 struct partition_tally {
     int64_t count;
-    struct str example;
+    struct str example, topic; /* One of the partitions, and its topic. */
 };
 
 struct diagnosed_broker {
@@ -58,6 +58,8 @@ struct diagnosis { /* All zero at first. */
     struct diagnosed_txns txns;
     VEC(const struct describe_node_response *) nodes;  /* Those of diagnose_node(); borrowed. */
     const struct describe_balancer_response *balancer; /* NULL: there is none, or its status is not known. */
+
+    const struct describe_quorum_response *voters; /* For their addresses; may be NULL. Borrowed. */
 
     /* For diagnose_partition_totals(). */
     VEC(struct diagnosed_broker) brokers, unregistered;

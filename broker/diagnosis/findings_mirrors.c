@@ -35,17 +35,20 @@ static void diagnose_problem(struct diagnosis *diagnosis, const char *name, stru
     struct str what = arena_printf(arena, "mirror %s: %.*s", name, STR_ARG(problem));
 
     if (mirror_problem_is_promotion(problem))
-        diagnosis_add(diagnosis, what, "The topic rejects producers until its promotion ends.",
-                      arena_printf(arena,
-                                   "remove the cause, and the promotion goes on. A setting is changed by "
-                                   "cairn mirror alter %s --config KEY=VALUE, and --deny-writes is dropped "
-                                   "by running cairn mirror promote %s again with the same topics",
-                                   name, name));
+        diagnosis_add(
+            diagnosis, what, "The topic rejects producers until its promotion ends.",
+            arena_printf(
+                arena,
+                "remove the cause, and the promotion goes on. `cairn mirror alter --help` shows how to "
+                "change a setting. To drop --deny-writes, repeat the promotion of mirror %s without it",
+                name));
     else
         diagnosis_add(
             diagnosis, what, "Some topics, configs, ACLs or group offsets of the source are not copied.",
-            arena_printf(arena, "fix the cause at the source, or change the settings: cairn mirror alter %s",
-                         name));
+            arena_printf(
+                arena,
+                "fix the cause at the source, or change the settings. To see them: cairn mirror describe %s",
+                name));
 }
 
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror)
@@ -65,16 +68,17 @@ void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mi
                          totals.failed, STR_ARG(found.failed->topic->name), found.failed->index,
                          STR_ARG(found.failed->status->problem)),
             "They are not copied until the mirror is resumed. Their records stay readable.",
-            arena_printf(arena,
-                         "cairn mirror describe %s shows each cause; fix it, then cairn mirror resume %s",
-                         name, name));
+            arena_printf(
+                arena,
+                "`cairn mirror describe %s` shows each cause; fix it, then run: cairn mirror resume %s", name,
+                name));
     if (found.troubled)
         diagnosis_add(diagnosis,
                       arena_printf(arena, "mirror %s cannot copy %d partitions, for example %.*s-%d: %.*s",
                                    name, found.troubled_count, STR_ARG(found.troubled->topic->name),
                                    found.troubled->index, STR_ARG(found.troubled->status->problem)),
                       "They fall behind the source. The mirror keeps trying.",
-                      arena_printf(arena, "cairn mirror describe %s shows each cause", name));
+                      arena_printf(arena, "`cairn mirror describe %s` shows each cause", name));
     if (found.slowest && found.slowest->status->lag_ms > LAG_MS)
         diagnosis_add(
             diagnosis,
@@ -87,6 +91,6 @@ void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mi
                 ? arena_printf(arena, "it is paused: cairn mirror resume %s", name)
                 : arena_printf(arena,
                                "wait if the mirror is new; otherwise check the network, the source's quotas "
-                               "and the throttle (cairn mirror alter %s --throttle -1)",
+                               "and the throttle (`cairn mirror alter %s --throttle -1`)",
                                name));
 }

@@ -188,8 +188,8 @@ static void report_txn(struct diagnosis *diagnosis, const struct describe_node_r
                            topic, txn->partition, producer, offset),
                       "read_committed consumers and compaction stop at that offset. Its coordinator may "
                       "still commit it.",
-                      TEXT("start the brokers that are down. If `kafka-transactions find-hanging --topic %s` "
-                           "lists it then, end it with `cairn txn abort`",
+                      TEXT("start the brokers that are down. If `cairn kafka-transactions find-hanging "
+                           "--topic %s` lists it then, `cairn doctor` prints the command that ends it",
                            topic));
 }
 

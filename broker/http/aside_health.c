@@ -3,6 +3,7 @@
 
 #include "broker/replica/aside.h"
 #include "broker/telemetry/exposition.h"
+#include "common/shell_word.h"
 
 enum { LISTED_MAX = 20 }; /* Of each kind, so that the node's other findings have room. */
 
@@ -38,10 +39,11 @@ static void describe_lost(const struct report *report, const struct aside *aside
         arena, report->response, text,
         arena_printf(arena, "%s They are deleted once the topic's retention.ms has passed.", meaning),
         arena_printf(arena,
-                     "On broker %d, `cairn set-aside list %s` names the files, and `cairn kafka-dump-log "
-                     "--print-data-log --files FILES` prints the records. Produce again what is needed, then "
+                     "On broker %d, `cairn set-aside list %s` names the files, whose records kafka-dump-log "
+                     "prints with --print-data-log. Produce again what is needed, then "
                      "run: cairn set-aside remove %s",
-                     report->broker, aside->dir->path, aside->path));
+                     report->broker, shell_word(arena, str_of(aside->dir->path)),
+                     shell_word(arena, str_of(aside->path))));
 }
 
 static void describe_blocked(const struct report *report, const struct aside_task *task)
@@ -59,6 +61,15 @@ static void describe_blocked(const struct report *report, const struct aside_tas
                      (long long)task->copy.copied_size));
 }
 
+static struct str list_command(const struct admin *admin, struct arena *arena)
+{
+    struct str text = STR("List them on that broker: cairn set-aside list");
+    for (size_t i = 0; i < admin->replicas->dirs.count; i++)
+        text = arena_printf(arena, "%.*s %s", STR_ARG(text),
+                            shell_word(arena, str_of(admin->replicas->dirs.items[i]->path)));
+    return text;
+}
+
 void aside_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
@@ -70,12 +81,11 @@ void aside_health_describe(const struct admin *admin, struct arena *arena,
         if (aside_is_reported(asides->list.items[i]) && lost++ < LISTED_MAX)
             describe_lost(&report, asides->list.items[i]);
     if (lost > LISTED_MAX)
-        node_health_add_finding(arena, response,
-                                arena_printf(arena,
-                                             "broker %d has set aside lost records in %d more directories",
-                                             report.broker, lost - LISTED_MAX),
-                                STR("Their partitions have continued without them as well."),
-                                STR("List them on that broker: cairn set-aside list LOG_DIR"));
+        node_health_add_finding(
+            arena, response,
+            arena_printf(arena, "broker %d has set aside lost records in %d more directories", report.broker,
+                         lost - LISTED_MAX),
+            STR("Their partitions have continued without them as well."), list_command(admin, arena));
 
     const struct aside_task *task;
     for (size_t at = 0; map_next(&asides->tasks, &at, &task);)

@@ -6,18 +6,20 @@
 
 #include "broker/controller/lost_records.h"
 #include "broker/metadata/directories.h"
+#include "common/shell_word.h"
 
 struct missing {
     int32_t broker_id;
     uint16_t number;
     int64_t partitions;
+    struct uuid topic_id; /* Of the first one. */
 };
 
 typedef VEC(struct missing) missing_list;
 
 enum { MISSING_MAX = 20, TOPICS_NAMED_MAX = 10 };
 
-static void count_replica(missing_list *list, int32_t broker_id, uint16_t number)
+static void count_replica(missing_list *list, int32_t broker_id, uint16_t number, struct uuid topic_id)
 {
     for (size_t i = 0; i < list->count; i++)
         if (list->items[i].broker_id == broker_id && list->items[i].number == number) {
@@ -26,7 +28,7 @@ static void count_replica(missing_list *list, int32_t broker_id, uint16_t number
         }
 
     if (list->count < MISSING_MAX)
-        vec_push(list, ((struct missing){broker_id, number, 1}));
+        vec_push(list, ((struct missing){broker_id, number, 1, topic_id}));
 }
 
 static void count_partition(missing_list *list, const struct meta_partition *partition)
@@ -35,7 +37,8 @@ static void count_partition(missing_list *list, const struct meta_partition *par
         int32_t id = partition->blank.ids[i];
         struct replica_directory directory = replica_directory_of(partition, id);
         if (directory_is_recorded(directory) && !directory.is_filling)
-            count_replica(list, id, directory.first == directory.last ? directory.first : 0);
+            count_replica(list, id, directory.first == directory.last ? directory.first : 0,
+                          partition->topic_id);
     }
 }
 
@@ -109,8 +112,9 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
                 "start it. If it is lost, restore the cluster from its backup. To go on with the logs that "
                 "are "
                 "there, as when the broker has run on a snapshot in between, elect the best one: cairn topic "
-                "elect-leaders --unclean TOPIC",
-                missing->broker_id));
+                "elect-leaders --unclean %s",
+                missing->broker_id,
+                shell_operand(arena, str_of(image_topic_by_id(image, missing->topic_id)->name))));
     }
     vec_free(&list);
     describe_lost_records(image, arena, response);

@@ -8,6 +8,7 @@
 #include "broker/remote/stuck.h"
 #include "broker/replica/backed_up.h"
 #include "broker/replica/wall_clock.h"
+#include "common/shell_word.h"
 
 static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
                               struct describe_node_response_backup *facts)
@@ -103,10 +104,8 @@ static void add_kept_topics(const struct admin *admin, struct arena *arena,
                 "the deleted topic with id %s keeps its objects, and the remote store takes no checkpoint",
                 id),
             STR("It can still be undeleted. A full store stays full."),
-            arena_printf(arena,
-                         "if the store is full: cairn topic delete NAME --permanent --id %s; `cairn topic "
-                         "list --deleted` has the name",
-                         id));
+            arena_printf(arena, "if the store is full: cairn topic delete --permanent --id %s %s", id,
+                         shell_operand(arena, topic_public_name(image, topic))));
     }
 }
 

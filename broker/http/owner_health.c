@@ -7,6 +7,7 @@
 #include "broker/quorum/formation_marker.h"
 #include "broker/quorum/second_cluster.h"
 #include "common/printable.h"
+#include "common/shell_word.h"
 
 /* The other findings of a node must still fit into its response. */
 enum { REFUSALS_NAMED_MAX = 20 };
@@ -37,6 +38,14 @@ static void describe_refused(const struct admin *admin, struct arena *arena,
     }
 }
 
+static const char *address_of(const struct admin *admin, int32_t id, struct arena *arena)
+{
+    const struct quorum_server *server = quorum_server_of(admin->quorum, id);
+    if (!server || !server->port)
+        return "HOST:PORT";
+    return shell_word(arena, arena_printf(arena, "%s:%d", server->host, server->port));
+}
+
 static void describe_replaced(const struct admin *admin, struct arena *arena,
                               struct describe_node_response *response)
 {
@@ -50,10 +59,9 @@ static void describe_replaced(const struct admin *admin, struct arena *arena,
                 STR("The quorum has one voter less than before. Another controller failure may stop all "
                     "metadata "
                     "changes."),
-                arena_printf(
-                    arena,
-                    "cairn quorum add %d@HOST:PORT; if it is not meant to vote: cairn broker release %d", id,
-                    id));
+                arena_printf(arena,
+                             "`cairn quorum add %d@%s`; if it is not meant to vote: cairn broker release %d",
+                             id, address_of(admin, id, arena), id));
 }
 
 /* The list in the file counts only when the cluster forms, and then only that of the node which forms it. */
@@ -76,11 +84,10 @@ static void describe_missing_vote(const struct admin *admin, struct arena *arena
             arena, response,
             arena_printf(arena, "controller %d is in its controller.quorum.voters, but is not a voter", id),
             STR("The quorum has fewer voters than that list, and survives fewer failures."),
-            arena_printf(
-                arena,
-                "give all controllers the same list; then: cairn quorum add %d@HOST:PORT. If it is not "
-                "meant to vote, use controller.quorum.bootstrap.servers instead",
-                id));
+            arena_printf(arena,
+                         "give all controllers the same list; then run `cairn quorum add %d@%s`. If it is "
+                         "not meant to vote, use controller.quorum.bootstrap.servers instead",
+                         id, address_of(admin, id, arena)));
 }
 
 static void describe_rollback(const struct admin *admin, struct arena *arena,

@@ -75,7 +75,7 @@ static const char *describe_rejection(int16_t error)
     if (error == KE_LOG_DIR_NOT_FOUND)
         return "the controller rejected the broker registration: its directories were not restored, and lack "
                "a partition's last replica or have logs from before the restore. Stop it, move their "
-               "content away, and run `cairn restore`";
+               "content away, and restore it as the others, with `cairn restore`";
     if (error == KE_OFFSET_OUT_OF_RANGE)
         return "the controller rejected the broker registration: a log directory is newer than the metadata. "
                "See \"A controller was rolled back\" in docs/operate/operations.md";

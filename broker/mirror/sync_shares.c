@@ -18,7 +18,7 @@ static void on_no_offsets(struct sync_task *task, void *item)
 {
     sync_problem(task,
                  "the start offsets of share group %s are not copied: the source does not support "
-                 "DescribeShareGroupOffsets; set them here with kafka-share-groups --reset-offsets",
+                 "DescribeShareGroupOffsets; to set them here, see `cairn kafka-share-groups --help`",
                  ((const struct source_group *)item)->id);
 }
 

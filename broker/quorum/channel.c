@@ -27,7 +27,7 @@ static void on_lost(struct peer *peer)
     if (!quorum->channel.told_of_move)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "this controller is not reachable at its address in the voter set; if the address has "
-                  "changed, run `cairn quorum update` so that other nodes learn it",
+                  "changed, tell the other nodes the new one with `cairn quorum update ID@HOST:PORT`",
                   "host=%s port=%d", peer->host, peer->port);
     quorum->channel.told_of_move = true;
     quorum->channel.at_home = !quorum->channel.at_home;

@@ -98,7 +98,7 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
     quorum->told_of_disk = true;
     log_event(&quorum->runtime->logger, LOG_WARN, "raft",
               "this voter has a new directory id (its disk was replaced or erased), so it is only an "
-              "observer; make it a voter again with `cairn quorum remove` and `cairn quorum add`, or set "
+              "observer; `cairn doctor` prints the commands that make it a voter again, or set "
               "controller.quorum.auto.join.enable",
               "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
               uuid_print(known->directory, known_text));
@@ -113,9 +113,8 @@ const char *voters_vote_problem(const struct quorum *quorum)
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
     int index = set ? voters_index(set, quorum->runtime->id) : -1;
     if (index >= 0 && is_other_disk(quorum, &set->voters[index]))
-        return "the quorum counts on the vote of this node's former disk; run `cairn quorum remove` and "
-               "`cairn "
-               "quorum add`, or wait for controller.quorum.auto.join.enable to do so";
+        return "the quorum counts on the vote of this node's former disk; `cairn doctor` prints the commands "
+               "that replace the voter, or wait for controller.quorum.auto.join.enable to do so";
     if (index >= 0 && !raft_is_voter(raft))
         return "this voter has lost metadata or its quorum-state file, and cannot vote yet";
     if (quorum->has_voted && !quorum->left)

@@ -363,8 +363,9 @@ void replicas_drop_strays(struct replicas *replicas)
         if (partition->damaged && partition->state.replicas.count == 1)
             log_event(replicas->logger, LOG_ERROR, "replica",
                       "the only replica of a partition is corrupt and stays offline. To continue with the "
-                      "records before the corruption, run kafka-leader-election --election-type unclean",
-                      "topic=%s partition=%d", partition->topic, partition->index);
+                      "records before the corruption, elect it uncleanly",
+                      "topic=%s partition=%d fix=\"cairn topic elect-leaders --unclean --partition %d %s\"",
+                      partition->topic, partition->index, partition->index, partition->topic);
         if (partition->log && partition->state.replicas.count == 1)
             give_up_missing_start(partition);
         struct log_dir *dir = replicas_wanted_dir(replicas, partition->topic, partition->index);

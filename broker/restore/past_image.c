@@ -195,7 +195,7 @@ static bool replaces_former(struct restore_past *past, const struct topic *forme
 
     findings_differ(past->notes,
                     "topic %s was deleted and created again near that time. The earlier one is restored, and "
-                    "`cairn backup read --id` reads the other",
+                    "`cairn backup read` reads the other by its id",
                     former->name);
     return false;
 }

@@ -26,9 +26,10 @@ static void begin_table(struct restore_draft *draft, const struct topic *topic)
 
     text_join(table.first_name, sizeof table.first_name, topic_public_name(draft->image, topic), "");
     set_record(draft->image, &table);
-    findings_differ(&draft->findings,
-                    "topic %s begins a new Iceberg table; the old one stays until cairn table drop",
-                    table.first_name);
+    findings_differ(
+        &draft->findings,
+        "topic %s begins a new Iceberg table; the old one stays until it is dropped; see `cairn table list`",
+        table.first_name);
 }
 
 void restore_tables_renew(const struct restore *restore, struct restore_draft *draft)

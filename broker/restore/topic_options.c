@@ -37,8 +37,7 @@ static void check_change(struct restore *restore, const struct image *source,
     else if (controller_check_topic_config(str_of(change->key), str_of(change->value), &why))
         findings_refuse(restore->findings, "--topic-config: %.*s", BUF_ARG(why));
     else if (needs_controller(source, change))
-        findings_refuse(restore->findings,
-                        "--topic-config cannot change %s of %s. Use `cairn config set` after the start",
+        findings_refuse(restore->findings, "--topic-config cannot change %s of %s. Set it after the start",
                         change->key, change->topic);
     buf_free(&why);
 }

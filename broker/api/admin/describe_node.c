@@ -24,7 +24,7 @@ static void hide_findings(struct describe_node_response *response)
     response->findings.items[0] = (struct describe_node_response_finding){
         .text = STR("there are problems that you may not see"),
         .meaning = STR("Their descriptions can name any topic."),
-        .cure = STR("run cairn doctor as a user with Describe on all topics")};
+        .cure = STR("run `cairn doctor` as a user with Describe on all topics")};
 }
 
 /* `cairn doctor` learns how many topics it cannot see, so that it does not call them healthy. */

@@ -36,7 +36,8 @@ static void conclude(struct request *request, struct sasl_result *result, bool i
     verify(sasl->state == SASL_TALKING);
 
     if (is_empty)
-        result->fault = "Authentication failed: this user's password is empty; set one with cairn user add";
+        result->fault =
+            "Authentication failed: this user's password is empty; an administrator has to set one";
     else
         sasl->state = SASL_KNOWN;
     sasl_conclude(request, result);

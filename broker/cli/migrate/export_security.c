@@ -12,6 +12,7 @@
 #include "broker/sasl/providers.h"
 #include "broker/shell/keystore.h"
 #include "broker/shell/lookup.h"
+#include "common/shell_word.h"
 
 #include <ctype.h>
 
@@ -39,12 +40,16 @@ static void check_login(struct export_properties *properties, const struct use *
     struct buf why = {0};
     if (!jaas_parse(str_of(line), &jaas, &why)) {
         const char *user = jaas_option(&jaas, "username");
+        struct arena arena = {0};
         if (user && !jaas_option(&jaas, "tokenauth") &&
             !image_config(properties->state->image, RESOURCE_SCRAM, str_of(user), sasl_names[use->mechanism]))
-            findings_refuse(properties->findings,
-                            "this node logs in on listener %s as %s, a user without a stored %s credential, "
-                            "which Kafka would reject; create it with `cairn user add` first",
-                            use->listener, user, sasl_names[use->mechanism]);
+            findings_refuse(
+                properties->findings,
+                "this node logs in on listener %s as %s, a user without a stored %s credential, "
+                "which Kafka would reject; first create it with `cairn user add --mechanism %s %s`",
+                use->listener, user, sasl_names[use->mechanism], sasl_names[use->mechanism],
+                shell_operand(&arena, str_of(user)));
+        arena_free(&arena);
         jaas_free(&jaas);
     }
     buf_free(&why);

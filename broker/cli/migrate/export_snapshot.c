@@ -246,11 +246,13 @@ static void put_partition(struct writer *writer, struct meta_partition partition
     struct kafka_partition_record *record = wire_new(&writer->arena, kafka_partition_record);
     bool is_fenced =
         partition.leader >= 0 && partition.leader_epoch < INT32_MAX && partition.partition_epoch < INT32_MAX;
+    const char *name = image_topic_by_id(writer->image, partition.topic_id)->name;
     if (partition.damaged)
         findings_refuse(writer->findings,
                         "every replica of %s-%d is corrupt, and Kafka would serve or truncate it in silence; "
-                        "elect one with `cairn kafka-leader-election --election-type unclean` first",
-                        image_topic_by_id(writer->image, partition.topic_id)->name, partition.index);
+                        "first start the cluster, and elect one with `cairn topic elect-leaders --unclean "
+                        "--partition %d %s`",
+                        name, partition.index, partition.index, name);
     drop_unusable(&partition);
     struct id_list last = last_leader(&partition);
     record->partition_id = partition.index;

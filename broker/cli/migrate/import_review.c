@@ -104,9 +104,9 @@ static void review_broker_config(struct review *review, const struct config_set 
     struct dynamic_config dynamic = dynamic_config_of(key);
     bool is_path = key.size > 14 && memcmp(key.data + key.size - 14, "store.location", 14) == 0;
     if (str_is(key, "cordoned.log.dirs") && *value && strcmp(value, "*") != 0) {
-        findings_differ(
-            review->findings,
-            "%s is not carried: it names Kafka's directories. Set it again with `cairn config set`", what);
+        findings_differ(review->findings,
+                        "%s is not carried: it names Kafka's directories. Set it again after the start",
+                        what);
         change_config(review, set, key, STR_NULL);
     } else if (dynamic.effect == DYNAMIC_READ_ONLY) {
         findings_differ(review->findings, "%s is not carried: it cannot be set dynamically", what);
@@ -279,7 +279,7 @@ static void review_subnet(struct review *review, struct acl acl)
     } else if (map_get_str(&review->image->acls.sets[acl.resource][acl.pattern], acl.name)) {
         findings_differ(review->findings,
                         "the ACL that allows %s is not carried: it allows nothing in Kafka 4.3, which has no "
-                        "subnets in ACLs. To allow the subnet, add it with `cairn acl`",
+                        "subnets in ACLs. To allow the subnet, add the ACL again after the start",
                         what);
     } else {
         acl.host = STR("none");
@@ -288,7 +288,7 @@ static void review_subnet(struct review *review, struct acl acl)
             review->findings,
             "the ACL that allows %s gets the host \"none\": it allows nothing in Kafka 4.3, which "
             "has no subnets in ACLs, and without any ACL allow.everyone.if.no.acl.found would "
-            "apply. To allow the subnet, add it with `cairn acl`",
+            "apply. To allow the subnet, add the ACL again after the start",
             what);
     }
 }

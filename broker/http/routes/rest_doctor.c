@@ -352,6 +352,7 @@ static void check_quorum(struct rest_call *call)
     }
 
     if (quorum) {
+        examination->diagnosis.voters = examination->quorum->response;
         diagnose_quorum(&examination->diagnosis, quorum, examination->sent_ms,
                         env_wall(call->admin->runtime->env));
         examination->balancer_until_ms = env_now(call->admin->runtime->env) + BALANCER_CURRENT_MS_MAX;
