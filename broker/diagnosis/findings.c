@@ -395,7 +395,7 @@ void diagnose_no_quorum(struct diagnosis *diagnosis, struct str voters)
                   "elected, and brokers that start do not serve.",
                   STR("start the controllers that are down, and repair those that are unreachable or "
                       "withhold their vote, until more than half of the voters can vote. If that many are "
-                      "lost for good, see 'Lost quorum' in the operations manual"));
+                      "lost for good, see `cairn help quorum recover`"));
     vec_push(&diagnosis->unchecked,
              STR("the balancer, mirrors and the lag of groups: there is no active controller"));
 }

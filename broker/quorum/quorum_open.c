@@ -429,7 +429,7 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     if (durable->lost_vote && !durable->lost_records)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "this controller has lost its quorum-state file and cannot vote until it has heard from "
-                  "all other voters; remove a permanently lost voter with `cairn quorum remove`",
+                  "all other voters; if one is permanently lost, `cairn doctor` says what to do",
                   "dir=%s", quorum->dir);
     if (err != ERR_CORRUPT || !may_start_over)
         return err;
