@@ -71,7 +71,7 @@ enum err log_dir_save(struct log_dir *dir)
         buf_printf(&text, "cluster.id=%s\n", dir->cluster_id);
     if (dir->of_voter) /* Kafka passes over what it does not know. */
         buf_printf(&text, "cairn.voter=true\n");
-    if (!uuid_eq(dir->quorum_id, dir->id))
+    if (!uuid_is_zero(dir->quorum_id) && !uuid_eq(dir->quorum_id, dir->id))
         buf_printf(&text, "cairn.quorum.directory.id=%s\n", uuid_print(dir->quorum_id, id));
     checksum_line(&text, line);
     memcpy(text.data, line, CHECKSUM_LINE);
