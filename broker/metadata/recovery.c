@@ -5,12 +5,11 @@
 #include "broker/metadata/registry_ids.h"
 #include "broker/metadata/registry_topic.h"
 
-#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define NAME "recovery"
-#define KEY "last"
-#define FORMAT(number) "%" number " %" number " %" number " %d %" number " %d %d %d"
+#define KEY "last" /* Its value is the fields of struct recovery, separated by spaces. */
 
 enum {
     OFFSET_GAP = 1000000000,
@@ -19,16 +18,20 @@ enum {
     PRODUCER_ID_GAP = 1000000000
 };
 enum { YEAR_2026_S = 1767225600, PRODUCER_IDS_PER_S = 100000 };
-enum { FIELD_COUNT = 8, TEXT_MAX = FIELD_COUNT * 21 };
+enum { FIELD_COUNT = 8, TEXT_MAX = FIELD_COUNT * 21, DECIMAL = 10 };
 
 struct recovery image_recovery(const struct image *image)
 {
     const char *text = image_config(image, RESOURCE_CONTROLLER, STR(NAME), KEY);
-    struct recovery last;
-    bool is_read =
-        text && sscanf(text, FORMAT(SCNd64), &last.ms, &last.previous_ms, &last.kept_offset, &last.kept_epoch,
-                       &last.offset, &last.epoch, &last.survivor_id, &last.voter_id) == FIELD_COUNT;
-    return is_read ? last : (struct recovery){0};
+    int64_t fields[FIELD_COUNT] = {0};
+    for (int i = 0; text && i < FIELD_COUNT; i++) {
+        char *end;
+        fields[i] = strtoll(text, &end, DECIMAL);
+        text = end;
+    }
+
+    return (struct recovery){fields[0], fields[1],          fields[2],          (int32_t)fields[3],
+                             fields[4], (int32_t)fields[5], (int32_t)fields[6], (int32_t)fields[7]};
 }
 
 static void set_config(struct image *image, const char *name, const char *key, const char *value)
@@ -95,8 +98,9 @@ static void recover_partition(struct image *image, const struct recovery_request
 static void record(struct image *image, const struct recovery *made)
 {
     char text[TEXT_MAX];
-    snprintf(text, sizeof text, FORMAT(PRId64), made->ms, made->previous_ms, made->kept_offset,
-             made->kept_epoch, made->offset, made->epoch, made->survivor_id, made->voter_id);
+    snprintf(text, sizeof text, "%lld %lld %lld %d %lld %d %d %d", (long long)made->ms,
+             (long long)made->previous_ms, (long long)made->kept_offset, made->kept_epoch,
+             (long long)made->offset, made->epoch, made->survivor_id, made->voter_id);
     set_config(image, NAME, KEY, text);
     image->next_offset = made->offset;
     image->epoch = made->epoch;

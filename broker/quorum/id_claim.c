@@ -204,6 +204,10 @@ void id_claim_on_response(struct quorum *quorum, const struct fetch_response *re
         (quorum->raft.role == RAFT_LEADER && response->error_code != SECOND_CLUSTER_ERROR))
         return;
 
+    /* An old voter of release 1.2.0 passes on what a recovered quorum has told it. */
+    if (response->error_code == SECOND_CLUSTER_ERROR && image_recovery(quorum->view->image).ms)
+        return;
+
     if (response->error_code == KE_DUPLICATE_BROKER_REGISTRATION)
         give_up(quorum);
     else if (response->error_code == SECOND_CLUSTER_ERROR)

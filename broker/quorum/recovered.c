@@ -8,6 +8,7 @@
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/second_cluster.h"
 #include "broker/replica/replicas.h"
 
 #include <stdio.h>
@@ -100,6 +101,7 @@ static void send_chunk(struct quorum_peer *to, struct file *file, int64_t pos)
     size_t size;
 
     recovered_describe(to->quorum, &request, &arena);
+    verify(request.recoveries.count == 1);
     if (file->ops->read(file, pos, chunk, CHUNK_BYTES, &size) == OK) {
         request.recoveries.items[0].position = pos;
         request.recoveries.items[0].size = file->ops->size(file);
@@ -278,7 +280,10 @@ bool recovered_on_fetch(struct quorum *quorum, struct request *request)
             log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                       "rejected a node whose metadata is from before the recovery of the quorum",
                       "node_id=%d", asked->callers.items[0].node_id);
-        response->error_code = COMMITTED_BATCH_ERROR; /* A node of an earlier release exits for this too. */
+
+        /* Release 1.2.0 exits for these errors, a quorum leader only for the first. */
+        bool is_controller = asked->callers.count > 0 && asked->callers.items[0].is_controller;
+        response->error_code = is_controller ? SECOND_CLUSTER_ERROR : COMMITTED_BATCH_ERROR;
         response->is_outdated = true;
     } else {
         return false;

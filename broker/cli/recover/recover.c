@@ -105,6 +105,12 @@ static bool sync_parent(struct recover *run, const char *path)
     return plog_sync_parent(&shell_disk, path) == OK || import_failed(&run->node, "sync", path);
 }
 
+/* The owner itself may not be in the group. */
+static bool give_to_owner(const struct recover *run, const char *path)
+{
+    return lchown(path, run->owner.st_uid, run->owner.st_gid) == 0 || geteuid() == run->owner.st_uid;
+}
+
 /* The file has the node's owner before it has its name. */
 static bool write_file(struct recover *run, const char *dir, const char *name, const struct buf *bytes)
 {
@@ -113,10 +119,8 @@ static bool write_file(struct recover *run, const char *dir, const char *name, c
     int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
 
-    bool is_written =
-        file && fwrite(bytes->data, 1, bytes->size, file) == bytes->size && fflush(file) == 0 &&
-        (geteuid() == run->owner.st_uid || fchown(fd, run->owner.st_uid, run->owner.st_gid) == 0) &&
-        fsync(fd) == 0 && rename(part, path) == 0;
+    bool is_written = file && fwrite(bytes->data, 1, bytes->size, file) == bytes->size && fflush(file) == 0 &&
+                      give_to_owner(run, part) && fsync(fd) == 0 && rename(part, path) == 0;
     if (!is_written) {
         import_failed(&run->node, "write", path);
         unlink(part);
@@ -244,8 +248,7 @@ static bool set_aside(struct recover *run, enum err err)
 
     if (run->aside && rename(run->metadata, run->aside) != 0)
         return import_failed(node, "rename", run->metadata);
-    if ((mkdir(run->metadata, S_IRWXU) != 0 && errno != EEXIST) ||
-        (geteuid() != run->owner.st_uid && lchown(run->metadata, run->owner.st_uid, run->owner.st_gid) != 0))
+    if ((mkdir(run->metadata, S_IRWXU) != 0 && errno != EEXIST) || !give_to_owner(run, run->metadata))
         return import_failed(node, "create", run->metadata);
 
     const struct raft_durable forgotten = {

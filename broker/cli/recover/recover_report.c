@@ -30,8 +30,7 @@ static void find_losses(struct recover *run, struct losses *losses)
             else if (!meta_counts_on(partition, run->node.node_id))
                 vec_push(&losses->not_in_sync, name);
 
-            bool is_served = partition->leader >= 0 || !run->is_repeated || partition->isr.count > 0;
-            if (!recovery_keeps(&run->request, partition) || !is_served)
+            if (!recovery_keeps(&run->request, partition))
                 vec_push(&losses->offline, name);
         }
 
@@ -160,7 +159,8 @@ static void print_joined(const struct recover *run)
     printf("Node %d %s the metadata from the recovered quorum, and has no vote until it is added.\n",
            run->node.node_id, run->node.dry_run ? "would take" : "takes");
     if (run->aside)
-        printf("Its own metadata is kept in %s. Records that the cluster lacks are set aside.\n", run->aside);
+        printf("Its own metadata goes to %s. Records that the cluster lacks will be set aside.\n",
+               run->aside);
     if (!run->node.dry_run)
         print_start(run);
 }
