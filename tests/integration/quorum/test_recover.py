@@ -158,7 +158,7 @@ def test_the_old_majority_returns_with_a_longer_log(clusters, first):
     assert all(b"only-on-the-old" in b"".join(files(node.disks[0] + "/t-0").values()) for node in old)
 
     kept = files(metadata_of(old[0]))
-    for node, command in zip(old, commands):
+    for node, command in zip(old, commands, strict=True):
         run_printed(command)
         restart(node)
     assert [files(path) for path in pathlib.Path(old[0].disks[0]).glob("__cluster_metadata-0.*-stray")] == [kept]
@@ -221,6 +221,31 @@ def test_an_empty_controller_takes_the_metadata_from_a_broker(clusters):
     restart(controller)
     cluster.wait_ready()
     cluster.cairn("produce", "t", "--partition", 0, text="later\n")
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_a_controller_that_was_rolled_back_returns_to_the_metadata_of_a_broker(clusters, tmp_path):
+    cluster = clusters(2, controller_quorum_formation_marker_file=tmp_path / "cluster-id", **SETTINGS)
+    broker, controller = cluster.nodes.values()
+    assert controller.stop() == 0
+    shutil.copytree(controller.disks[0], tmp_path / "older")
+    restart(controller)
+    cluster.wait_ready()
+    fill(cluster)
+
+    lose(controller)
+    shutil.copytree(tmp_path / "older", controller.disks[0])
+    assert restart(controller).process.wait(GUARD_S) == 1 and "is an older copy" in controller.log()
+    broker.kill()
+    recover(broker)
+    recover(controller, "--join")
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["cluster-id", "older"]
+
+    restart(controller)
+    restart(broker)
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    assert records(cluster) == RECORDS
 
 
 def test_it_refuses_and_changes_nothing(clusters):
