@@ -168,13 +168,24 @@ static void check_purge(const struct machine *machine, const struct partition *p
                    history->name, machine->host, (long long)start);
 }
 
-/* An only voter that restarts alone, with a wrong clock, can only go on from a recorded time, which is late.
+/*
+ * An only voter that restarts alone, with a wrong clock, can only go on from a recorded time, which is late.
+ * After a step of all clocks, a node ignores its own until the quorum leader tells it that the others agree.
  */
+static bool has_late_time(const struct machine *machine, const struct replicas *replicas)
+{
+    const struct world *world = machine->world;
+    if (world->gap_ms)
+        return replicas_cut_time(replicas) < world_wall_ms(world) - CLOCK_TOLERANCE_MS;
+
+    return world->plan.controllers == 1 && machine->number == 1 && machine->wrong_clock_ms &&
+           replicas->time.latest_ms == LATEST_UNKNOWN;
+}
+
 static void note_late_time(const struct machine *machine, const struct replicas *replicas)
 {
     const struct world *world = machine->world;
-    if (!world->truth->backup || world->plan.controllers > 1 || machine->number != 1 ||
-        !machine->wrong_clock_ms || replicas->time.latest_ms != LATEST_UNKNOWN)
+    if (!world->truth->backup || !has_late_time(machine, replicas))
         return;
 
     struct backup_truth *truth = world->truth->backup;
@@ -189,7 +200,7 @@ int64_t backup_latest_time_of(const struct world *world, int64_t cut_ms)
     for (size_t i = truth->late_times.count; i-- > 0;) {
         struct late_time late = truth->late_times.items[i];
         if (excused(late.cut_ms < cut_ms && late.at_ms >= cut_ms,
-                    "V3: the only voter dated the cut by a recorded time (also V6, V12)"))
+                    "V3: a node dated the cut by a time that was late (also V6, V12)"))
             return late.at_ms + 1;
     }
     return cut_ms;
