@@ -292,9 +292,8 @@ enum bug {
     BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
     BUG_TABLE_MOVE_UNNOTICED,   /* W7 with only,tables: a copy on other machines drops a table. */
 
-    BUG_HOLD_SWEPT,              /* O7 with only,tiers,delete-records: a broker deletes held objects. */
-    BUG_COPY_SHORTENS_RETENTION, /* O7 with only,tiers,retention: a copy's shorter retention counts as expiry.
-                                  */
+    BUG_HOLD_SWEPT,   /* O7 with only,tiers,delete-records: a broker deletes held objects. */
+    BUG_HOLD_ENDLESS, /* P15 with only,tiers: objects stay held after a move. */
 };
 
 #ifndef BUG

@@ -189,13 +189,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B to upload. Check the store, the copy quota and open transactions."
 
-      - alert: CairnRemoteDeletionsHeld
-        expr: max by (job) (cairn_remote_store_problem{job="kafka", reason="deletions_held"}) == 1
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "Deleted records stay in the remote store, as the cluster was upgraded or all brokers have rebooted or moved at once. Run cairn doctor."
-
       - alert: CairnBackupBehind
         # A broker that is cut off has an old point in its metadata, so one broker with a current point is enough.
         expr: >-

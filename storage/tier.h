@@ -164,6 +164,8 @@ struct tier_sweep {
     bool is_own;             /* Otherwise nobody uploads there. */
     int32_t leader_epoch;    /* Of the caller, who has every state of earlier epochs. */
     int32_t first_epoch;     /* tier_sweep() leaves the objects of earlier ones alone. */
+    int32_t held_epoch;      /* It does so too for those before this one, unless it is 0... */
+    int64_t held_base;       /* ...that begin at this offset or later. */
     int32_t partition_count; /* For tier_sweep_topic(). */
     int64_t from, to;        /* Base offsets to look at. */
     /* The result: */

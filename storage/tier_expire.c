@@ -135,6 +135,9 @@ static bool is_garbage(struct sweeping *sweeping, const struct remote_segment *o
         return false;
     if (sweep->is_own && object->leader_epoch < sweep->first_epoch)
         return false;
+    bool may_be_held = sweep->held_epoch > 0 && object->base >= sweep->held_base;
+    if (may_be_held && (!sweep->is_own || object->leader_epoch < sweep->held_epoch))
+        return false;
     if (object->base >= state->head.end)
         return !sweep->is_own || object->leader_epoch != sweep->leader_epoch;
     if (object->base < state->first_base)

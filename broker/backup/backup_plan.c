@@ -1,6 +1,7 @@
 /* backup_plan.c - a partition's next task; see backup_work.h. */
 #include "broker/backup/backup_work.h"
 
+#include "broker/metadata/store_holds.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/wall_clock.h"
 #include "broker/restore/cut.h"
@@ -29,9 +30,19 @@ static bool store_has_passed(const struct backup_work *work, int64_t wall_ms)
            backups->checkpoints.written_ms >= work->settled_ms;
 }
 
+static bool is_held(const struct backup_work *work, int64_t replaced_ms)
+{
+    struct store_hold hold =
+        image_store_hold(work->backups->view->image, work->base.partition->topic_id, HOLD_OF_WHOLE);
+    return hold.count > 0 && replaced_ms >= hold.states[0].topic.moved_ms;
+}
+
 /* Neither a restore nor a copy of the store that is under way needs what was replaced at this time. */
 static bool delay_has_passed(const struct backup_work *work, int64_t replaced_ms)
 {
+    if (is_held(work, replaced_ms))
+        return false;
+
     int64_t margin_ms = cut_margin_ms(setting(work, "remote.log.upload.interval.ms"));
     int64_t delay_ms = backup_delete_delay_ms(&work->backups->view->settings) + margin_ms;
     const struct replicas *replicas = work->backups->replicas;

@@ -6,6 +6,7 @@
 #include "broker/coordinator/owners.h"
 #include "broker/group/group.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/quorum/channel.h"
 #include "broker/registry/snapshot.h"
 #include "broker/replica/ownership.h"
@@ -273,7 +274,7 @@ static void start_writing(struct backups *backups)
     checkpoint_free(&state);
 
     round->prunes = fence_may_delete(backups->remote);
-    round->has_holds = backups->remote->has_holds;
+    round->has_holds = image_store_holds(image) != NULL;
     round->now_ms = env_now(env);
     round->delay_ms = backup_delete_delay_ms(&backups->view->settings);
     round->point_ms = image_restore_point(image).cut_ms;

@@ -352,13 +352,8 @@ static void confirm_recovery(const struct command *command)
 
 static void confirm_store(const struct command *command)
 {
-    if (!image_checks_nodes(command->controller->image))
-        refuse(command, KE_UNSUPPORTED_VERSION,
-               STR("That needs cairn.version 8, and objects stay in the remote store until then. Upgrade all "
-                   "nodes, or raise the level if it was lowered, and try again."));
-    else if (!holds_confirm(command->controller))
-        command->response->warning =
-            STR("No tiered or backed-up topic needs a confirmation. For a table, use `cairn table confirm`.");
+    if (!holds_end_all(command->controller))
+        command->response->warning = STR("No objects wait for their deletion after a reboot or a move.");
 }
 
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)

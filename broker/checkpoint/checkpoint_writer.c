@@ -21,7 +21,7 @@ enum { ROUNDS_THINNED = 256 };
  * after they were replaced. If the delay is longer than ROUNDS_DELAYED rounds, so many of them stay, evenly
  * spaced. A restart begins the delay again, so DELAYED_MAX limits the objects of each kind.
  */
-enum { ROUNDS_DELAYED = 64, ROUNDS_IN_INTERVAL = 4, DELAYED_MAX = 512 };
+enum { ROUNDS_DELAYED = 64, ROUNDS_IN_INTERVAL = 4, DELAYED_MAX = 512, HELD_MAX = 64 };
 
 struct listing {
     struct checkpoint_writer *writer;
@@ -255,6 +255,7 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
     VEC(char *) keys = {0};
     int newer[CHECKPOINT_KINDS] = {0};
     int delayed[CHECKPOINT_KINDS] = {0};
+    int held[CHECKPOINT_KINDS] = {0}; /* Limited, because frequent reboots make holds follow one another. */
     int64_t successors[CHECKPOINT_KINDS] = {0};
 
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
@@ -263,9 +264,10 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
         bool is_wanted =
             is_delayed(writer, round, name, successor) || may_prove_point(writer, name, successor);
         bool is_needed = is_wanted && delayed[name->kind]++ < DELAYED_MAX;
+        bool is_held = name->sequence < writer->held_sequence && held[name->kind]++ < HELD_MAX;
         successors[name->kind] = name->sequence;
         if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] || is_needed ||
-            name->sequence < writer->held_sequence || is_current(writer, name) || is_milestone(writer, i))
+            is_held || is_current(writer, name) || is_milestone(writer, i))
             continue;
         vec_push(&keys, mem_alloc(STORE_KEY_MAX));
         checkpoint_key(writer->prefix, name, vec_last(&keys));

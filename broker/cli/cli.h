@@ -70,7 +70,6 @@ int cli_schema_delete(const struct args *args);
 int cli_table_list(const struct args *args);
 int cli_table_describe(const struct args *args);
 int cli_table_drop(const struct args *args);
-int cli_table_confirm(const struct args *args);
 int cli_clients(const struct args *args);
 int cli_config_list(const struct args *args);
 int cli_config_get(const struct args *args);

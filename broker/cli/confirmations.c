@@ -41,5 +41,5 @@ int cli_cluster_confirm_store(const struct args *args)
         return 1;
 
     return confirm(args, BALANCER_CONFIRM_STORE, STR("confirm the remote store"),
-                   "The remote store is confirmed as this cluster's: deleted records leave it.");
+                   "The store is confirmed as this cluster's: deleted records and dropped tables leave it.");
 }

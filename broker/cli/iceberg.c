@@ -1,4 +1,4 @@
-/* iceberg.c - `cairn table list`, `describe`, `drop` and `confirm`. */
+/* iceberg.c - `cairn table list`, `describe` and `drop`. */
 #include "broker/cli/cli.h"
 
 #include "broker/cli/confirm_deletion.h"
@@ -267,45 +267,30 @@ int cli_table_describe(const struct args *args)
     return close_session(&session, table ? 0 : 1);
 }
 
-/* ---- dropping and confirming ---- */
+/* ---- dropping ---- */
 
-/* With a `warning`, a user on a terminal is asked first. */
-static int change_table(const struct args *args, struct drop_table_request request, const char *warning)
+int cli_table_drop(const struct args *args)
 {
     struct session session = open_session(args, arg_text(args, "--id", NULL));
     struct table out = table_of(args, "table id");
     char id[UUID_TEXT];
     int at = 0;
 
-    request.name = str_of(arg_operand(args, &at));
-    request.table_id = session.id;
-    if (warning && !confirm_on_terminal(args, str_of(warning)))
+    const struct drop_table_request request = {.name = str_of(arg_operand(args, &at)),
+                                               .table_id = session.id,
+                                               .keeps_files = arg_flag(args, "--keep-files")};
+    if (!request.keeps_files &&
+        !confirm_on_terminal(
+            args, STR("this deletes the table's files for good, also rows that its topic no longer has")))
         return close_session(&session, 1);
 
     const struct drop_table_response *response =
         client_must_ask(session.client, ANY_BROKER, API_DROP_TABLE, 0, &request, &session.arena);
-    if (client_complain(request.only_confirms ? "cannot confirm the table" : "cannot drop the table",
-                        request.name, response->error_code, response->error_message))
+    if (client_complain("cannot drop the table", request.name, response->error_code, response->error_message))
         return close_session(&session, 1);
 
     table_text(&out, request.name);
     table_text(&out, str_of(uuid_print(response->table_id, id)));
     table_print_if_json(&out);
     return close_session(&session, 0);
-}
-
-int cli_table_drop(const struct args *args)
-{
-    if (arg_flag(args, "--keep-files"))
-        return change_table(args, (struct drop_table_request){.keeps_files = true}, NULL);
-
-    return change_table(args, (struct drop_table_request){0},
-                        "this deletes the table's files for good, also rows that its topic no longer has");
-}
-
-int cli_table_confirm(const struct args *args)
-{
-    return change_table(args, (struct drop_table_request){.only_confirms = true},
-                        "this lets a drop or a shorter retention delete the table's rows, also for any other "
-                        "copy of the cluster");
 }

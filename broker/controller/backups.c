@@ -1,7 +1,6 @@
 /* backups.c - see backups.h. */
 #include "broker/controller/backups.h"
 
-#include "broker/controller/store_holds.h"
 #include "broker/metadata/levels.h"
 #include "protocol/kafka_error.h"
 
@@ -198,7 +197,6 @@ void controller_remove_topic(struct controller *controller, const struct topic *
     bool had_config = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), BACKUP_ENABLE);
 
     controller_delete_remote(controller, topic);
-    holds_forget_topic(controller, topic->id);
     controller_decide(controller, &(struct meta_record){.type = META_TOPIC_GONE, .topic.id = topic->id});
     if (had_config)
         controller_review_backups(controller);
@@ -242,7 +240,6 @@ static void take_state(struct controller *controller, int32_t broker_id,
     if (backup_state_parse(report->state, &next) && next.version == version + 1)
         controller_set_config(controller, RESOURCE_BACKUP, str_of(topic->name),
                               tier_index_key(report->index, key), report->state);
-    holds_review_topic(controller, topic);
 }
 
 static void take_point(struct controller *controller, struct str text)

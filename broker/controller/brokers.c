@@ -14,6 +14,7 @@
 #include "broker/controller/replica_changes.h"
 #include "broker/controller/restored.h"
 #include "broker/controller/signers.h"
+#include "broker/controller/store_holds.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -355,6 +356,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .removing = marks.removing,
                    .repairs_held_until_ms = marks.repairs_held_until_ms}};
     memcpy(record.broker.directory_numbers, change.numbers, sizeof change.numbers);
+    places_on_registration(controller, &record.broker);
     controller_decide(controller, &record);
     begin_session(controller, live, now_ms);
     directories_review_replicas(controller, request->broker_id, &change);
@@ -508,6 +510,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
     }
     controller_review_tokens(controller, now_ms);
     controller_review_deleted(controller, now_ms);
+    holds_review(controller, now_ms);
 }
 
 int64_t controller_deadline(const struct controller *controller)
@@ -522,6 +525,8 @@ int64_t controller_deadline(const struct controller *controller)
     int64_t silence = controller_silence_deadline(controller);
     int64_t tokens = controller_tokens_deadline(controller);
     int64_t deleted = controller_deleted_deadline(controller);
+    int64_t holds = holds_deadline(controller);
+    next = holds < next ? holds : next;
     next = silence < next ? silence : next;
     next = deleted < next ? deleted : next;
     return tokens < next ? tokens : next;

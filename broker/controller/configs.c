@@ -13,7 +13,6 @@
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/controller/roster.h"
-#include "broker/controller/store_holds.h"
 #include "broker/controller/tables.h"
 #include "broker/controller/validation.h"
 #include "broker/metadata/copy_lag.h"
@@ -499,9 +498,6 @@ static void apply(struct controller *controller, const struct alteration *asked)
         controller_review_former_backup(controller, asked->name);
         controller_review_cut_role(controller, asked->name, role);
         controller_review_table(controller, asked->name);
-        holds_review_topic(controller, image_topic(controller->image, asked->name));
-    } else if (asked->type == RESOURCE_BROKER) {
-        holds_review(controller);
     }
     controller_review_outside_cut(controller, &outside);
 }

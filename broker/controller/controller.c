@@ -21,7 +21,6 @@ struct controller *controller_new(const struct image *image, const struct config
     controller->image = image_clone(image);
     controller->settings = (struct settings){config, controller->image, node_id};
     controller->prng.state = seed;
-    controller->sole_offset = INT64_MAX;
     controller->session_ms = config_int(config, "broker.session.timeout.ms");
     controller->hang_ms = config_int(config, "broker.hang.timeout.ms");
     controller->balance_ms = controller->tokens_ms = now_ms;

@@ -35,6 +35,7 @@ struct live_broker {
     int64_t reached_ms; /* When another broker last reported that it reaches this one; 0: never. */
     struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
     int64_t place;            /* See places.h. 0: it has sent this controller no heartbeat. */
+    bool has_new_listeners;   /* It has registered with others, while the level recorded no places. */
     /* In directories.c: */
     int64_t stamps[BROKER_DIRECTORIES_MAX]; /* As reported, in the order of its registration; 0: none. */
     int64_t stamps_recorded_ms;
@@ -77,12 +78,16 @@ struct controller {
     bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct id_list down_voters;  /* Those that have not fetched for a while. */
-    int64_t sole_offset;         /* See places.h. INT64_MAX: no broker has sent a heartbeat yet. */
-    struct deleting {            /* For deleted_topics.h. */
-        int64_t stamp_ms;        /* The time of a deletion: no node's clock is known to be later. */
-        int64_t expiry_ms;       /* The time by which one expires: the nodes agree that it has come. */
+    struct holding {             /* For store_holds.h. */
+        bool has_heartbeat;      /* A broker has told this controller its place. */
+        int64_t move_until_ms;   /* The end of the holds that it can still take back, or 0. */
         int64_t reviewed_ms;     /* By the monotonic clock. */
-        struct str user;         /* Who sent the request in hand. */
+    } holds;
+    struct deleting {        /* For deleted_topics.h. */
+        int64_t stamp_ms;    /* The time of a deletion: no node's clock is known to be later. */
+        int64_t expiry_ms;   /* The time by which one expires: the nodes agree that it has come. */
+        int64_t reviewed_ms; /* By the monotonic clock. */
+        struct str user;     /* Who sent the request in hand. */
     } deletions;
     struct allowance {     /* Of whoever asks, in partitions that come or go. */
         struct rate *rate; /* NULL: there is no limit. */

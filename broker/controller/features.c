@@ -8,7 +8,6 @@
 #include "broker/controller/node_checks.h"
 #include "broker/controller/roster.h"
 #include "broker/controller/signers.h"
-#include "broker/controller/store_holds.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/delete_protection.h"
@@ -225,10 +224,6 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
               "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
               "tables or deleted topics are kept, which need the present level.";
-    else if (!why && str_is(name, CAIRN_FEATURE) && level < now && holds_need_confirmation(controller))
-        why =
-            "The cluster may be a copy of another one's disks, and an older release would delete that one's "
-            "objects in the remote store. If it is no copy, run `cairn cluster confirm-store` first.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

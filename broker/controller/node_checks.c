@@ -4,7 +4,6 @@
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/directories.h"
 #include "broker/controller/login_rules.h"
-#include "broker/controller/store_holds.h"
 
 #define HOLD_KEY "node.checks"
 
@@ -85,7 +84,6 @@ void node_checks_review(struct controller *controller)
     if (find_support(controller) == SUPPORTED && !is_held(controller)) {
         controller_raise_level(controller, CAIRN_NODE_CHECKS);
         login_rules_make_due(controller);
-        holds_on_upgrade(controller);
         if (controller->has_seen_older_node)
             login_rules_on_upgrade(controller);
         else if (controller->image->topics.count == 0) /* The cluster is new. */
@@ -97,11 +95,7 @@ void node_checks_review(struct controller *controller)
 void node_checks_on_request(struct controller *controller)
 {
     set_hold(controller, !image_checks_nodes(controller->image));
-    if (image_checks_nodes(controller->image)) {
+    if (image_checks_nodes(controller->image))
         login_rules_on_upgrade(controller);
-        holds_on_upgrade(controller);
-    } else {
-        holds_on_downgrade(controller);
-    }
     directories_begin(controller);
 }

@@ -2,9 +2,11 @@
 #include "broker/controller/tables.h"
 
 #include "broker/controller/places.h"
+#include "broker/controller/store_holds.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/drill.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/metadata/table_claim.h"
 #include "common/bugs.h"
 #include "common/store_config.h"
@@ -53,74 +55,47 @@ static void add_table(struct controller *controller, struct uuid topic_id, struc
               uuid_print(table.id, id));
 }
 
-/* The table may be the only copy of its older rows, and may belong to a cluster that is stopped. */
-static bool needs_confirmation(const struct controller *controller, const struct table_record *table)
+static bool is_held(const struct controller *controller, const struct table_record *table)
 {
-    bool has_rows =
-        table->role == TABLE_INHERITED || (table->role == TABLE_CURRENT && table->commit.sequence > 0);
-    return has_rows && table->owned_offset < controller->sole_offset;
+    return image_store_hold(controller->image, table->id, HOLD_OF_WHOLE).count > 0;
 }
 
-static bool may_delete_rows(const struct controller *controller, const struct table_record *table,
-                            struct buf *why)
+void controller_review_held_tables(struct controller *controller)
 {
-    char id[UUID_TEXT];
-    bool is_inherited = table->role == TABLE_INHERITED;
-    if (!needs_confirmation(controller, table))
-        return true;
+    VEC(struct table_record) changed = {0};
+    struct table_record table;
 
-    if (controller->sole_offset == INT64_MAX) {
-        buf_printf(why, "No broker has sent the new controller a heartbeat yet. Try again.");
-        return false;
+    for (size_t at = 0; image_next_table(controller->image, &at, &table);) {
+        if (table.role == TABLE_WAITING && !is_held(controller, &table))
+            table.role = TABLE_DROPPING;
+        else if (table.owned_offset != TABLE_NOT_OWNED && is_held(controller, &table))
+            table.owned_offset = TABLE_NOT_OWNED;
+        else
+            continue;
+        vec_push(&changed, table);
     }
 
-    buf_printf(why, "%s If no other cluster needs its rows, first run: cairn table confirm %.*s --id %s",
-               is_inherited ? "The table may belong to the cluster that this one was restored from, or to "
-                              "another copy of its disks."
-                            : "All brokers have rebooted or moved at once, so this cluster may be a copy of "
-                              "the disks of another that has the same table.",
-               STR_ARG(table_name_of(controller->image, table)), uuid_print(table->id, id));
-    return false;
+    for (size_t i = 0; i < changed.count; i++)
+        set_record(controller, changed.items[i].id, &changed.items[i]);
+    vec_free(&changed);
 }
 
 /* ---- configs ---- */
 
-/* INT64_MAX: all rows are kept. */
-static int64_t retention_of(struct str value)
+bool controller_is_table_retention(struct str value, struct buf *why)
 {
     char text[NUMBER_TEXT];
     text_join(text, sizeof text, value, "");
 
     int64_t ms = strtoll(text, NULL, 10);
-    return value.size < 0 || ms < 0 ? INT64_MAX : ms;
-}
+    if (value.size < 0 || ms < 0)
+        return true;
 
-bool controller_is_table_retention(struct str value, struct buf *why)
-{
-    int64_t ms = retention_of(value);
     if (ms < TABLE_RETENTION_MS_MIN)
         buf_printf(why,
                    TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
                    (long long)ms);
     return ms >= TABLE_RETENTION_MS_MIN;
-}
-
-static int16_t check_retention(const struct controller *controller, const struct topic_configs *configs,
-                               struct buf *why)
-{
-    const struct image *image = controller->image;
-    int64_t ms = retention_of(configs->get(configs, TABLE_RETENTION));
-    const struct topic *topic = image_topic(image, configs->topic);
-    struct table_record table;
-    bool applies = topic_wants_table(image, configs->topic);
-    bool begins_to_apply = !applies && str_is_any_case(configs->get(configs, TABLE_ENABLE), "true");
-    int64_t old_ms =
-        retention_of(str_of(image_config(image, RESOURCE_TOPIC, configs->topic, TABLE_RETENTION)));
-
-    bool is_shorter = ms < (begins_to_apply ? INT64_MAX : old_ms);
-    if (!is_shorter || !topic || !image_current_table(image, topic->id, &table))
-        return KE_NONE;
-    return may_delete_rows(controller, &table, why) ? KE_NONE : KE_POLICY_VIOLATION;
 }
 
 static const char *why_no_table(const struct controller *controller, struct str topic)
@@ -141,9 +116,6 @@ static const char *why_no_table(const struct controller *controller, struct str 
 int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
                                struct buf *why)
 {
-    int16_t error = check_retention(controller, configs, why);
-    if (error)
-        return error;
     if (!str_is_any_case(configs->get(configs, TABLE_ENABLE), "true") ||
         topic_wants_table(controller->image, configs->topic))
         return KE_NONE;
@@ -166,16 +138,6 @@ void controller_review_table(struct controller *controller, struct str topic)
     if (found && topic_wants_table(controller->image, topic) && !image_is_drill(controller->image) &&
         !image_current_table(controller->image, found->id, &table))
         add_table(controller, found->id, topic);
-}
-
-void controller_resume_table(struct controller *controller, struct uuid topic_id)
-{
-    struct table_record table;
-    if (!image_current_table(controller->image, topic_id, &table) || !needs_confirmation(controller, &table))
-        return;
-
-    table.owned_offset = TABLE_NOT_OWNED;
-    set_record(controller, table.id, &table);
 }
 
 /* ---- the claim ---- */
@@ -282,7 +244,7 @@ int16_t controller_update_table(struct controller *controller, const struct upda
             return KE_INVALID_UPDATE_VERSION;
     }
 
-    if (table.commit.sequence == 0)
+    if (!is_held(controller, &table))
         table.owned_offset = controller->image->next_offset;
     table.commit = (struct table_commit){.sequence = request->sequence,
                                          .nonce = request->nonce,
@@ -309,7 +271,8 @@ static int16_t find_table(const struct controller *controller, const struct drop
     int count = 0;
 
     for (size_t at = 0; image_next_table(controller->image, &at, &table);) {
-        bool has_id = uuid_is_zero(request->table_id) || uuid_eq(request->table_id, table.id);
+        bool has_id =
+            uuid_is_zero(request->table_id) ? table_is_listed(&table) : uuid_eq(request->table_id, table.id);
         if (has_id && str_eq(table_name_of(controller->image, &table), request->name)) {
             *found = table;
             count++;
@@ -337,11 +300,6 @@ static const char *why_not_dropped(const struct controller *controller, const st
     return NULL;
 }
 
-static const char *why_not_confirmed(const struct table_record *table)
-{
-    return table->role == TABLE_DROPPING ? "The table is already being dropped." : NULL;
-}
-
 static int16_t check_request(const struct controller *controller, const struct drop_table_request *request,
                              struct table_record *table, struct buf *why)
 {
@@ -350,36 +308,31 @@ static int16_t check_request(const struct controller *controller, const struct d
                         ? find_table(controller, request, table, &reason)
                         : KE_TOPIC_AUTHORIZATION_FAILED;
     if (!error)
-        reason = request->only_confirms ? why_not_confirmed(table) : why_not_dropped(controller, table);
+        reason = request->only_confirms ? "Tables need no confirmation." : why_not_dropped(controller, table);
     if (reason) {
         buf_printf(why, "%s", reason);
         return error ? error : KE_POLICY_VIOLATION;
     }
 
-    bool deletes_rows = !request->only_confirms && !request->keeps_files;
-    return deletes_rows && !may_delete_rows(controller, table, why) ? KE_POLICY_VIOLATION : KE_NONE;
+    return KE_NONE;
 }
 
 /* Returns the message for the log, or NULL if nothing changes. */
 static const char *decide(struct controller *controller, const struct drop_table_request *request,
                           struct table_record table)
 {
-    if (request->only_confirms) {
-        table.owned_offset = controller->image->next_offset;
-        set_record(controller, table.id, &table);
-        return "confirmed that no other copy of the cluster needs a table";
-    }
     if (request->keeps_files) {
         set_record(controller, table.id, NULL);
         return "dropped a table, and kept its files";
     }
-    if (table.role == TABLE_DROPPING)
+    if (table.role == TABLE_DROPPING || table.role == TABLE_WAITING)
         return NULL;
 
+    bool waits = holds_on_drop(controller, &table);
     table.was_inherited = table.role == TABLE_INHERITED;
-    table.role = TABLE_DROPPING;
+    table.role = waits ? TABLE_WAITING : TABLE_DROPPING;
     set_record(controller, table.id, &table);
-    return "dropping a table";
+    return waits ? "dropped a table; its files stay for up to " HOLD_DELAY : "dropping a table";
 }
 
 void controller_drop_table(struct controller *controller, const struct drop_table_request *request,

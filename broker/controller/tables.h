@@ -11,13 +11,12 @@ int16_t controller_check_table(const struct controller *controller, const struct
                                struct buf *why);
 /* After a topic's configs are decided: adds its table if it needs one. */
 void controller_review_table(struct controller *controller, struct str topic);
-/* An undelete never waits for a table. So the retention of one that needs a confirmation is suspended. */
-void controller_resume_table(struct controller *controller, struct uuid topic_id);
+/* After holds have begun or ended (store_holds.h). */
+void controller_review_held_tables(struct controller *controller);
 
 /* A commit is taken only from the table's writer, and only with the next sequence number. */
 int16_t controller_update_table(struct controller *controller, const struct update_table_request *request);
 
-/* It also takes a confirmation, which a drop or a shorter retention needs in a possible copy (places.h). */
 void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
                            struct arena *arena, struct drop_table_response *response);
 

@@ -6,6 +6,7 @@
 
 #include "broker/controller/backups.h"
 #include "broker/controller/encryption.h"
+#include "broker/controller/places.h"
 #include "broker/controller/store_holds.h"
 #include "broker/metadata/copy_lag.h"
 #include "broker/metadata/deleted_topics.h"
@@ -144,6 +145,7 @@ void controller_ensure_generation(struct controller *controller)
         return;
     snprintf(text, sizeof text, "%016llx", (unsigned long long)prng_next(&controller->prng));
     controller_set_config(controller, RESOURCE_TIER_CLUSTER, STR(""), STR(TIER_KEY_GENERATION), str_of(text));
+    places_review(controller);
 }
 
 /* ---- deleting ---- */
@@ -156,7 +158,7 @@ static void note_deletion(struct controller *controller, struct uuid topic_id, i
     bool is_of_backup = ends_backup || image_backup_since_ms(controller->image) ||
                         (earlier && strstr(earlier, DELETION_OF_BACKUP));
 
-    holds_on_deletion(controller, image_topic_by_id(controller->image, topic_id));
+    holds_on_deletion(controller, topic_id);
     snprintf(text, sizeof text, "%d %lld%s %d", below_epoch,
              (long long)controller->wall_ms + controller->cut_ahead_ms,
              is_of_backup ? DELETION_OF_BACKUP : "",
@@ -268,7 +270,6 @@ static void begin_generation(struct controller *controller)
     set_cluster_key(controller, TIER_KEY_GENERATION, next);
     set_cluster_key(controller, TIER_KEY_INHERITED, (const char *)text.data);
     set_cluster_key(controller, claim_key, NULL);
-    (void)holds_confirm(controller); /* No other copy has objects in the new one. */
     buf_free(&text);
 
     log_event(controller->logger, LOG_WARN, "tier",
@@ -296,7 +297,6 @@ static void take_claim(struct controller *controller, const struct update_tier_r
         return;
 
     controller_raise_level(controller, CAIRN_SAFEGUARDS);
-    holds_review(controller);
     if (request->new_generation)
         begin_generation(controller);
     else
@@ -320,18 +320,15 @@ static void take_report(struct controller *controller, int32_t broker_id,
         next.version != now.version + 1 || next.head.end < now.head.end)
         next = now;
     next.start = now.start > next.start ? now.start : next.start;
-    int64_t expired_ms = report->start > next.start ? -1 : report->expired_ms;
     next.start = report->start > next.start ? report->start : next.start;
     if (next.version == now.version && next.start == now.start)
         return;
-    holds_on_tier_change(controller, &(struct tier_change){topic, report->index, &now, &next, expired_ms});
     char key[TIER_INDEX_KEY];
     struct buf text = {0};
     tier_state_print(&next, &text);
     controller_set_config(controller, RESOURCE_TIER, str_of(topic->name), tier_index_key(report->index, key),
                           (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
-    holds_review_topic(controller, topic);
 }
 
 void controller_update_tier(struct controller *controller, const struct update_tier_request *request,

@@ -4,7 +4,6 @@
 #include "broker/controller/maintenance.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
-#include "broker/controller/store_holds.h"
 #include "broker/controller/tables.h"
 #include "broker/controller/validation.h"
 
@@ -258,7 +257,6 @@ static void create(struct controller *controller, const struct create_topics_req
     for (int32_t i = 0; i < plan->partitions; i++)
         decide_partition(controller, result->topic_id, i, &plan->placed[i]);
     controller_review_table(controller, asked->name);
-    holds_review_topic(controller, image_topic(controller->image, asked->name));
     log_event(controller->logger, LOG_INFO, "controller", "created a topic",
               "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->partitions, plan->replicas);
 }

@@ -6,7 +6,6 @@
  */
 #include "broker/controller/backups.h"
 #include "broker/controller/deleted_topics.h"
-#include "broker/controller/tables.h"
 #include "broker/controller/tiers.h"
 #include "broker/metadata/cut_topics.h"
 #include "broker/metadata/registry_topic.h"
@@ -362,7 +361,6 @@ static void undelete(struct alteration *self)
 
     /* The configs come first, so that no broker applies the old retention. */
     set_configs(self, arena_str(self->arena, str_of(self->topic->name)));
-    controller_resume_table(controller, id);
     controller_decide(controller,
                       &(struct meta_record){.type = META_TOPIC_RENAMED, .topic = {id, self->new_name}});
     forget_deletion(self);

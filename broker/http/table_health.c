@@ -62,21 +62,6 @@ static struct finding find_gap(const struct admin *admin, const struct written_t
         arena_printf(arena, "see the offsets with: cairn table describe %.*s", STR_ARG(name))};
 }
 
-static struct finding find_suspended_retention(const struct admin *admin, const struct written_table *table,
-                                               struct arena *arena)
-{
-    struct str command = table_awaited_command(admin->tables, &table->record, arena);
-    if (command.size == 0)
-        return (struct finding){0};
-
-    return (struct finding){
-        arena_printf(arena, "the retention of table %.*s is suspended",
-                     STR_ARG(table_name_of(admin->view->image, &table->record))),
-        STR("Its topic was undeleted after all brokers had rebooted or moved at once, so this cluster may be "
-            "a copy of another that keeps the rows."),
-        arena_printf(arena, "if no other cluster needs them, run: %.*s", STR_ARG(command))};
-}
-
 static void describe_claim(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
@@ -114,8 +99,7 @@ void table_health_describe(const struct admin *admin, struct arena *arena,
         describe_claim(admin, arena, response);
 
     for (size_t at = 0; admin->tables && map_next(&admin->tables->by_id, &at, (void *)&table);) {
-        const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena),
-                                        find_suspended_retention(admin, table, arena)};
+        const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena)};
         for (size_t i = 0; i < countof(found); i++)
             if (found[i].text.size > 0 && ++count <= LISTED_MAX)
                 node_health_add_finding(arena, response, found[i].text, found[i].meaning, found[i].cure);

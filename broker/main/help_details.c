@@ -300,10 +300,6 @@ static const struct help_details details[] = {
      "--keep-files\tOnly forget the table, and leave its files in the store\n"
      "--yes\tDo not ask on a terminal\n",
      "cairn table drop orders\n"},
-    {"table confirm", NULL,
-     "--id ID\tThe table's id, if several have the name\n"
-     "--yes\tDo not ask on a terminal\n",
-     "cairn table confirm orders\n"},
     {"backup status", NULL, "", "cairn backup status\n"},
     {"backup verify", NULL,
      "--max-age DURATION\tFail if the cut is older, as in 15m, 2h or 1d\n" HELP_GENERATION

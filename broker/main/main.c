@@ -87,8 +87,6 @@ const struct command commands[] = {
      "Show a table's columns and gaps, and the lines that query it in DuckDB, PyIceberg and Spark"},
     {"table drop", cli_table_drop, "TOPIC [--id ID] [--keep-files] [--yes]",
      "Delete the files of a table that is no longer written"},
-    {"table confirm", cli_table_confirm, "TOPIC [--id ID] [--yes]",
-     "Confirm that no other copy of the cluster needs a table's rows, if a drop or a retention asks for it"},
     {"schema list", cli_schema_list, "[SUBJECT]",
      "List the schema registry's subjects with their latest version, or all versions of SUBJECT"},
     {"schema get", cli_schema_get, "[SUBJECT] [--version N] [--id ID]",
@@ -188,8 +186,8 @@ const struct command commands[] = {
     {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
      "Accept the loss of records that `cairn doctor` reports after all replicas of a partition have failed"},
     {"cluster confirm-store", cli_cluster_confirm_store, "[--yes]",
-     "Confirm that no other copy of the cluster's disks needs its objects in the remote store, after an\n"
-     "      upgrade or after all brokers have rebooted or moved at once; deleted records stay until then"},
+     "Free deleted records and dropped tables in the store at once; after all brokers have rebooted or\n"
+     "      moved, they otherwise stay for a day, in case this cluster is a copy of another one's disks"},
     {"quorum describe", cli_quorum_describe, "",
      "Show the voters and observers of the metadata quorum, and their lag"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",

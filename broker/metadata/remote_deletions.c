@@ -1,10 +1,18 @@
 /* remote_deletions.c - see remote_deletions.h. */
 #include "broker/metadata/remote_deletions.h"
 
+#include <stdlib.h>
+
 const char *image_deletion_of(const struct image *image, struct uuid topic_id)
 {
     char id[UUID_TEXT];
     return image_config(image, RESOURCE_TIER_DELETED, STR(""), uuid_print(topic_id, id));
+}
+
+int32_t image_deleted_epoch(const struct image *image, struct uuid topic_id)
+{
+    const char *text = image_deletion_of(image, topic_id);
+    return text ? (int32_t)strtol(text, NULL, 10) : 0;
 }
 
 struct backup_state image_former_backup(const struct image *image, const struct topic *topic, int32_t index)

@@ -16,6 +16,8 @@
 #define DELETION_OF_BACKUP " backup"
 
 const char *image_deletion_of(const struct image *image, struct uuid topic_id); /* NULL: there is none. */
+/* The topic's objects of earlier leader epochs are given up. 0: it has no deletion. */
+int32_t image_deleted_epoch(const struct image *image, struct uuid topic_id);
 /* Of a tiered partition. It is all zero if there is none, or if the remote segments have replaced it. */
 struct backup_state image_former_backup(const struct image *image, const struct topic *topic, int32_t index);
 bool image_needs_former_backup(const struct image *image, const struct topic *topic); /* It may be NULL. */

@@ -98,7 +98,7 @@ bool topic_wants_table(const struct image *image, struct str topic)
 enum table_status table_status_of(const struct image *image, const struct table_record *table)
 {
     if (table->role != TABLE_CURRENT)
-        return table->role == TABLE_DROPPING ? TABLE_BEING_DROPPED : TABLE_BEFORE_RESTORE;
+        return table->role == TABLE_INHERITED ? TABLE_BEFORE_RESTORE : TABLE_BEING_DROPPED;
 
     const struct topic *topic = image_visible_topic(image, table->topic_id);
     if (!topic)
@@ -122,7 +122,7 @@ struct str table_name_of(const struct image *image, const struct table_record *t
 int32_t table_writer_of(const struct image *image, const struct table_record *table)
 {
     enum table_status status = table_status_of(image, table);
-    if (status == TABLE_BEING_DROPPED)
+    if (table->role == TABLE_DROPPING)
         return mirror_sync_broker(image);
 
     const struct meta_partition *first = topic_partition(image_topic_by_id(image, table->topic_id), 0);

@@ -6,7 +6,8 @@
  *
  * A topic has one CURRENT table, which the controller adds when the topic gets iceberg.enable=true. A restore
  * makes all tables INHERITED, as it may give their offsets to other records; so does a lost claim. A table is
- * DROPPING until its files are deleted.
+ * WAITING from its drop until the end of its hold (store_holds.h), and then DROPPING until its files are
+ * deleted.
  *
  * PURE.
  */
@@ -22,10 +23,10 @@
 
 enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640, TABLE_RETENTION_MS_MIN = 3600000 };
 
-/* The owned_offset of a table that may be another cluster's, and loses no rows until it is confirmed. */
+/* With this owned_offset, release 1.2.0 deletes no rows of a table. It knows no holds of tables. */
 enum { TABLE_NOT_OWNED = -1 };
 
-enum table_role { TABLE_CURRENT = 'c', TABLE_INHERITED = 'i', TABLE_DROPPING = 'd' };
+enum table_role { TABLE_CURRENT = 'c', TABLE_INHERITED = 'i', TABLE_WAITING = 'w', TABLE_DROPPING = 'd' };
 
 struct table_commit { /* All zero: there has been none. */
     int64_t sequence, nonce;
@@ -39,9 +40,8 @@ struct table_commit { /* All zero: there has been none. */
 struct table_record {
     struct uuid id, topic_id;
     enum table_role role;
-    bool was_inherited; /* Of one that is dropping. */
-    /* The offset in the metadata log of its first commit, or of the last `cairn table confirm`. */
-    int64_t owned_offset;
+    bool was_inherited;   /* Of one that is waiting or dropping. */
+    int64_t owned_offset; /* The offset in the metadata log of its last commit, or TABLE_NOT_OWNED. */
     struct table_commit commit;
     char first_name[TOPIC_NAME_MAX + 1]; /* Of its topic. It is a part of the table's location. */
 };
@@ -49,6 +49,11 @@ struct table_record {
 static inline bool table_has_own_commits(const struct table_record *table)
 {
     return table->commit.sequence > 0 && table->role != TABLE_INHERITED && !table->was_inherited;
+}
+
+static inline bool table_is_listed(const struct table_record *table)
+{
+    return table->role != TABLE_WAITING;
 }
 
 static inline void table_inherit(struct table_record *table)

@@ -146,7 +146,6 @@ void node_remote_on_record(struct node_remote *self, const struct meta_record *r
 
     switch (record->config.type) {
     case RESOURCE_TIER_DELETED: remote_arm_pass(remote); break;
-    case RESOURCE_STORE_HOLDS: deletions_watch_holds(remote); break;
     case RESOURCE_TIER_CLUSTER: fence_refresh(remote); break;
     case RESOURCE_TOPIC:
         /* A restore that knows nothing of the registry would give its first ids again. */
@@ -177,7 +176,6 @@ void node_remote_refresh(struct node_remote *self)
 
     probe_begin(remote);
     fence_refresh(remote);
-    deletions_watch_holds(remote);
     checkpoints_refresh(&self->backups);
     if (deletions_are_pending(remote) || backups_need_passes(&self->backups))
         remote_arm_pass(remote);

@@ -143,14 +143,6 @@ static bool is_held(const struct image *image, struct str id)
     return uuid_parse(id, &topic_id) && image_holds_deletion(image, topic_id) && !has_bug(BUG_HOLD_SWEPT);
 }
 
-void deletions_watch_holds(struct remote_store *remote)
-{
-    bool had_holds = remote->has_holds;
-    remote->has_holds = image_store_holds(remote->view->image) != NULL;
-    if (had_holds && !remote->has_holds)
-        tasks_look_again(remote, LOOK_FOR_GARBAGE);
-}
-
 void deletions_review(struct remote_store *remote)
 {
     const struct image *image = remote->view->image;

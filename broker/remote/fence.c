@@ -1,6 +1,5 @@
 /* fence.c - see fence.h. */
 #include "broker/metadata/drill.h"
-#include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/quorum/channel.h"
@@ -63,7 +62,7 @@ bool fence_may_delete(const struct remote_store *remote)
 {
     if (has_bug(BUG_SWEEP_UNFENCED)) /* The claims too would stop a broker whose metadata is outdated. */
         return true;
-    return fence_has_lease(remote) && image_checks_nodes(remote->view->image) &&
+    return fence_has_lease(remote) &&
            now_of(remote) - remote->fence.view.listed_ms < lease_ms(period_ms(remote));
 }
 

@@ -18,7 +18,7 @@
  * the present one was released by a shutdown, or has not been renewed for three periods.
  *
  * A copy that runs while the original is stopped gets the lease. Only HOLDS (controller/store_holds.h)
- * protect that original, so nothing is deleted below their level.
+ * protect that original.
  *
  * A SHUTDOWN may stop the controllers before every broker has the last claim. If that claim's seal shows that
  * this cluster made it, a stopping broker still writes its last uploads and checkpoints. It deletes nothing.

@@ -111,7 +111,6 @@ struct remote_store {
 
     struct map deletions; /* Topic id -> struct tier_deletion */
     bool is_deleting;
-    bool has_holds; /* The metadata had any, when it last changed. */
 };
 
 /* ---- remote.c ---- */
@@ -157,7 +156,6 @@ bool deletions_are_pending(const struct remote_store *remote);
 /* The partition's objects from before this leader epoch are delayed or held, and are no orphans. */
 int32_t deletions_delayed_epoch(const struct remote_store *remote, struct uuid topic_id, int32_t index);
 void deletions_review(struct remote_store *remote);
-void deletions_watch_holds(struct remote_store *remote); /* They may have changed. */
 void deletions_put_swept(struct remote_store *remote, struct arena *arena,
                          struct update_tier_request *request);
 void deletions_free(struct remote_store *remote);

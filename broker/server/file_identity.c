@@ -7,16 +7,23 @@
 #include <fcntl.h>
 #include <linux/stat.h>
 #include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 enum { BOOT_ID_SIZE = 36 };
 
-static uint32_t boot_crc; /* 0: the kernel does not tell. */
+static uint32_t boot_crc; /* 0: it is not known. */
 
+/* Under deploy/cairn.service /proc lacks the boot id, so the unit passes it on. */
 static void read_boot_id(void)
 {
     char text[BOOT_ID_SIZE];
+    const char *given = getenv("CAIRN_BOOT_ID");
+    if (given)
+        boot_crc = crc32c(0, given, strlen(given)) | 1;
+
     int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return;

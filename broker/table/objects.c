@@ -255,6 +255,13 @@ static enum err find_needed(struct sweeping *self)
     if (err)
         return err;
 
+    /* A held commit may have only expired snapshots. Its current one is then of an earlier commit. */
+    if (state->snapshots.count > 0) {
+        const struct table_state_snapshot *current = &state->snapshots.items[state->snapshots.count - 1];
+        need(self, (struct object_name){OBJECT_MANIFEST_LIST, current->sequence, current->id, 0});
+        need(self, (struct object_name){OBJECT_MANIFEST, current->sequence, current->id, 0});
+    }
+
     need_files(self, state);
     for (int32_t i = 0; !err && i < state->manifests.count; i++)
         err = need_manifest(self, &state->manifests.items[i]);

@@ -72,7 +72,7 @@ NODISCARD enum err objects_load(struct table_access *access, struct loaded_state
 NODISCARD enum err objects_publish(struct table_access *access, const struct table_state *state,
                                    const struct columns *columns);
 
-/* `floor` is the oldest snapshot of the record's commit, which has to be published. */
+/* `floor` is the oldest snapshot of the record's commit, which has to be published, or a held commit. */
 NODISCARD enum err objects_sweep(struct table_access *access, const struct table_state_snapshot *floor);
 NODISCARD enum err objects_delete_all(struct table_access *access);
 

@@ -16,18 +16,6 @@ const struct table_trouble *table_worst_trouble(const struct written_table *tabl
     return table->upkeep_trouble.why ? &table->upkeep_trouble : NULL;
 }
 
-struct str table_awaited_command(const struct tables *tables, const struct table_record *record,
-                                 struct arena *arena)
-{
-    struct str name = table_name_of(tables->view->image, record);
-    char id[UUID_TEXT];
-    if (record->role != TABLE_CURRENT || record->owned_offset != TABLE_NOT_OWNED ||
-        topic_setting_int(&tables->view->settings, name, TABLE_RETENTION) < 0)
-        return STR("");
-
-    return arena_printf(arena, "cairn table confirm %.*s --id %s", STR_ARG(name), uuid_print(record->id, id));
-}
-
 static struct str arena_text(struct arena *arena, const struct buf *text)
 {
     return arena_str(arena, (struct str){(const char *)text->data, (int32_t)text->size});
@@ -95,10 +83,6 @@ void tables_describe(const struct tables *tables, const struct table_record *rec
     out->has_report = true;
     out->lag_ms = table_lag_ms(tables, table);
     out->problem = trouble ? arena_str(arena, str_of(trouble->why)) : STR_NULL;
-
-    struct str command = table_awaited_command(tables, record, arena);
-    if (!trouble && command.size > 0)
-        out->problem = arena_printf(arena, "its retention is suspended until: %.*s", STR_ARG(command));
     if (table->awaits_claim)
         out->problem = STR("its broker first makes sure that no other copy of the cluster uses the store");
     if (is_whole && table->loaded) {

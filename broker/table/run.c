@@ -2,6 +2,7 @@
 #include "broker/table/run.h"
 
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/wall_clock.h"
@@ -168,7 +169,7 @@ static struct table_ages ages_of(const struct table_run *run)
         !image_visible_topic(tables->view->image, run->access.record.topic_id))
         return ages;
 
-    if (retention_ms >= 0 && run->table->record.owned_offset != TABLE_NOT_OWNED)
+    if (retention_ms >= 0)
         ages.files_before_ms = wall_clock_for_retention(tables->replicas, retention_ms) - retention_ms;
     ages.snapshots_before_ms = wall_clock_for_retention(tables->replicas, snapshot_ms) - snapshot_ms;
     return ages;
@@ -431,13 +432,27 @@ static void begin_fetch(struct table_run *run)
 
 /* ---- upkeep ---- */
 
+/* A broker of release 1.2.0 may have deleted the state of a held commit. */
 static void sweep(struct job *job)
 {
     struct table_run *run = run_of(job);
+    run->err = objects_sweep(&run->access, &run->floor);
+    if (run->err == ERR_CORRUPT && run->floor.sequence < run->loaded->state->snapshots.items[0].sequence)
+        run->err = OK;
+}
+
+/* The oldest commit whose objects have to stay. Its sequence is 0 if the table has no snapshot. */
+static struct table_state_snapshot floor_of(const struct table_run *run)
+{
     const struct table_state *state = run->loaded->state;
-    run->err = objects_sweep(
-        &run->access,
-        &state->snapshots.items[has_bug(BUG_TABLE_SWEEPS_NEWEST) ? state->snapshots.count - 1 : 0]);
+    struct store_hold hold = image_store_hold(run->tables->view->image, run->access.record.id, HOLD_OF_WHOLE);
+    const struct held_state *held = &hold.states[0];
+    if (state->snapshots.count == 0)
+        return (struct table_state_snapshot){0};
+
+    if (hold.count > 0 && held->table.sequence < state->snapshots.items[0].sequence)
+        return (struct table_state_snapshot){.sequence = held->table.sequence, .id = held->table.nonce};
+    return state->snapshots.items[has_bug(BUG_TABLE_SWEEPS_NEWEST) ? state->snapshots.count - 1 : 0];
 }
 
 static void on_swept(struct job *job)
@@ -446,7 +461,7 @@ static void on_swept(struct job *job)
     if (run_ends_after_job(run))
         return;
 
-    run->table->swept_sequence = run->loaded->state->snapshots.items[0].sequence;
+    run->table->swept_sequence = run->floor.sequence;
     run->table->swept_ms = now_of(run);
     clear_trouble(&run->table->upkeep_trouble);
     end(run);
@@ -456,13 +471,12 @@ static void on_swept(struct job *job)
 static void begin_sweep(struct table_run *run)
 {
     struct written_table *table = run->table;
-    const struct table_state *state = run->loaded->state;
     int64_t pause_ms =
         topic_setting_int(&run->tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
     pause_ms = pause_ms < SWEEP_MS_MAX ? pause_ms : SWEEP_MS_MAX;
 
-    bool has_garbage =
-        state->snapshots.count > 0 && state->snapshots.items[0].sequence > table->swept_sequence;
+    run->floor = floor_of(run);
+    bool has_garbage = run->floor.sequence > table->swept_sequence;
     if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
         clear_trouble(&table->upkeep_trouble);
         end(run);

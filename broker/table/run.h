@@ -54,8 +54,9 @@ struct table_run {
     struct loaded_state *loaded; /* NULL: the table has no commit. */
     struct next_commit commit;
     enum upkeep_kind upkeep;
-    bool is_upkeep;     /* The rows are committed, and a failure is that of the upkeep. */
-    struct timer timer; /* Set while it waits for the metadata to show its commit. */
+    struct table_state_snapshot floor; /* Of its sweep. */
+    bool is_upkeep;                    /* The rows are committed, and a failure is that of the upkeep. */
+    struct timer timer;                /* Set while it waits for the metadata to show its commit. */
 
     /* For run_fetch.c: */
     struct table_copy copy;

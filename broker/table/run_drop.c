@@ -42,7 +42,7 @@ static void on_deleted(struct job *job)
     if (run->access.is_shared) {
         cancel(run,
                "cancelling the drop of a table: another copy of the cluster has used the store. If that copy "
-               "is gone for good, run cairn table confirm and drop it again");
+               "is gone for good, drop it again");
         return;
     }
 

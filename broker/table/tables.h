@@ -102,9 +102,6 @@ void tables_refresh(struct tables *tables); /* Any of the metadata may have chan
 /* For how long a table has lacked records, beyond its commit interval. */
 int64_t table_lag_ms(const struct tables *tables, const struct written_table *table);
 const struct table_trouble *table_worst_trouble(const struct written_table *table); /* NULL: it has none. */
-/* Empty unless the table has a retention that waits for a confirmation. Then it is the command for that. */
-struct str table_awaited_command(const struct tables *tables, const struct table_record *record,
-                                 struct arena *arena);
 
 /* `is_whole`: with its columns and gaps, if this broker writes it. */
 void tables_describe(const struct tables *tables, const struct table_record *record, bool is_whole,

@@ -96,7 +96,7 @@ static bool leader_is_idle(struct tier_work *work, const struct partition_figure
     bool has_released =
         work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base;
     if (has_released || now >= work->due_ms[TASK_EXPIRED] || now >= work->due_ms[TASK_ORPHANS] ||
-        remote_may_expire(work, figures->size) || work_may_sweep_held_orphans(work))
+        remote_may_expire(work, figures->size) || work_hold_has_changed(work))
         return false;
 
     if (figures->end_offset <= tier->state.head.end || figures->end_offset == figures->start_offset) {

@@ -41,7 +41,6 @@ bool retention_plan(struct tier_work *work, struct task *task)
     retention->excess_bytes = tier->retention_bytes < 0
                                   ? 0
                                   : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;
-    task->expired_ms = retention->excess_bytes > 0 ? -1 : tier->retention_ms;
     if (start == state->start && start < partition->log->start_offset &&
         (tier->start_epoch.offset != start || work->newest_ms == INT64_MAX))
         return true;
@@ -74,7 +73,6 @@ void retention_take(struct tier_work *work, const struct task *task)
     work->base.partition->tier->start_epoch = task->start_epoch;
     partition_publish(work->base.partition);
     work->proposed = task->retention.next;
-    work->proposed_expired_ms = task->expired_ms;
 }
 
 static bool remote_has_expired(const struct tier_work *work, int64_t wall_ms)

@@ -13,12 +13,9 @@ struct task {
     struct remote_task base;
     enum tier_task kind;
     struct tier_retention retention;
-    int64_t expired_ms;             /* The retention.ms of that, or -1 if retention.bytes is exceeded too. */
     struct epoch_start start_epoch; /* Found along with that. */
     struct tier_sweep sweep;
     struct list_start released; /* Of the window, when the sweep began. */
-    int64_t held_end;           /* Of the partition's hold, at that time. */
-    bool holds_orphans;         /* It leaves out those of earlier leaders. */
     struct tier_generations generations;
     int64_t resume_at;
     struct tier_index *resume_index;

@@ -111,7 +111,6 @@ static void take_upload(struct tier_work *work, struct task *task)
     if (work->base.failures[TASK_UPLOAD].backoff_ms && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
         work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     work->proposed = upload->next;
-    work->proposed_expired_ms = -1;
     if (tier_segment_count(&upload->next) == 1 || tier_age_ms(&upload->next.head) > work->newest_ms)
         work->newest_ms = tier_age_ms(&upload->next.head);
     if (upload->next.head.end == upload->limit)
@@ -123,14 +122,12 @@ static void take_sweep(struct tier_work *work, const struct task *task)
 {
     if (task->base.err || task->sweep.more)
         return;
-    if (task->sweep.from <= task->held_end && !task->holds_orphans && task->released.sequence) {
+    if (task->sweep.from <= work->swept_base && task->released.sequence) {
         work->swept_base = task->released.base;
         work->swept_sequence = task->released.sequence;
         work->swept_bytes = task->released.bytes_before;
     }
     work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
-    if (task->kind == TASK_ORPHANS)
-        work->has_held_orphans = task->holds_orphans;
     if (task->kind == TASK_ORPHANS && !work->base.failures[TASK_UPLOAD].backoff_ms)
         work->orphans_from = INT64_MAX;
 }
@@ -180,40 +177,35 @@ static void count_result(const struct partition *partition, const struct remote_
 
 /* ---- which task is due. Each yields false, or has filled in the task. ---- */
 
-static bool holds_orphans(const struct tier_work *work)
-{
-    const struct image *image = work->tiers->view->image;
-    const struct partition *partition = work->base.partition;
-    return image_holds_orphans(image, partition->topic_id, work->tiers->runtime->id) ||
-           image_store_hold(image, partition->topic_id, partition->index).made_offset > 0;
-}
-
-bool work_may_sweep_held_orphans(const struct tier_work *work)
-{
-    return work->has_held_orphans && !holds_orphans(work);
-}
-
-/* See controller/store_holds.h. */
-static void leave_held_objects(const struct tier_work *work, struct task *task)
+static struct store_hold hold_of(const struct tier_work *work)
 {
     const struct partition *partition = work->base.partition;
-    struct store_hold hold =
-        image_store_hold(work->tiers->view->image, partition->topic_id, partition->index);
-    if (has_bug(BUG_HOLD_SWEPT))
+    return image_store_hold(work->tiers->view->image, partition->topic_id, partition->index);
+}
+
+bool work_hold_has_changed(const struct tier_work *work)
+{
+    return work->held_until_ms && work->held_until_ms != hold_of(work).states[0].until_ms;
+}
+
+/* An orphan after the held segments may be one that the original has uploaded after a snapshot of its disks.
+ */
+static void leave_held_objects(struct tier_work *work, struct task *task)
+{
+    const struct store_hold hold = hold_of(work);
+    int64_t first_base = work->base.partition->tier->state.first_base;
+    work->held_until_ms = hold.states[0].until_ms;
+    if (hold.count == 0 || has_bug(BUG_HOLD_SWEPT))
         return;
 
-    task->held_end = hold.end;
-    if (task->sweep.from < hold.end)
-        task->sweep.from = hold.end;
-
-    /* A sweep that leaves out earlier epochs would not delete expired segments oldest first. */
-    task->holds_orphans = task->kind == TASK_ORPHANS && holds_orphans(work);
-    if (task->holds_orphans && task->sweep.from < partition->tier->state.first_base)
-        task->sweep.from = partition->tier->state.first_base;
-
-    int32_t first_epoch = task->holds_orphans ? work->base.leader_epoch : hold.leader_epoch;
-    if (task->sweep.first_epoch < first_epoch)
-        task->sweep.first_epoch = first_epoch;
+    task->sweep.held_epoch = hold.leader_epoch + 1;
+    if (task->kind == TASK_ORPHANS) {
+        task->sweep.held_base = hold.states[0].partition.end;
+        task->sweep.from = task->sweep.from > first_base ? task->sweep.from : first_base;
+    } else {
+        task->sweep.held_base = hold.states[0].partition.first_base;
+        task->sweep.from = work->swept_base; /* Or each sweep would list all that is held. */
+    }
 }
 
 static bool plan_sweep(struct tier_work *work, struct task *task)
@@ -392,13 +384,12 @@ void work_start_task(struct tier_work *work)
     if (!task_work_is_idle(&work->base))
         return;
 
+    if (work_hold_has_changed(work)) {
+        work->held_until_ms = work->swept_base = work->orphans_from = 0;
+        work->due_ms[TASK_EXPIRED] = work->due_ms[TASK_ORPHANS] = now_of(work);
+    }
     if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base)
         work->due_ms[TASK_EXPIRED] = now_of(work) + span_of(partition_delete_delay_ms(partition));
-    if (work_may_sweep_held_orphans(work)) {
-        work->has_held_orphans = false;
-        work->orphans_from = 0;
-        work->due_ms[TASK_ORPHANS] = now_of(work);
-    }
     task_start(&work->base);
 }
 
@@ -427,7 +418,6 @@ static void put_partition(struct tier_work *work, struct arena *arena,
     out->start = window_allowed_start(work);
     if (work->proposed.version <= partition->tier->state.version)
         return;
-    out->expired_ms = work->proposed_expired_ms;
     tier_state_print(&work->proposed, &text);
     out->state = arena_str(arena, (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
@@ -466,6 +456,7 @@ static void look_again(struct remote_work *base, enum look_again reason)
 {
     struct tier_work *work = tier_work_of(base);
     if (reason == LOOK_FOR_GARBAGE) {
+        work->swept_base = 0;
         work->due_ms[TASK_EXPIRED] = now_of(work);
     } else {
         work->suspects_newest = true;

@@ -38,11 +38,10 @@ struct tier_work {
     struct tiers *tiers;
     struct list in_quota;
     struct tier_state proposed;          /* Counts while its version is above the committed one. */
-    int64_t proposed_expired_ms;         /* Of the task that has proposed it. */
     int64_t due_ms[TIER_TASKS];          /* Not before; INT64_MAX: there is no reason for it. */
     int64_t waiting_ms;                  /* Since when records wait for their upload. */
     int64_t orphans_from;                /* Where the next TASK_ORPHANS begins. */
-    bool has_held_orphans;               /* The last one has left out what another cluster may need. */
+    int64_t held_until_ms;               /* Of the held state that the last sweep has respected, or 0. */
     int64_t swept_base;                  /* Below it all objects are deleted or held. */
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
@@ -70,7 +69,7 @@ bool work_stays_idle(struct tier_work *work);              /* true: this pass ha
 void work_note_if_idle(struct tier_work *work);            /* At the end of a pass. */
 void work_make_due(struct tier_work *work);
 void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
-bool work_may_sweep_held_orphans(const struct tier_work *work);
+bool work_hold_has_changed(const struct tier_work *work); /* What the sweeps have left may be free. */
 bool work_has_report(struct tier_work *work);
 bool work_is_uploading(const struct partition *partition); /* See struct tier_hooks. */
 void work_share_quota(struct tiers *tiers); /* Starts the uploads that have waited for the copy quota. */

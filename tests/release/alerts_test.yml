@@ -494,22 +494,6 @@ tests:
             exp_annotations:
               summary: The backup is switched on, but is not in force or has no restorable point. Run cairn backup status.
 
-  - name: CairnRemoteDeletionsHeld
-    interval: 1m
-    input_series:
-      - series: cairn_remote_store_problem{job="kafka", instance="a", reason="deletions_held"}
-        values: 0+0x1 1+0x30
-      - series: cairn_remote_store_problem{job="kafka", instance="b", reason="other_copy"}
-        values: 1+0x32
-    alert_rule_test:
-      - {alertname: CairnRemoteDeletionsHeld, eval_time: 16m, exp_alerts: []}
-      - alertname: CairnRemoteDeletionsHeld
-        eval_time: 17m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: kafka}
-            exp_annotations:
-              summary: "Deleted records stay in the remote store, as the cluster was upgraded or all brokers have rebooted or moved at once. Run cairn doctor."
-
   - name: CairnRemoteUploadLagging
     interval: 1m
     input_series:

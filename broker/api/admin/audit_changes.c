@@ -155,9 +155,8 @@ void audit_table_dropped(const struct request *request, const struct drop_table_
     const struct drop_table_request *asked = request->body;
     char id[UUID_TEXT];
     if (!response->error_code)
-        audit_request(request, AUDIT_CHANGE, asked->only_confirms ? "table confirmed" : "table dropped",
-                      "resource_type=TOPIC resource=%.*s table=%s", STR_ARG(audit_text(asked->name)),
-                      uuid_print(response->table_id, id));
+        audit_request(request, AUDIT_CHANGE, "table dropped", "resource_type=TOPIC resource=%.*s table=%s",
+                      STR_ARG(audit_text(asked->name)), uuid_print(response->table_id, id));
 }
 
 void audit_change(const void *context, const struct meta_record *record)

@@ -2,17 +2,6 @@
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
 #include "broker/metadata/deleted_topics.h"
-#include "broker/metadata/store_holds.h"
-
-static bool hides_held_topic(const struct admin_api *api, struct request *request)
-{
-    const struct config_set *holds = image_store_holds(api->view->image);
-    const char *text;
-    for (size_t at = 0; holds && map_next(&holds->values, &at, (void *)&text);)
-        if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, store_hold_parse(text).topic))
-            return true;
-    return false;
-}
 
 /* Their texts name topics. */
 static void hide_findings(struct describe_node_response *response)
@@ -34,7 +23,7 @@ static void filter_health(const struct admin_api *api, struct request *request,
     const struct topic *topic;
     for (size_t at = 0; image_next_visible(api->view->image, &at, &topic);)
         response->hidden_topics += !may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name));
-    if (response->hidden_topics > 0 || hides_held_topic(api, request))
+    if (response->hidden_topics > 0)
         hide_findings(response);
 
     int32_t kept = 0;

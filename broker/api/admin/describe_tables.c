@@ -22,6 +22,9 @@ void handle_describe_tables(struct admin_api *api, struct request *request)
     response->tables.count = 0;
     for (size_t at = 0; !response->error_code && image_next_table(image, &at, &record);) {
         struct str name = table_name_of(image, &record);
+        if (!table_is_listed(&record))
+            continue;
+
         if (is_named ? str_eq(name, asked->name) : may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, name))
             tables_describe(api->tables, &record, is_named, &request->arena,
                             &response->tables.items[response->tables.count++]);

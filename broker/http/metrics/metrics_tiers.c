@@ -5,7 +5,6 @@
  * that is backed up has one only while it is stuck, as a backup usually has all topics.
  */
 #include "broker/http/metrics/metrics.h"
-#include "broker/metadata/store_holds.h"
 #include "broker/remote/stuck.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
@@ -105,7 +104,6 @@ static void put_store_problems(const struct remote_store *remote, struct buf *ou
         {"other_store", remote->fence.view.state == FENCE_OTHER_STORE},
         {"other_copy", remote->fence.view.state == FENCE_OTHER_COPY},
         {"source_running", remote->fence.view.inherited_is_live},
-        {"deletions_held", remote->has_holds || image_holds_all_objects(remote->view->image)},
         {"unreadable", others.readback != NULL},
         {"checkpoint_failed", others.checkpoint || others.keys},
     };

@@ -107,6 +107,9 @@ static void list_tables(struct rest_call *call)
         arena_alloc(&call->arena, (image_table_count(image) + 1) * sizeof *listing->all.tables.items);
     for (size_t at = 0; image_next_table(image, &at, &record);) {
         struct str name = table_name_of(image, &record);
+        if (!table_is_listed(&record))
+            continue;
+
         if (wanted.size >= 0 ? str_eq(name, wanted) : rest_may(call, ACL_DESCRIBE, ACL_TOPIC, name, true))
             tables_describe(call->admin->tables, &record, wanted.size >= 0, &call->arena,
                             &listing->all.tables.items[listing->all.tables.count++]);

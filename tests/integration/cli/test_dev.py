@@ -32,8 +32,8 @@ def test_a_copy_of_a_directory_leaves_the_tables_of_the_original_alone(tmp_path,
 
     assert run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", tmp_path / "copy").returncode == 0
     cairn("config", "set", "--topic", "t", "iceberg.enable=false")
-    cairn("table", "confirm", "t")
     cairn("table", "drop", "t")
+    cairn("cluster", "confirm-store")
     wait_for(lambda: "another iceberg.url" in (table()["problem"] or ""), "the refusal")
     run("dev", "--stop", "--dir", tmp_path / "copy")
     assert list(tmp_path.glob("d/tables/t/*/metadata/*.json"))

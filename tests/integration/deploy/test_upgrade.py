@@ -79,7 +79,6 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
 
     wait_for(lambda: cluster.level() == 8, "the store to be fenced")
     cluster.wait_healthy()
-    cluster.cairn("cluster", "confirm-store")
 
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
     wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
@@ -99,46 +98,74 @@ def stopped_release(clusters, nodes):
     return cluster, objects
 
 
-def check_held_until_confirmation(cluster, objects):
-    wait_for(lambda: "cairn cluster confirm-store" in cluster.run("doctor").stdout, "the hold")
-    wait_claims(cluster.store, 12)
+def wait_until_gone(objects):
+    wait_for(lambda: not any(path.exists() for path in objects), "the release's objects to be deleted")
+
+
+def check_held_for_a_while(cluster, objects):
+    cluster.wait_healthy()
+    wait_claims(cluster.store, 24)
+    assert "stay in the store" in cluster.run("doctor").stderr
     assert objects and all(path.exists() for path in objects)
 
-    cluster.cairn("cluster", "confirm-store")
-    wait_for(lambda: not any(path.exists() for path in objects), "the release's objects to be deleted")
-    cluster.wait_healthy()
+    cluster.cairn("config", "set", "--all-brokers", "remote.move.delete.delay.ms=1000")
+    wait_until_gone(objects)
 
 
 @pytest.mark.parametrize("mistake", ["config", "file"])
-def test_an_upgrade_holds_the_objects_of_the_release_until_a_confirmation(clusters, mistake):
-    cluster, objects = stopped_release(clusters, 1)
-    if mistake == "file":
-        cluster.settings["log.retention.ms"] = 1000
-        cluster.start()
-    else:
-        cluster.start().configure("t", retention_ms=1, local_retention_ms=1)
+def test_an_upgrade_of_a_copy_keeps_the_objects_of_the_release_for_a_while(clusters, mistake):
+    original, objects = stopped_release(clusters, 1)
+    copy = clusters(1, start=False, **({"log_retention_ms": 1000} if mistake == "file" else {}))
+    copy.store, copy.settings["remote.log.storage.url"] = original.store, original.settings["remote.log.storage.url"]
+    shutil.copytree(original.nodes[1].disks[0], copy.nodes[1].disks[0])
+    copy.nodes[1].binary = CAIRN
 
-    check_held_until_confirmation(cluster, objects)
+    copy.start()
+    if mistake == "config":
+        copy.configure("t", retention_ms=1, local_retention_ms=1)
+    wait_for(lambda: copy.offset("t", EARLIEST) > 0, "retention")
+    check_held_for_a_while(copy, objects)
 
 
-@pytest.mark.parametrize("mistake", ["retention", "deletion"])
-def test_an_upgrade_that_lacks_its_last_node_deletes_no_objects(clusters, mistake):
+@pytest.mark.parametrize("nodes", [(1, 2), (1, 2, 3)])
+def test_an_upgrade_in_place_frees_objects_with_or_without_its_last_node(clusters, nodes):
     cluster, objects = stopped_release(clusters, 3)
-    for number in 1, 2:
+    for number in nodes:
         cluster.nodes[number].start()
     wait_for(lambda: cluster.run("consume", "t", "--count", "1").returncode == 0, "a leader")
 
-    if mistake == "retention":
-        cluster.configure("t", retention_ms=1, local_retention_ms=1)
-        wait_for(lambda: cluster.offset("t", EARLIEST) > 0, "retention")
-    else:
-        cluster.cairn("topic", "delete", "t", "--permanent")
-    if cluster.level() >= 4:  # The level of claims.
-        wait_claims(cluster.store, 24)
-    assert "Upgrade all nodes" in cluster.run("cluster", "confirm-store").stderr
+    cluster.configure("t", retention_ms=1, local_retention_ms=1)
+    wait_until_gone(objects)
 
+
+@pytest.mark.parametrize("upgraded", [(), (1, 2)])
+def test_both_releases_keep_held_objects_through_a_rolling_upgrade(clusters, upgraded):
+    """The controller that notices the move is of the release, or is upgraded while the partition's leader is not."""
+    cluster = clusters()
+    if cluster.level_max() < 8:
+        pytest.skip("OTHER holds no objects")
+    cluster.place("t", "3", "remote.storage.enable=true", "local.retention.bytes=1", "segment.bytes=10000")
+    cluster.write("t")
+    cluster.wait_offloaded("t")
+    objects = set(cluster.objects("t"))
+
+    for number, node in cluster.nodes.items():
+        node.kill()
+        node.binary = CAIRN if number in upgraded else OTHER
+        shutil.move(node.disks[0], f"{node.disks[0]}.old")
+        shutil.copytree(f"{node.disks[0]}.old", node.disks[0])
+    for number in 1, 2:
+        cluster.nodes[number].start()
+    wait_for(lambda: cluster.run("topic", "create", "other", "--replication-factor", "1").returncode == 0, "a controller")
     cluster.nodes[3].start()
-    check_held_until_confirmation(cluster, objects)
+    cluster.wait_ready()
+
+    cluster.configure("t", retention_ms=1, local_retention_ms=1)
+    wait_for(lambda: cluster.offset("t", EARLIEST) > 0, "retention")
+    for node in cluster.nodes.values():
+        wait_claims(cluster.store, 8)
+        cluster.replace_binary(node, CAIRN, "t")
+    check_held_for_a_while(cluster, objects)
 
 
 def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):

@@ -57,6 +57,11 @@ def wait_for_status(cluster, table, status):
     wait_for(lambda: [one["status"] for one in tables(cluster) if one["id"] == table["id"]] == status, f"the status {status}")
 
 
+def drop_at_once(cluster, *options):
+    cluster.cairn("table", "drop", "t", *options)
+    cluster.cairn("cluster", "confirm-store")
+
+
 def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, original, tmp_path):
     table = start_table(original)
     switch(original, "t", "false")
@@ -64,11 +69,11 @@ def test_a_copy_does_not_drop_an_idle_table_of_the_running_original(clusters, or
     copy = snapshot_of(clusters, original, tmp_path).start()
 
     # The first drop may come before the copy has noticed the original, or be the one that is cancelled.
-    copy.run("table", "confirm", "t")
     copy.run("table", "drop", "t")
+    copy.run("cluster", "confirm-store")
     wait_for(lambda: "another copy of the cluster has claimed the tables" in copy.nodes[1].log(), "the warning")
-    copy.run("table", "confirm", "t")
     copy.run("table", "drop", "t")
+    copy.run("cluster", "confirm-store")
     wait_for(lambda: "another copy of the cluster still uses the store" in copy.nodes[1].log(), "the drop to be cancelled")
     wait_for_status(copy, table, ["before-restore"])
     assert files_of(table) == files
@@ -114,10 +119,9 @@ def test_a_copy_that_has_started_first_does_not_drop_a_table_that_the_original_h
     wait_for(lambda: lost_claims(tmp_path), "the lost claim")
 
     switch(copy, "t", "false")
-    copy.cairn("table", "confirm", "t")
-    copy.cairn("table", "drop", "t")
+    drop_at_once(copy)
     wait_for_status(copy, table, ["before-restore"])
-    assert "cairn table confirm" in copy.cairn("table", "drop", "t", status=1) and files_of(table) == files
+    assert files_of(table) == files
 
 
 def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters, original, tmp_path):
@@ -134,7 +138,7 @@ def test_the_retention_of_a_copy_that_has_started_first_deletes_no_file(clusters
     wait_for_status(original.start(), table, ["before-restore"])
     lost, = wait_for(lambda: lost_claims(tmp_path), "the lost claim")
     original.nodes[1].stop()
-    copy.cairn("table", "confirm", "t")
+    copy.cairn("cluster", "confirm-store")
     copy.cairn("config", "set", "--topic", "t", "iceberg.retention.ms=3600000")
     wait_for(lambda: tables(copy)[0]["rows"] == 0, "the row to expire")
     wait_for(lambda: lost.name in copy.run("doctor").stdout, "the finding")
@@ -187,22 +191,19 @@ def test_a_copy_that_was_dropping_a_table_leaves_it_to_a_later_claim(clusters, o
     # The copy cannot see the store until the original has made its claims, and has stopped.
     copy.nodes[1].start(iceberg_url=f"file://{tmp_path}/elsewhere")
     copy.wait_ready()
-    copy.cairn("table", "confirm", "t")
-    copy.cairn("table", "drop", "t")
+    drop_at_once(copy)
     copy.nodes[1].stop()
     original.start()
     wait_for_claims(tmp_path, 2)
     original.nodes[1].stop()
 
     wait_for_status(copy.start(), table, ["before-restore"])
-    assert "another copy of its disks" in copy.cairn("table", "drop", "t", status=1)
     assert files_of(table) == files
 
 
 def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_told_to(clusters, original, tmp_path):
     old = start_table(original, iceberg_snapshot_retention_ms=1000)
     original.cairn("config", "set", "--all-brokers", DELETE_RESTORED)
-    original.cairn("table", "confirm", "t")
     copy = snapshot_of(clusters, original, tmp_path)
     write(original, "t", ["more"])
     wait_for_rows(original, "t", 4)
@@ -214,13 +215,16 @@ def test_a_cluster_from_old_disks_begins_a_new_table_and_drops_the_old_one_if_to
     new = wait_for_rows(copy, "t", 3)
     assert new["id"] != old["id"] and published_rows(old) == 4 and files_of(old) == files
 
-    # Neither the config of tiered storage nor the original's confirmation counts.
-    assert "cairn table confirm" in copy.cairn("table", "drop", "t", "--id", old["id"], status=1)
-    assert "Several tables" in copy.cairn("table", "confirm", "t", status=1) and files_of(old) == files
-
-    copy.cairn("table", "confirm", "t", "--id", old["id"])
+    # The config of tiered storage does not count, and the wait begins with the drop.
+    assert "Several tables" in copy.cairn("table", "drop", "t", status=1)
+    copy.cairn("cluster", "confirm-store")
     copy.cairn("table", "drop", "t", "--id", old["id"])
     wait_for_status(copy, old, [])
+    wait_for_claims(tmp_path, 12)
+    assert files_of(old) == files
+
+    copy.cairn("cluster", "confirm-store")
+    wait_for(lambda: "deleted the files of a dropped table" in copy.nodes[1].log(), "the files to go")
     assert not files_of(old) and published_rows(new) == 3
 
 

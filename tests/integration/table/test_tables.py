@@ -248,7 +248,8 @@ def test_tiered_records_are_copied_and_a_restore_begins_a_new_table(clusters, tm
     cluster.start()
     new = wait_for_rows(cluster, "t", 3)
     assert new["id"] != old["id"] and (published_rows(old), published_rows(new)) == (3, 3)
-    assert "restored from" in cluster.cairn("table", "drop", "t", "--id", old["id"], status=1)
+    cluster.cairn("table", "drop", "t", "--id", old["id"])
+    assert "stay in the store" in cluster.run("doctor").stderr and published_rows(old) == 3
 
 
 def test_only_a_shorter_retention_of_a_table_gets_a_warning(clusters, tmp_path):

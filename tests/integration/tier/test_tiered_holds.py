@@ -1,4 +1,4 @@
-"""A copy of the disks that runs while the original is stopped deletes none of its objects until a confirmation."""
+"""A copy of the disks that runs while the original is stopped deletes none of its objects for a while."""
 import pathlib
 import shutil
 import time
@@ -12,7 +12,8 @@ from support.restoring import checkpoints, wait_for_cut
 from support.tiered_tools import EARLIEST, TieredCluster, base_of, wait_claims
 
 URL = "remote.log.storage.url"
-HELD = 'cairn_remote_store_problem{reason="deletions_held"} 1'
+DELAY = "remote.move.delete.delay.ms"
+NOTE = "all brokers have rebooted or moved"
 HOUR_MS = 3600000
 
 
@@ -45,7 +46,7 @@ def move_disk(node):
 
 
 def is_held(cluster):
-    return any(HELD in node.get("/metrics") for node in cluster.nodes.values())
+    return NOTE in cluster.run("doctor").stderr
 
 
 def existing(paths):
@@ -87,10 +88,8 @@ def test_the_original_reads_all_after_a_mistake_on_its_copy(clusters, mistake):
     copy = cold_copy(clusters, original)
 
     MISTAKES[mistake](copy)
-    wait_for(lambda: is_held(copy), "the hold")
-    done = copy.run("doctor")
-    assert done.returncode == 1 and "until a confirmation: t" in done.stdout, done.stdout
-    assert "cairn cluster confirm-store" in done.stdout
+    wait_for(lambda: copy.run("doctor").returncode == 0, "doctor to pass")
+    assert is_held(copy)
 
     copy.nodes[1].kill()
     wait_sweeps(copy.start())
@@ -109,8 +108,32 @@ def test_a_confirmation_frees_the_objects(clusters, mistake):
 
     assert "is confirmed" in copy.cairn("cluster", "confirm-store")
     wait_for(lambda: not existing(objects), "the objects to go")
-    assert not is_held(copy) and "confirm-store" not in copy.run("doctor").stdout
-    assert "needs a confirmation" in copy.run("cluster", "confirm-store").stderr
+    assert not is_held(copy)
+    assert "No objects wait" in copy.run("cluster", "confirm-store").stderr
+
+
+@pytest.mark.parametrize("mistake", ["retention.bytes", "delete_topic"])
+def test_the_objects_go_by_themselves_though_the_node_keeps_moving(clusters, mistake):
+    cluster = filled(clusters(1, remote_move_delete_delay_ms=5000))
+    objects = cluster.objects("t", "*")
+
+    def move():
+        assert cluster.nodes[1].stop() == 0
+        move_disk(cluster.nodes[1])
+        cluster.start()
+
+    moved = time.monotonic()
+    move()
+    MISTAKES[mistake](cluster)
+    wait_for(lambda: mistake == "delete_topic" or cluster.offset("t", EARLIEST) == 300, "retention")
+
+    def are_gone_after_a_move():
+        move()
+        wait_claims(cluster.store, 4)
+        return not existing(objects)
+
+    wait_for(are_gone_after_a_move, "the objects to go")
+    assert time.monotonic() - moved >= 5
 
 
 def test_a_shorter_retention_in_the_file_of_the_copy_is_held(clusters):
@@ -157,18 +180,6 @@ def test_an_upload_that_the_copy_does_not_know_stays(clusters, deletes):
     wait_for(lambda: not unknown.exists(), "the orphan to go")
 
 
-def test_an_unchanged_retention_needs_no_confirmation(clusters):
-    original = clusters(1)
-    original.tiered("t", retention_ms=HOUR_MS)
-    original.fill("t", first_ms=int(time.time() * 1000) - HOUR_MS + 10000)
-    original.wait_uploaded("t")
-    objects = original.objects("t", "*")
-    copy = cold_copy(clusters, original)
-
-    wait_for(lambda: not existing(objects), "the expired objects to go")
-    assert objects and "confirm-store" not in copy.nodes[1].log()
-
-
 def test_a_copy_without_the_backup_leaves_the_backup_of_the_original(clusters):
     settings = {"remote_backup_delete_delay_ms": 0}
     original = clusters(1, remote_backup_enable="true", **settings)
@@ -191,6 +202,24 @@ def test_a_copy_without_the_backup_leaves_the_backup_of_the_original(clusters):
     wait_for(lambda: not existing(objects), "the backup of the deleted topic to go")
 
 
+def test_the_retention_of_a_copy_leaves_the_backup_of_the_original(clusters):
+    settings = {"remote_backup_enable": "true", "remote_backup_delete_delay_ms": 0, "log_retention_check_interval_ms": 100}
+    original = clusters(1, **settings)
+    original.create("t")
+    original.fill("t")
+    wait_for_cut(original.nodes[1])
+    objects = original.objects("t", "*")
+    copy = cold_copy(clusters, original, **settings)
+
+    copy.configure("t", retention_ms=1)
+    wait_for(lambda: copy.offset("t", EARLIEST) == 300, "retention")
+    wait_sweeps(copy)
+    assert objects and existing(objects) == objects and copy.run("doctor").returncode == 0
+
+    copy.cairn("config", "set", "--all-brokers", f"{DELAY}=1000")
+    wait_for(lambda: not existing(objects), "the backup of the expired records to go")
+
+
 def test_a_backup_that_the_file_of_the_copy_disables_stays(clusters):
     original = clusters(1, remote_backup_enable="true", remote_backup_delete_delay_ms=0)
     original.create("t")
@@ -204,7 +233,7 @@ def test_a_backup_that_the_file_of_the_copy_disables_stays(clusters):
 
 
 @pytest.mark.parametrize("at_once", [False, True])
-def test_brokers_that_move_need_a_confirmation_only_if_all_do_at_once(clusters, at_once):
+def test_objects_wait_only_if_all_brokers_move_at_once(clusters, at_once):
     cluster = filled(clusters(3))
     objects = cluster.objects("t", "*")
 
@@ -239,7 +268,7 @@ def test_a_copy_that_is_unpacked_into_the_same_directory_counts_as_a_move(cluste
     assert is_held(cluster) and existing(objects) == objects
 
 
-def test_a_restart_in_place_needs_no_confirmation(clusters):
+def test_a_restart_in_place_holds_nothing(clusters):
     cluster = filled(clusters(1))
     objects = cluster.objects("t", "*")
     cluster.nodes[1].kill()
@@ -248,35 +277,25 @@ def test_a_restart_in_place_needs_no_confirmation(clusters):
     wait_for(lambda: not existing(objects), "the objects to go")
 
 
-def test_a_user_needs_rights_to_see_held_topics_and_to_confirm(clusters):
+def test_a_user_needs_the_right_to_confirm(clusters):
     settings = {**AUTHORIZER, "allow_everyone_if_no_acl_found": "true"}
-    original = filled(clusters(1, **settings))
-    objects = original.objects("t", "*")
-    copy = cold_copy(clusters, original, **settings)
-    copy.cairn("topic", "delete", "t", "--permanent")
-    wait_for(lambda: "until a confirmation: t" in copy.run("doctor").stdout, "the hold")
-
-    copy.cairn("acl", "add", "alice", "read", "--topic", "t")
-    done = copy.run("doctor")
-    assert done.returncode == 1 and "problems that you may not see" in done.stdout and ": t" not in done.stdout
+    copy = cold_copy(clusters, filled(clusters(1, **settings)), **settings)
 
     copy.cairn("acl", "add", "ANONYMOUS", "all", "--cluster")
     copy.cairn("acl", "add", "ANONYMOUS", "alter", "--cluster", "--deny")
     assert "authoriz" in copy.cairn("cluster", "confirm-store", status=1).lower()
-    assert is_held(copy) and existing(objects) == objects
+    assert is_held(copy)
 
 
-def test_a_lowered_level_frees_nothing_and_is_reported(clusters):
-    cluster = filled(clusters(1))
+def test_the_level_is_lowered_and_raised_without_a_confirmation(clusters):
+    cluster = cold_copy(clusters, filled(clusters(1)))
     objects = cluster.objects("t")
     cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
 
     cluster.configure("t", retention_ms=1)
-    wait_for(lambda: cluster.offset("t", EARLIEST) > 0, "retention")
-    wait_claims(cluster.store, 12)
-    assert existing(objects) == objects and is_held(cluster)
-    assert "kafka-features upgrade --feature cairn.version=8" in cluster.run("doctor").stdout
+    wait_for(lambda: not existing(objects), "the objects to go")
+    assert cluster.run("doctor").returncode == 0
 
     cluster.cairn("kafka-features", "upgrade", "--feature", "cairn.version=8")
-    cluster.cairn("cluster", "confirm-store")
-    wait_for(lambda: not existing(objects) and not is_held(cluster), "the objects to go")
+    wait_sweeps(cluster)
+    assert cluster.run("doctor").returncode == 0 and not is_held(cluster)

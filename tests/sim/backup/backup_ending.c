@@ -126,7 +126,7 @@ void backup_catch_up(struct world *world, void (*get_well)(struct world *world))
         return;
 
     if (image_store_holds(brokers_image(world)))
-        tier_holds_confirm(world);
+        tier_holds_await_end(world);
 
     int64_t end_sum = sum_over_leaders(world, user_log_end);
     world_say(world, "--- the backup has to catch up");

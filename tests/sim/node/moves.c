@@ -1,6 +1,10 @@
 /* moves.c - see moves.h. */
 #include "tests/sim/node/moves.h"
 
+#include "broker/controller/places.h"
+#include "tests/sim/broker.h"
+#include "tests/sim/controller/brokers.h"
+#include "tests/sim/node/mistakes.h"
 #include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier_holds.h"
 
@@ -25,4 +29,29 @@ void moves_on_node_start(struct machine *machine)
         tier_holds_on_move(machine->world);
     }
     machine->reboots_at_start = machine->disk.reboots;
+}
+
+/* A move may share the wait of one that came shortly before it. */
+bool move_watch_is_recent(struct move_watch *watch, const struct world *world)
+{
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        int64_t wall_ms = mistakes_wall_ms(&world->machines[i]);
+        watch->lowest_ms = wall_ms < watch->lowest_ms ? wall_ms : watch->lowest_ms;
+        watch->highest_ms = wall_ms > watch->highest_ms ? wall_ms : watch->highest_ms;
+    }
+    return watch->highest_ms - watch->lowest_ms < MOVE_DELAY_MS - 2 * MOVE_DELAY_MS / HELD_STATES_MAX;
+}
+
+bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
+                            const struct meta_record *record)
+{
+    const struct node *node =
+        record->type == META_BROKER ? broker_node(&world->machines[record->broker.id]) : NULL;
+    bool is_first =
+        watch->is_pending && node && uuid_eq(node->runtime.incarnation, record->broker.incarnation);
+    if (is_first)
+        *watch = (struct move_watch){.lowest_ms = INT64_MAX, .highest_ms = INT64_MIN};
+
+    (void)move_watch_is_recent(watch, world);
+    return is_first && image_config_set(brokers_image(world), RESOURCE_STORE_HOLDS, STR(PLACES_NAME));
 }

@@ -2,8 +2,22 @@
 #ifndef TESTS_SIM_NODE_MOVES_H
 #define TESTS_SIM_NODE_MOVES_H
 
+#include "broker/metadata/store_holds.h"
 #include "tests/sim/world.h"
 
+enum { MOVE_DELAY_MS = 16000 }; /* The nodes' remote.move.delete.delay.ms. */
+
+struct move_watch {
+    bool is_pending; /* No node has registered since the move, so an earlier controller's records may follow.
+                      */
+    int64_t lowest_ms, highest_ms; /* What the nodes' clocks have shown since then. */
+};
+
 void moves_on_node_start(struct machine *machine); /* Before it has a process. */
+
+/* For each committed record, before it is applied. true: it is the first registration after a move. */
+bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
+                            const struct meta_record *record);
+bool move_watch_is_recent(struct move_watch *watch, const struct world *world); /* By every node's clock. */
 
 #endif

@@ -33,7 +33,6 @@ static bool is_intervention(int16_t key, const void *request)
         return ((const struct elect_leaders_request *)request)->election_type == ELECTION_UNCLEAN;
     case API_ALTER_BALANCER:
         return ((const struct alter_balancer_request *)request)->action >= BALANCER_RELEASE_ID;
-    case API_DROP_TABLE: return ((const struct drop_table_request *)request)->only_confirms;
     default: return false;
     }
 }

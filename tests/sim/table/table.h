@@ -14,6 +14,7 @@
 #include "broker/table/claim.h"
 #include "common/store.h"
 #include "tests/sim/mirror/mirror.h"
+#include "tests/sim/node/moves.h"
 
 struct table_row {
     int32_t partition;
@@ -42,8 +43,7 @@ struct checked_table {
     VEC(struct checked_commit) commits;
     int64_t published_sequence; /* The highest that has had a metadata.json. */
     bool was_dropping;
-    bool was_requested; /* The admin client has asked to drop or confirm it. */
-    bool was_confirmed, needs_confirmation;
+    int64_t held_sequence; /* Of its commit at the last move, or 0. */
 
     struct arena arena;
     const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */
@@ -51,6 +51,7 @@ struct checked_table {
 };
 
 struct table_truth {
+    struct move_watch move;
     struct world *world;
     struct map tables;  /* Id -> struct checked_table. */
     struct map objects; /* Key -> struct named_object. */
@@ -86,8 +87,11 @@ bool table_claim_is_well(const struct world *world, struct buf *why);
 /* ---- table_places.c ---- */
 
 void table_on_move(const struct world *world); /* All nodes are about to start in new places. */
-void table_on_request(const struct world *world, const struct drop_table_request *request);
-void table_check_dropped(const struct world *world, const struct checked_table *table);
+void table_watch_move(const struct world *world, const struct meta_record *record);
+void table_on_confirmation(const struct world *world);
+void table_check_dropping(const struct world *world, const struct checked_table *table);
+void table_check_held(const struct world *world, const struct checked_table *table, const char *key,
+                      struct object_name name); /* It is removed. */
 
 /* ---- table_files.c ---- */
 

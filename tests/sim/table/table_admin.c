@@ -6,7 +6,7 @@
 #include "tests/sim/table/table.h"
 
 enum { CALL_MS = 8000, CHANGE_US = 3000000, CONFIG_SET = 0, US_PER_MS = 1000 };
-enum { SWITCHED_ONE_IN = 4, COPIED_ONE_IN = 20, CONFIRMED_ONE_IN = 4 };
+enum { SWITCHED_ONE_IN = 4, COPIED_ONE_IN = 20 };
 
 int64_t real_setting(const struct settings *settings, struct str topic,
                      const char *name) __asm__("__real_topic_setting_int");
@@ -94,15 +94,13 @@ static void on_dropped(void *context, enum err err, void *body, struct arena *ar
     const struct drop_table_response *response = body;
     (void)arena;
     if (!err)
-        world_say(context, "admin: drop or confirm a table: %s", kafka_error_name(response->error_code));
+        world_say(context, "admin: drop a table: %s", kafka_error_name(response->error_code));
 }
 
-static void drop_or_confirm(struct table_truth *self, const struct table_record *record, bool only_confirms)
+static void drop(struct table_truth *self, const struct table_record *record)
 {
     const struct drop_table_request request = {.name = table_name_of(brokers_image(self->world), record),
-                                               .table_id = record->id,
-                                               .only_confirms = only_confirms};
-    table_on_request(self->world, &request);
+                                               .table_id = record->id};
     send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS}, &request);
 }
 
@@ -113,7 +111,7 @@ static void drop_some(struct table_truth *self)
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
         if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
-            drop_or_confirm(self, &record, prng_below(&self->prng, CONFIRMED_ONE_IN) == 0);
+            drop(self, &record);
 }
 
 /* ---- what to do next ---- */
@@ -121,15 +119,8 @@ static void drop_some(struct table_truth *self)
 static void review_topic(struct table_truth *self, const char *topic, bool switches)
 {
     const struct image *image = brokers_image(self->world);
-    const struct topic *found = image_topic(image, str_of(topic));
-    struct table_record record;
-    if (!found)
+    if (!image_topic(image, str_of(topic)))
         return;
-
-    /* After all nodes have moved, a table with a retention is enabled only once it is confirmed. */
-    if (self->world->mended && !topic_wants_table(image, str_of(topic)) &&
-        image_current_table(image, found->id, &record))
-        drop_or_confirm(self, &record, true);
 
     if (!topic_wants_table(image, str_of(topic)))
         switch_table(self, topic, "true");

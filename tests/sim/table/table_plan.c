@@ -3,6 +3,7 @@
 
 #include "broker/metadata/tables.h"
 #include "common/store_config.h"
+#include "tests/sim/node/moves.h"
 #include "tests/sim/plan.h"
 
 #define PICK(...) \
@@ -54,5 +55,6 @@ void table_plan_print(const struct table_plan *plan, struct buf *out)
 void table_plan_settings(const struct table_plan *plan, struct buf *out)
 {
     if (plan->seed)
-        buf_printf(out, TABLE_URL "=" TABLE_STORE_URL "\n" TABLE_INTERVAL "=%d\n", plan->interval_ms);
+        buf_printf(out, TABLE_URL "=" TABLE_STORE_URL "\n" TABLE_INTERVAL "=%d\n" HOLD_DELAY "=%d\n",
+                   plan->interval_ms, MOVE_DELAY_MS);
 }

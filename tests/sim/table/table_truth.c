@@ -271,7 +271,7 @@ static void note_record(struct world *world, const struct table_record *record)
         world_fail(world, "W5", "%s is continued by another topic, or after its drop", table->prefix);
 
     if (record->role == TABLE_DROPPING)
-        table_check_dropped(world, table);
+        table_check_dropping(world, table);
 
     bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
     table->record = *record;
@@ -282,6 +282,8 @@ static void note_record(struct world *world, const struct table_record *record)
 
 void table_on_metadata(struct world *world, const struct meta_record *record)
 {
+    if (world->truth->tables)
+        table_watch_move(world, record);
     if (!world->truth->tables || record->type != META_CONFIG || record->config.type != RESOURCE_TABLE)
         return;
 
@@ -357,6 +359,8 @@ void table_on_object(struct world *world, const char *key, const struct buf *byt
     struct checked_table *table = table_of_key(world, key, &name);
     const struct buf *old = table_store_peek(world, key);
 
+    if (!bytes && old)
+        table_check_held(world, table, key, name);
     if (!bytes && old && table->record.role != TABLE_DROPPING && is_needed(world, table, key, name) &&
         !excused(table->was_dropping, "W3: a table was given up while its files were being deleted"))
         world_fail(world, "W3", "n%d removes %s, which a kept snapshot needs", machine, key);
@@ -414,7 +418,7 @@ bool tables_are_well(const struct world *world, struct buf *why)
         return false;
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
-        if (record.role == TABLE_DROPPING) {
+        if (record.role == TABLE_DROPPING || record.role == TABLE_WAITING) {
             buf_printf(why, "%s is still being dropped", find_table(world, record.id)->prefix);
             return false;
         }

@@ -33,9 +33,8 @@ void tier_watch_unclean(const struct machine *machine, const struct partition *p
 
 /* The first offset that must be readable; without tiered storage `local_start`. */
 int64_t tier_start(const struct world *world, struct place place, int64_t local_start);
-int64_t tier_remote_end(const struct world *world, struct place place);   /* As it is committed. */
-int64_t tier_retention_ms(const struct world *world, struct place place); /* The same. */
-bool tier_is_disabled(const struct image *image, const char *topic);      /* It has been switched off. */
+int64_t tier_remote_end(const struct world *world, struct place place); /* As it is committed. */
+bool tier_is_disabled(const struct image *image, const char *topic);    /* It has been switched off. */
 
 /* The replicas of this partition are about to lose their logs... */
 void tier_note_loss(struct world *world, struct place place);

@@ -92,12 +92,6 @@ static int64_t local_limit(int64_t local, int64_t total)
     return local == AS_TOTAL || exceeds_total ? total : local;
 }
 
-int64_t tier_expiry_retention_ms(const struct tier_expiry *expiry)
-{
-    const struct plan *plan = &expiry->world->plan;
-    return config_or(expiry, "retention.ms", plan->trim ? plan->retention_ms : DEFAULT_RETENTION_MS);
-}
-
 static void load_configs(struct tier_expiry *expiry)
 {
     const struct plan *plan = &expiry->world->plan;
@@ -107,7 +101,8 @@ static void load_configs(struct tier_expiry *expiry)
 
     configs.uploads =
         config_or(expiry, "remote.storage.enable", 0) && !config_or(expiry, "remote.log.copy.disable", 0);
-    configs.total.ms = tier_expiry_retention_ms(expiry);
+    configs.total.ms =
+        config_or(expiry, "retention.ms", plan->trim ? plan->retention_ms : DEFAULT_RETENTION_MS);
     configs.total.bytes = config_or(expiry, "retention.bytes", plan->trim ? plan->retention_bytes : -1);
 
     configs.local = configs.total;

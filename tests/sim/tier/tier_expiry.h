@@ -27,7 +27,6 @@ void tier_expiry_truncate(struct tier_expiry *expiry, int64_t offset);
 void tier_expiry_watch(struct tier_expiry *expiry, const struct machine *machine,
                        const struct partition *partition);
 
-int64_t tier_expiry_retention_ms(const struct tier_expiry *expiry); /* As it is committed. */
 /* May the records below `offset` be deleted without having been uploaded? */
 bool tier_expiry_may_skip_upload(const struct tier_expiry *expiry, int64_t offset);
 void tier_expiry_check_start(const struct tier_expiry *expiry, int64_t start);                 /* O4 */

@@ -1,6 +1,7 @@
 /* tier_plan.c - see tier_plan.h. */
 #include "tests/sim/tier/tier_plan.h"
 
+#include "tests/sim/node/moves.h"
 #include "tests/sim/plan.h"
 
 #define PICK(...) \
@@ -107,4 +108,5 @@ void tier_plan_settings(const struct tier_plan *plan, struct buf *out)
                plan->segment_bytes, plan->chunk_bytes, plan->page_segments, plan->cache_bytes,
                plan->reader_threads, plan->upload_ms, (long long)plan->local_bytes, (long long)plan->local_ms,
                plan->skips_uploaded ? "true" : "false");
+    buf_printf(out, HOLD_DELAY "=%d\n", MOVE_DELAY_MS);
 }

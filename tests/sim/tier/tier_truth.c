@@ -104,11 +104,6 @@ int64_t tier_remote_end(const struct world *world, struct place place)
     return remote_of(world, place)->state.head.end;
 }
 
-int64_t tier_retention_ms(const struct world *world, struct place place)
-{
-    return tier_expiry_retention_ms(remote_of(world, place)->expiry);
-}
-
 void tier_note_loss(struct world *world, struct place place)
 {
     remote_of(world, place)->lost_end = truth_end(world, place);
@@ -149,12 +144,10 @@ static void set_referenced(const struct world *world, struct remote_log *remote,
         if (referenced && !store_peek(world, key))
             world_fail(world, "O2", "%s: the metadata refers to %s, which is not in the store",
                        truth_name(world, remote->place), key);
-        if (referenced) {
+        if (referenced)
             map_put_str(&world->truth->tier->referenced, str_of(key), remote);
-        } else {
+        else
             map_remove_str(&world->truth->tier->referenced, str_of(key));
-            tier_holds_on_given_up(world, remote->place, segment, key);
-        }
     }
 }
 
@@ -303,7 +296,7 @@ void tier_note(struct world *world, const struct meta_record *record)
     const struct image *image = brokers_image(world);
     char key[TIER_INDEX_KEY];
     if (world->plan.tier.is_tiered)
-        tier_holds_on_metadata(world, record);
+        tier_holds_on_metadata(world, record, &world->truth->tier->referenced);
     if (world->plan.tier.is_tiered && record->type == META_TOPIC_GONE)
         for (int32_t i = 0; i < image_topic_by_id(image, record->topic.id)->partition_count; i++)
             give_up(world, remote_of(world, (struct place){record->topic.id, i}));
@@ -564,7 +557,7 @@ void tier_expect_sweep(struct world *world, void (*get_well)(struct world *world
     world->truth->tier->expects_sweep = false;
     get_well(world);
 
-    tier_holds_confirm(world);
+    tier_holds_await_end(world);
     world->truth->tier->expects_sweep = true;
     get_well(world);
 }

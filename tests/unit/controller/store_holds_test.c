@@ -1,6 +1,7 @@
-/* store_holds_test.c - a cluster that may be a copy of another one's disks holds the objects that it gives
- * up. */
+/* store_holds_test.c - when all brokers have moved, what the cluster has in its stores stays for a while. */
+#include "broker/controller/places.h"
 #include "broker/controller/store_holds.h"
+#include "broker/controller/tables.h"
 #include "broker/controller/tiers.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/store_holds.h"
@@ -8,11 +9,13 @@
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
-enum { BROKERS = 2, SEGMENT = 10, RETENTION_MS = 1000, NOT_BY_TIME = -1, UNSAFE_DOWNGRADE = 3 };
-enum { SEEDS = 200, STEPS = 60 };
+enum { BROKERS = 2, SEGMENT = 10, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, UNSAFE_DOWNGRADE = 3 };
+enum { SEEDS = 50, STEPS = 200 };
 
-static uint32_t place;
+static const struct uuid TABLE_ID = {{7}};
+static uint32_t places[BROKERS + 1] = {0, 1, 2};
 
 static void beat(int32_t id)
 {
@@ -21,7 +24,7 @@ static void beat(int32_t id)
                                                      .broker_epoch = cluster_epoch(id),
                                                      .current_metadata_offset =
                                                          cluster.controller->image->next_offset,
-                                                     .place_crc = place + (uint32_t)id};
+                                                     .place_crc = places[id]};
     cr_assert_eq(controller_heartbeat(cluster.controller, &request, cluster.now_ms, &response), KE_NONE);
 }
 
@@ -35,6 +38,7 @@ static void replace_controller(void)
 {
     struct controller *old = cluster.controller;
     cluster.controller = controller_new(old->image, &cluster.config, 1, &cluster.logger, 1, cluster.now_ms);
+    cluster.controller->wall_ms = old->wall_ms;
     controller_free(old);
 }
 
@@ -43,13 +47,14 @@ static void restart_all(void)
     replace_controller();
     for (int32_t id = 1; id <= BROKERS; id++)
         cluster_start(id, NULL, cluster_epoch(id));
-    beat_all();
 }
 
 static void move_all(void)
 {
-    place += BROKERS;
+    for (int32_t id = 1; id <= BROKERS; id++)
+        places[id] += BROKERS;
     restart_all();
+    beat_all();
 }
 
 static void set(const char *key, const char *value)
@@ -57,9 +62,11 @@ static void set(const char *key, const char *value)
     cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", key, CONFIG_SET, value), KE_NONE);
 }
 
-static void set_retention(int64_t ms)
+static void pass(int64_t ms)
 {
-    set("retention.ms", arena_printf(&cluster.arena, "%lld", (long long)ms).data);
+    cluster.now_ms += ms;
+    cluster.controller->wall_ms += ms;
+    holds_review(cluster.controller, cluster.now_ms);
 }
 
 static struct tier_state committed(void)
@@ -81,13 +88,12 @@ static void report(struct update_tier_request_partition partition)
     cr_assert_eq(response.error_code, KE_NONE);
 }
 
-static void propose(struct tier_state state, int64_t expired_ms)
+static void propose(struct tier_state state)
 {
     struct buf text = {0};
     state.version++;
     tier_state_print(&state, &text);
-    report((struct update_tier_request_partition){.state = {(const char *)text.data, (int32_t)text.size},
-                                                  .expired_ms = expired_ms});
+    report((struct update_tier_request_partition){.state = {(const char *)text.data, (int32_t)text.size}});
     buf_free(&text);
     cr_assert_eq(committed().version, state.version);
 }
@@ -100,20 +106,71 @@ static void upload(void)
                                          .base = state.head.end,
                                          .end = state.head.end + SEGMENT,
                                          .size = 1};
-    propose(state, NOT_BY_TIME);
+    propose(state);
 }
 
-static void expire(int64_t expired_ms)
+static void expire(void)
 {
     struct tier_state state = committed();
     state.first_sequence++;
     state.start = state.first_base += SEGMENT;
-    propose(state, expired_ms);
+    propose(state);
 }
 
-static int64_t held_end(void)
+static const struct image *image(void)
 {
-    return image_store_hold(cluster.controller->image, cluster_partition(0)->topic_id, 0).end;
+    return cluster.controller->image;
+}
+
+static struct uuid topic_id(void)
+{
+    return cluster_partition(0)->topic_id;
+}
+
+/* The first offset of the partition that is held. */
+static int64_t held_base(void)
+{
+    struct store_hold hold = image_store_hold(image(), topic_id(), 0);
+    return hold.count > 0 ? hold.states[0].partition.first_base : INT64_MAX;
+}
+
+static void disable_tiering(void)
+{
+    set("remote.log.delete.on.disable", "true");
+    set("remote.storage.enable", "false");
+}
+
+static void put_table(enum table_role role)
+{
+    char key[UUID_TEXT], text[TABLE_RECORD_TEXT];
+    const struct table_record table = {.id = TABLE_ID,
+                                       .topic_id = topic_id(),
+                                       .role = role,
+                                       .owned_offset = image()->next_offset,
+                                       .commit.sequence = 1,
+                                       .first_name = "t"};
+    controller_set_config(cluster.controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(TABLE_ID, key)),
+                          str_of(table_record_print(&table, text)));
+}
+
+static struct table_record table(void)
+{
+    struct table_record record;
+    cr_assert(image_table(image(), TABLE_ID, &record));
+    return record;
+}
+
+static int16_t drop(struct drop_table_request request)
+{
+    struct drop_table_response response = {0};
+    request.name = STR("t");
+    controller_drop_table(cluster.controller, &request, &cluster.arena, &response);
+    return response.error_code;
+}
+
+static void put_record(const char *name, const char *key, const char *text)
+{
+    controller_set_config(cluster.controller, RESOURCE_STORE_HOLDS, str_of(name), str_of(key), str_of(text));
 }
 
 /* The partition has five segments. */
@@ -124,10 +181,9 @@ static void begin(void)
     cluster_begin(BROKERS, NULL);
     cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS, 1), KE_NONE);
     cluster_create_t(1, 1);
-    set("remote.storage.enable", "true");
-    set_retention(RETENTION_MS);
 
     beat_all();
+    set("remote.storage.enable", "true");
     for (int i = 0; i < 5; i++)
         upload();
 }
@@ -137,200 +193,176 @@ TestSuite(store_holds, .init = begin, .fini = cluster_end);
 Test(store_holds, a_restart_in_place_holds_nothing)
 {
     restart_all();
-    expire(NOT_BY_TIME);
-    cr_assert_null(image_store_holds(cluster.controller->image));
-    cr_assert_not(holds_confirm(cluster.controller));
+    beat_all();
+    cr_assert_null(image_store_holds(image()));
 }
 
-Test(store_holds, after_a_move_only_the_earlier_retention_deletes)
+Test(store_holds, a_broker_that_has_stayed_takes_the_move_back)
 {
-    move_all();
-    expire(RETENTION_MS);
-    expire(RETENTION_MS + 1);
-    cr_assert_eq(held_end(), 0);
-
-    set_retention(RETENTION_MS - 1);
-    expire(RETENTION_MS - 1);
-    cr_assert_eq(held_end(), 5 * SEGMENT);
-}
-
-Test(store_holds, a_request_to_delete_records_is_held_beside_an_expiry)
-{
-    move_all();
-    report((struct update_tier_request_partition){.start = 1, .state = STR_NULL, .expired_ms = RETENTION_MS});
-    cr_assert_eq(committed().start, 1);
-    cr_assert_eq(held_end(), 5 * SEGMENT);
-}
-
-Test(store_holds, a_hold_covers_later_uploads_only_after_another_move)
-{
-    move_all();
-    expire(NOT_BY_TIME);
-    upload();
-    expire(NOT_BY_TIME);
-    cr_assert_eq(held_end(), 5 * SEGMENT);
-
-    move_all();
-    expire(NOT_BY_TIME);
-    cr_assert_eq(held_end(), 6 * SEGMENT);
-}
-
-Test(store_holds, the_hold_of_a_new_controller_ends_with_a_heartbeat)
-{
-    replace_controller();
-    expire(NOT_BY_TIME);
-    cr_assert_eq(held_end(), 5 * SEGMENT);
-
+    places[1] = 9;
+    restart_all();
     beat(1);
-    cr_assert_null(image_store_holds(cluster.controller->image));
+    cr_assert_eq(held_base(), 0);
+
+    beat(2);
+    cr_assert_null(image_store_holds(image()));
 }
 
-Test(store_holds, disabled_tiering_is_held_until_a_confirmation)
+Test(store_holds, a_hold_outlasts_restarts_and_ends_after_a_day)
 {
-    struct uuid topic_id = cluster_partition(0)->topic_id;
     move_all();
-    set("remote.log.delete.on.disable", "true");
-    set("remote.storage.enable", "false");
-    cr_assert(image_holds_deletion(cluster.controller->image, topic_id));
-
+    pass(DAY_MS - HOUR_MS);
     restart_all();
-    cr_assert(image_holds_deletion(cluster.controller->image, topic_id));
-    cr_assert(holds_confirm(cluster.controller));
-    cr_assert_null(image_store_holds(cluster.controller->image));
-    cr_assert_not(holds_confirm(cluster.controller));
+    beat_all();
+    cr_assert_eq(held_base(), 0);
+
+    pass(HOUR_MS);
+    cr_assert_null(image_store_holds(image()));
 }
 
-Test(store_holds, a_hold_prevents_a_lower_level)
+Test(store_holds, a_clock_that_no_majority_confirms_ends_no_hold)
 {
     move_all();
-    expire(NOT_BY_TIME);
-    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE),
-                 KE_INVALID_UPDATE_VERSION);
-
-    cr_assert(holds_confirm(cluster.controller));
-    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE), KE_NONE);
-    cr_assert_not(holds_watch_topics(cluster.controller->image));
+    cluster.controller->wall_is_doubted = true;
+    pass(2 * DAY_MS);
+    cr_assert_eq(held_base(), 0);
 }
 
-Test(store_holds, an_unconfirmed_topic_prevents_a_lower_level)
+Test(store_holds, a_clock_that_is_set_back_does_not_lengthen_the_wait)
+{
+    pass((int64_t)400 * DAY_MS);
+    move_all();
+    cluster.controller->wall_ms = 0;
+    pass(HOUR_MS);
+
+    pass(DAY_MS);
+    cr_assert_null(image_store_holds(image()));
+}
+
+Test(store_holds, a_deletion_before_the_first_heartbeat_is_held_only_after_a_move)
+{
+    restart_all();
+    disable_tiering();
+    cr_assert(image_holds_deletion(image(), topic_id()));
+
+    beat_all();
+    cr_assert_not(image_holds_deletion(image(), topic_id()));
+}
+
+Test(store_holds, further_moves_do_not_keep_a_deletion_of_a_topic_that_is_tiered_again)
 {
     move_all();
-    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE),
-                 KE_INVALID_UPDATE_VERSION);
+    disable_tiering();
+    set("remote.storage.enable", "true");
+    pass(DAY_MS / 2);
+    move_all();
+    cr_assert(image_holds_deletion(image(), topic_id()));
+
+    pass(DAY_MS / 2);
+    cr_assert_not(image_holds_deletion(image(), topic_id()));
+    disable_tiering();
+    cr_assert(image_holds_deletion(image(), topic_id()));
 }
 
-static void lower_level(void)
+Test(store_holds, a_lower_level_and_an_upgrade_in_place_hold_nothing)
 {
+    move_all();
     cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS - 1, UNSAFE_DOWNGRADE), KE_NONE);
-}
-
-static void upgrade(void)
-{
+    restart_all();
     cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS, 1), KE_NONE);
+    beat_all();
+    cr_assert_null(image_store_holds(image()));
+}
+
+Test(store_holds, what_release_1_2_0_holds_and_doubts_waits_for_a_day)
+{
+    char key[HOLD_KEY_TEXT];
+    int64_t place = strtoll(image_config(image(), RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "1"), NULL, 10);
+    expire();
+    put_record(PLACES_NAME, "1", arena_printf(&cluster.arena, "%lld 50", (long long)place).data);
+    put_record("topics", store_hold_key(topic_id(), HOLD_OF_WHOLE, key), "20 1000");
+    put_record("confirmed", "confirmed", "30");
+    put_record(HOLDS_NAME, store_hold_key(topic_id(), 0, key), "20 60 50 0 t");
+
     restart_all();
-}
+    beat_all();
+    pass(HOUR_MS);
+    cr_assert_eq(held_base(), 0);
+    cr_assert_eq(image_store_hold(image(), topic_id(), HOLD_OF_WHOLE).count, 1);
+    cr_assert_null(image_config_set(image(), RESOURCE_STORE_HOLDS, STR("topics")));
+    cr_assert_null(image_config_set(image(), RESOURCE_STORE_HOLDS, STR("confirmed")));
 
-Test(store_holds, after_an_upgrade_no_retention_deletes_until_a_confirmation)
-{
-    lower_level();
-    upgrade();
-    cr_assert_eq(held_end(), 0);
-
-    expire(RETENTION_MS);
-    cr_assert_eq(held_end(), 5 * SEGMENT);
-
-    cr_assert(holds_confirm(cluster.controller));
+    pass(DAY_MS);
     restart_all();
-    expire(NOT_BY_TIME);
-    cr_assert_eq(held_end(), 0);
+    beat_all();
+    cr_assert_null(image_store_holds(image()));
 }
 
-Test(store_holds, an_upgrade_holds_segments_that_have_expired_before_it)
+Test(store_holds, a_dropped_table_waits_and_further_moves_do_not_keep_it)
 {
-    lower_level();
-    expire(RETENTION_MS);
-    upgrade();
-    cr_assert_eq(held_end(), 5 * SEGMENT);
+    put_table(TABLE_CURRENT);
+    move_all();
+    cr_assert_eq(table().owned_offset, TABLE_NOT_OWNED);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", TABLE_RETENTION, CONFIG_SET, "3600000"), KE_NONE);
+    cr_assert_eq(drop((struct drop_table_request){0}), KE_NONE);
+
+    pass(DAY_MS / 2);
+    move_all();
+    cr_assert_eq(table().role, TABLE_WAITING);
+    pass(DAY_MS / 2);
+    cr_assert_eq(table().role, TABLE_DROPPING);
 }
 
-Test(store_holds, an_upgrade_holds_records_whose_deletion_was_requested_before_it)
+Test(store_holds, an_inherited_table_waits_without_a_move_until_a_confirmation)
 {
-    lower_level();
-    report((struct update_tier_request_partition){.start = SEGMENT, .state = STR_NULL});
-    upgrade();
-    cr_assert_eq(held_end(), 5 * SEGMENT);
+    put_table(TABLE_INHERITED);
+    cr_assert_eq(drop((struct drop_table_request){.only_confirms = true}), KE_POLICY_VIOLATION);
+    cr_assert_eq(drop((struct drop_table_request){0}), KE_NONE);
+    cr_assert_eq(table().role, TABLE_WAITING);
+
+    cr_assert(holds_end_all(cluster.controller));
+    cr_assert(table().role == TABLE_DROPPING && table().was_inherited);
+    cr_assert_not(holds_end_all(cluster.controller));
 }
 
-Test(store_holds, an_upgrade_holds_tiering_that_was_disabled_before_it)
+Test(store_holds, a_place_goes_with_its_broker)
 {
-    lower_level();
-    set("remote.log.delete.on.disable", "true");
-    set("remote.storage.enable", "false");
-    upgrade();
-    cr_assert(image_holds_deletion(cluster.controller->image, cluster_partition(0)->topic_id));
-
-    cr_assert(holds_confirm(cluster.controller));
-    cr_assert_null(image_store_holds(cluster.controller->image));
+    cr_assert_eq(controller_unregister(cluster.controller, 2), KE_NONE);
+    cr_assert_null(image_config(image(), RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "2"));
+    cr_assert_not_null(image_config(image(), RESOURCE_STORE_HOLDS, STR(PLACES_NAME), "1"));
 }
 
-struct model {
-    int64_t retention_ms;
-    int64_t original_end, original_retention_ms; /* At the last move; 0 after a confirmation. */
-    int64_t needed_end; /* The end of the last segment that was given up, and that an original needs. */
+struct moment {
+    int64_t wall_ms, first_base;
+    bool has_moved;
 };
 
-static void give_up_segment(struct model *model, bool is_by_time)
+static void check_past(const struct moment *past)
 {
-    if (committed().first_base == committed().head.end)
-        upload();
-    expire(is_by_time ? model->retention_ms : NOT_BY_TIME);
-
-    bool original_keeps_it = !is_by_time || model->retention_ms < model->original_retention_ms;
-    if (original_keeps_it && committed().first_base <= model->original_end)
-        model->needed_end = committed().first_base;
+    int64_t age_ms = cluster.controller->wall_ms - past->wall_ms;
+    if (past->has_moved && age_ms < DAY_MS - DAY_MS / (HELD_STATES_MAX - 1))
+        cr_assert_leq(held_base(), past->first_base);
+    if (age_ms >= DAY_MS)
+        cr_assert_geq(held_base(), past->first_base);
 }
 
-static void take_step(struct prng *prng, struct model *model)
-{
-    enum { UPLOAD, EXPIRE, TRIM, CONFIGURE, RESTART, FAIL_OVER, MOVE, CONFIRM, KINDS };
-    uint64_t kind = prng_below(prng, KINDS);
-
-    if (kind == UPLOAD) {
-        upload();
-    } else if (kind == EXPIRE || kind == TRIM) {
-        give_up_segment(model, kind == EXPIRE);
-    } else if (kind == CONFIGURE) {
-        model->retention_ms = RETENTION_MS + (int64_t)prng_below(prng, 3);
-        set_retention(model->retention_ms);
-    } else if (kind == RESTART) {
-        restart_all();
-    } else if (kind == FAIL_OVER) {
-        replace_controller();
-        give_up_segment(model, prng_below(prng, 2) == 0);
-    } else if (kind == MOVE) {
-        move_all();
-        model->original_end = committed().head.end;
-        if (model->original_retention_ms < model->retention_ms)
-            model->original_retention_ms = model->retention_ms;
-    } else {
-        (void)holds_confirm(cluster.controller);
-        *model = (struct model){.retention_ms = model->retention_ms};
-    }
-}
-
-Test(store_holds, what_an_original_needs_is_held_and_nothing_without_a_move)
+Test(store_holds, each_move_is_protected_and_none_keeps_what_was_given_up_a_day_ago)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct prng prng = {seed};
-        struct model model = {.retention_ms = RETENTION_MS};
-        cluster_end();
-        begin();
+        struct moment moments[STEPS];
 
         for (int step = 0; step < STEPS; step++) {
-            take_step(&prng, &model);
-            beat_all();
-            cr_assert_geq(held_end(), model.needed_end, "seed %d, step %d", (int)seed, step);
-            cr_assert(model.original_end || !held_end(), "seed %d, step %d", (int)seed, step);
+            bool moves = prng_below(&prng, 1 + seed % 10) == 0;
+            upload();
+            expire();
+            if (moves)
+                move_all();
+            moments[step] = (struct moment){cluster.controller->wall_ms, committed().first_base, moves};
+
+            pass(HOUR_MS / 10 + (int64_t)prng_below(&prng, 2 * HOUR_MS));
+            for (int past = 0; past <= step; past++)
+                check_past(&moments[past]);
         }
     }
 }

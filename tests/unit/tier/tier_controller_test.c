@@ -124,8 +124,8 @@ static struct update_tier_request_partition report_of(int64_t version, int64_t e
     tier_state_print(&state, &text);
     struct str copy = arena_str(&cluster.arena, (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
-    return (struct update_tier_request_partition){
-        cluster_partition(0)->topic_id, 0, cluster_partition(0)->leader_epoch, 0, copy, -1};
+    return (struct update_tier_request_partition){cluster_partition(0)->topic_id, 0,
+                                                  cluster_partition(0)->leader_epoch, 0, copy};
 }
 
 static void report(struct update_tier_request_partition partition)
