@@ -6,7 +6,6 @@
 
 enum {
     LISTED_MAX = 10,
-    FAILING_MS = 3000, /* A failover passes sooner. */
     LAGGING_MS = 600000,
     GAP_SHOWN_MS = 86400000,
 };
@@ -20,16 +19,15 @@ static struct finding find_delay(const struct admin *admin, const struct written
 {
     const struct table_trouble *trouble = table_worst_trouble(table);
     struct str name = table_name_of(admin->view->image, &table->record);
-    bool is_failing = trouble && env_now(admin->runtime->env) - trouble->since_ms >= FAILING_MS;
     int64_t lag_ms = table_lag_ms(admin->tables, table);
 
-    if (is_failing && (trouble == &table->upkeep_trouble || table->record.role == TABLE_DROPPING))
+    if (trouble && (trouble == &table->upkeep_trouble || table->record.role == TABLE_DROPPING))
         return (struct finding){arena_printf(arena, "the files of table %.*s cannot be merged or deleted: %s",
                                              STR_ARG(name), trouble->why),
                                 STR("They take more room, and queries get slower. A query that needs a "
                                     "missing or damaged file fails."),
                                 STR("remove the cause; the broker keeps trying")};
-    if (is_failing)
+    if (trouble)
         return (struct finding){
             arena_printf(arena, "table %.*s is not written: %s", STR_ARG(name), trouble->why),
             STR("It lacks the topic's newer records, and gets a gap if retention deletes them first."),
@@ -42,7 +40,7 @@ static struct finding find_delay(const struct admin *admin, const struct written
                      (long long)lag_ms / 60000),
         STR("A new table first copies the topic's earlier records. It gets a gap if retention deletes some "
             "first."),
-        STR("watch its rows with cairn table list; if it does not catch up, move the leader of partition 0 "
+        STR("watch its rows with `cairn table list`; if it does not catch up, move the leader of partition 0 "
             "to a broker with free CPU time")};
 }
 
@@ -66,7 +64,7 @@ static void describe_claim(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response)
 {
     const struct claimer *claimer = &admin->tables->claimer;
-    if (claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= FAILING_MS)
+    if (claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= TABLE_FAILING_MS)
         node_health_add_finding(arena, response,
                                 arena_printf(arena,
                                              "broker %d cannot renew the cluster's claim on its tables: %s",
@@ -82,7 +80,8 @@ static void describe_claim(const struct admin *admin, struct arena *arena,
             STR("It was started from copied or old disks, or a copy was started before it. Its new tables "
                 "have only "
                 "what the topics still have. This is reported for a day, or until the broker restarts."),
-            STR("stop the copy that should not run; cairn table list shows the old tables, which can be read "
+            STR("stop the copy that should not run; `cairn table list` shows the old tables, which can be "
+                "read "
                 "by their locations"));
 }
 
@@ -119,7 +118,7 @@ void table_health_put_metrics(const struct admin *admin, struct buf *out)
         {"cairn_table_lag_seconds",
          "For how long an Iceberg table has lacked records, beyond its commit interval"},
         {"cairn_table_failing",
-         "1 if the last attempt to write a table, or to merge or delete its files, has failed"},
+         "1 if the attempts to write a table, or to merge or delete its files, keep failing"},
         {"cairn_table_last_gap_timestamp_seconds", "When the table's last gap was found; 0 if it has none"},
         {"cairn_table_rows", "Rows of the table"},
         {"cairn_table_files", "Data files of the table"},

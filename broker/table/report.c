@@ -11,9 +11,9 @@ int64_t table_lag_ms(const struct tables *tables, const struct written_table *ta
 
 const struct table_trouble *table_worst_trouble(const struct written_table *table)
 {
-    if (table->trouble.why)
+    if (table->trouble.is_lasting)
         return &table->trouble;
-    return table->upkeep_trouble.why ? &table->upkeep_trouble : NULL;
+    return table->upkeep_trouble.is_lasting ? &table->upkeep_trouble : NULL;
 }
 
 static struct str arena_text(struct arena *arena, const struct buf *text)
@@ -83,8 +83,6 @@ void tables_describe(const struct tables *tables, const struct table_record *rec
     out->has_report = true;
     out->lag_ms = table_lag_ms(tables, table);
     out->problem = trouble ? arena_str(arena, str_of(trouble->why)) : STR_NULL;
-    if (table->awaits_claim)
-        out->problem = STR("its broker first makes sure that no other copy of the cluster uses the store");
     if (is_whole && table->loaded) {
         describe_columns(table->loaded->columns, arena, out);
         describe_gaps(table->loaded->state, arena, out);

@@ -70,7 +70,7 @@ bool run_ends_if_abandoned(struct table_run *run)
     return is_abandoned;
 }
 
-static void clear_trouble(struct table_trouble *trouble)
+void table_trouble_clear(struct table_trouble *trouble)
 {
     mem_free(trouble->why);
     *trouble = (struct table_trouble){0};
@@ -79,7 +79,7 @@ static void clear_trouble(struct table_trouble *trouble)
 /* A failure is logged when it has lasted, as those of a failover pass at once. */
 static void note_trouble(struct table_run *run, struct table_trouble *trouble, const struct buf *why)
 {
-    enum { LOGGED_AT_MS = 8 * BACKOFF_MS_MIN };
+    bool was_lasting = trouble->is_lasting;
     if (!trouble->why)
         trouble->since_ms = now_of(run);
     mem_free(trouble->why);
@@ -88,7 +88,8 @@ static void note_trouble(struct table_run *run, struct table_trouble *trouble, c
     int64_t doubled_ms = trouble->backoff_ms ? 2 * trouble->backoff_ms : BACKOFF_MS_MIN;
     trouble->backoff_ms = doubled_ms < BACKOFF_MS_MAX ? doubled_ms : BACKOFF_MS_MAX;
     trouble->retry_ms = now_of(run) + trouble->backoff_ms;
-    if (trouble->backoff_ms == LOGGED_AT_MS)
+    trouble->is_lasting = now_of(run) - trouble->since_ms >= TABLE_FAILING_MS;
+    if (trouble->is_lasting && !was_lasting)
         log_event(&run->tables->runtime->logger, LOG_WARN, "table",
                   run->is_upkeep || run->access.record.role == TABLE_DROPPING
                       ? "cannot merge or delete the files of a table; retrying"
@@ -132,7 +133,7 @@ bool run_ends_without_claim(struct table_run *run)
         buf_printf(&run->access.why, "%s", run->tables->claimer.trouble);
         fail(run);
     } else if (verdict == CLAIM_WAITS) {
-        clear_trouble(&table->trouble);
+        table_trouble_clear(&table->trouble);
         table->awaits_claim = true;
         table->has_more = false;
         end(run);
@@ -234,7 +235,7 @@ static void on_appended(struct table_run *run)
     if (run->problem.size)
         note_trouble(run, &table->trouble, &run->problem);
     else
-        clear_trouble(&table->trouble);
+        table_trouble_clear(&table->trouble);
     if (!run->problem.size && !run->is_full)
         table->complete_ms = run->begun_ms;
 
@@ -463,7 +464,7 @@ static void on_swept(struct job *job)
 
     run->table->swept_sequence = run->floor.sequence;
     run->table->swept_ms = now_of(run);
-    clear_trouble(&run->table->upkeep_trouble);
+    table_trouble_clear(&run->table->upkeep_trouble);
     end(run);
 }
 
@@ -478,7 +479,7 @@ static void begin_sweep(struct table_run *run)
     run->floor = floor_of(run);
     bool has_garbage = run->floor.sequence > table->swept_sequence;
     if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
-        clear_trouble(&table->upkeep_trouble);
+        table_trouble_clear(&table->upkeep_trouble);
         end(run);
         return;
     }

@@ -57,6 +57,27 @@ static void forget(struct tables *tables, struct written_table *table)
     mem_free(table);
 }
 
+/* A failure from before a broker returned or a leader was elected says nothing about the next attempt. */
+static void retry_if_leaders_changed(struct tables *tables, struct written_table *table)
+{
+    const struct image *image = tables->view->image;
+    const struct topic *topic = image_topic_by_id(image, table->record.topic_id);
+    const struct image_broker *broker;
+    uint64_t leaders = 0;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        leaders += broker->info.fenced ? 0 : (uint64_t)broker->info.epoch;
+    for (int32_t i = 0; topic && i < topic->partition_count; i++)
+        leaders += (uint64_t)topic->partitions[i].leader_epoch;
+    if (leaders == table->leaders)
+        return;
+
+    table->leaders = leaders;
+    table->has_more |= table->trouble.why != NULL;
+    table_trouble_clear(&table->trouble);
+    table_trouble_clear(&table->upkeep_trouble);
+}
+
 static void adopt(struct tables *tables, const struct table_record *record)
 {
     struct written_table *table = map_get(&tables->by_id, &record->id, sizeof record->id);
@@ -74,6 +95,7 @@ static void adopt(struct tables *tables, const struct table_record *record)
     table->has_more |= !table->run && table->record.commit.sequence != record->commit.sequence;
     table->record = *record;
     table->review = tables->review;
+    retry_if_leaders_changed(tables, table);
     table->interval_ms = topic_setting_int(&tables->view->settings,
                                            table_name_of(tables->view->image, record), TABLE_INTERVAL);
 }
@@ -135,8 +157,7 @@ void tables_on_record(struct tables *tables, const struct meta_record *record)
 {
     bool is_config = record->type == META_CONFIG &&
                      (record->config.type == RESOURCE_TABLE || record->config.type <= RESOURCE_BROKER);
-    bool is_of_leaders =
-        record->type == META_BROKER || (record->type == META_PARTITION && record->partition.index == 0);
+    bool is_of_leaders = record->type == META_BROKER || record->type == META_PARTITION;
 
     if (is_config || is_of_leaders || record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED)
         tables_refresh(tables);

@@ -36,13 +36,15 @@ struct table_run;
 #define TABLE_WRONG_URL "has another iceberg.url than the one that tables were written with"
 #define TABLE_WRONG_URL_CURE                                                     \
     "Correct it. To move to another store, forget each table with " TABLE_ENABLE \
-    "=false and cairn table drop --keep-files"
+    "=false and `cairn table drop TOPIC --keep-files`"
 
 enum { TABLE_RUNS_MAX = 2 };
+enum { TABLE_FAILING_MS = 3000 }; /* The failures of a restart or a failover pass sooner. */
 
 struct table_trouble { /* Of the attempts since the last that succeeded. */
     char *why;         /* NULL: none has failed. */
     int64_t since_ms, retry_ms, backoff_ms;
+    bool is_lasting; /* Attempts have failed for TABLE_FAILING_MS. Only then is it reported. */
 };
 
 struct written_table { /* One that this broker writes or deletes. Times are monotonic. */
@@ -59,6 +61,8 @@ struct written_table { /* One that this broker writes or deletes. Times are mono
     bool awaits_claim;      /* Its last run has ended for that reason. */
     int32_t next_partition; /* With which the next run begins. */
     struct table_trouble trouble, upkeep_trouble;
+    uint64_t
+        leaders; /* Changes when a broker comes or goes, or a partition of the topic gets a new leader. */
 
     int64_t swept_sequence, swept_ms;
 };
@@ -95,6 +99,7 @@ void tables_free(struct tables *tables);               /* After all other calls 
 void tables_check(const struct tables *tables);        /* Its invariants; see node_check(). */
 
 void tables_on_record(struct tables *tables, const struct meta_record *record);
+void table_trouble_clear(struct table_trouble *trouble);
 void tables_refresh(struct tables *tables); /* Any of the metadata may have changed. */
 
 /* ---- report.c ---- */

@@ -297,3 +297,30 @@ def test_the_level_stays_while_there_is_a_table(single):
     start_table(single)
     refused = single.run("kafka-features", "downgrade", "--feature", "cairn.version=7")
     assert refused.returncode == 1 and "tables or deleted topics are kept" in refused.stdout
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_no_table_is_failing_after_a_restart(clusters, tmp_path, end):
+    cluster = clusters(min_insync_replicas=1, **table_settings(tmp_path))
+    cluster.place("t", "1,2", "iceberg.enable=true")
+    write(cluster, "t", ["a"])
+    wait_for_rows(cluster, "t", 1)
+
+    def check_healthy():
+        cluster.wait_ready()
+        wait_for(lambda: all(row["leader"] > 0 for row in cluster.ask("topic", "describe", "t")), "the leaders")
+        wait_for(lambda: tables(cluster)[0]["lag_ms"] is not None, "the report of the writer")
+        assert tables(cluster)[0]["problem"] is None
+        assert 'cairn_table_failing{topic="t"} 0' in cluster.nodes[1].get("/metrics")
+        assert "table t" not in cluster.run("doctor").stdout
+
+    # While the only replica of a partition is away the table does fail, and its next attempt is seconds away.
+    getattr(cluster.nodes[2], end)()
+    wait_for_problem(cluster, "t", "cannot read partition 1")
+    cluster.nodes[2].start()
+    check_healthy()
+
+    for node in cluster.nodes.values():
+        getattr(node, end)()
+    cluster.start()
+    check_healthy()
