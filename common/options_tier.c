@@ -29,7 +29,7 @@ const struct option tier_options[] = {
     {.name = "remote.backup.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
      .doc = "Whether topics are backed up to the remote store, unless they say otherwise. It holds for the cluster until all brokers that had it say false, which deletes the backup."},
     {.name = "remote.backup.delete.delay.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "-1", .min = -1, .max = 31536000000,
-     .doc = "How long a cluster with a backup keeps deleted records and replaced checkpoints in the store, also of tiered topics. cairn backup read can go back this far, and a copy of the store may take this long; -1 for 12 upload intervals."},
+     .doc = "How long a cluster with a backup keeps deleted records and replaced checkpoints in the store, also of tiered topics. `cairn backup read` can go back this far, and a copy of the store may take this long; -1 for 12 upload intervals."},
     {.name = "remote.move.delete.delay.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "86400000", .min = 0, .max = 31536000000,
      .doc = "How long remote segments, the backup and the files of tables stay in the store after all brokers have rebooted or moved at once, in case the cluster is a copy of another one's disks. The active controller's value counts."},
     {.name = "remote.backup.encryption.key", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,

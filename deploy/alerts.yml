@@ -23,21 +23,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions without a leader: {{ $value }}. Run cairn doctor."
+          summary: "Partitions without a leader: {{ $value }}. Run `cairn doctor`."
 
       - alert: CairnUnderMinIsr
         expr: sum by (namespace, strimzi_io_cluster) (kafka_server_replicamanager_underminisrpartitioncount{job="kafka"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions below min.insync.replicas, which reject acks=all: {{ $value }}. Run cairn doctor."
+          summary: "Partitions below min.insync.replicas, which reject acks=all: {{ $value }}. Run `cairn doctor`."
 
       - alert: CairnUnderReplicatedPartitions
         expr: sum by (namespace, strimzi_io_cluster) (kafka_server_replicamanager_underreplicatedpartitions{job="kafka"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Under-replicated partitions: {{ $value }}. Run cairn doctor."
+          summary: "Under-replicated partitions: {{ $value }}. Run `cairn doctor`."
 
       - alert: CairnSecondCluster
         expr: cairn_quorum_conflict{job="kafka"} > 0
@@ -51,28 +51,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Replicas on unregistered brokers: {{ $value }}. Run cairn rebalance."
+          summary: "Replicas on unregistered brokers: {{ $value }}. Run `cairn rebalance`."
 
       - alert: CairnBalancerStalled
         expr: max by (namespace, strimzi_io_cluster) (cairn_balancer_state{job="kafka", state="stalled"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The balancer cannot make moves that are needed. Run cairn rebalance --status.
+          summary: The balancer cannot make moves that are needed. Run `cairn rebalance --status`.
 
       - alert: CairnBalancerPaused
         expr: max by (namespace, strimzi_io_cluster) (cairn_balancer_paused{job="kafka"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The balancer is paused, and replaces no lost replicas. Run cairn rebalance --resume, or set balancer.enable=false.
+          summary: The balancer is paused, and replaces no lost replicas. Run `cairn rebalance --resume`, or set balancer.enable=false.
 
       - alert: CairnHangingTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="kafka"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Partitions with an overdue transaction on {{ $labels.instance }}: {{ $value }}. Run cairn doctor."
+          summary: "Partitions with an overdue transaction on {{ $labels.instance }}: {{ $value }}. Run `cairn doctor`."
 
       - alert: CairnUncleanLeaderElection
         # A node's counter jumps from 0 to all earlier elections when it becomes the active controller.
@@ -88,7 +88,7 @@ groups:
         expr: cairn_log_set_aside_directories{job="kafka", state="lost"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has set aside records that their partitions have lost. Run cairn doctor."
+          summary: "{{ $labels.instance }} has set aside records that their partitions have lost. Run `cairn doctor`."
 
       - alert: CairnLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount{job="kafka"} > 0
@@ -147,40 +147,40 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run cairn group describe."
+          summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run `cairn group describe -- '{{ reReplaceAll `'` `'\\''` $labels.consumergroup }}'`."
 
       - alert: CairnShareGroupAtWaitingLimit
         expr: cairn_share_partitions_at_waiting_limit{job="kafka"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} leads share-partitions that take in no new records: {{ $value }}. Run cairn doctor."
+          summary: "{{ $labels.instance }} leads share-partitions that take in no new records: {{ $value }}. Run `cairn doctor`."
 
       - alert: CairnWaitingRecordsDeleted
         expr: increase(cairn_share_waiting_records_deleted_total{job="kafka"}[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has deleted records that waited in a share group. Run cairn doctor."
+          summary: "{{ $labels.instance }} has deleted records that waited in a share group. Run `cairn doctor`."
 
       - alert: CairnTableBehind
         expr: max by (topic) (cairn_table_lag_seconds{job="kafka"}) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The Iceberg table of {{ $labels.topic }} has lacked records for {{ $value }} seconds. Run cairn table list."
+          summary: "The Iceberg table of {{ $labels.topic }} has lacked records for {{ $value }} seconds. Run `cairn table list`."
 
       - alert: CairnTableGap
         expr: time() - max by (topic) (cairn_table_last_gap_timestamp_seconds{job="kafka"} > 0) < 3600
         labels: {severity: warning}
         annotations:
-          summary: "The Iceberg table of {{ $labels.topic }} differs from its topic in a range of offsets. Run cairn table describe."
+          summary: "The Iceberg table of {{ $labels.topic }} differs from its topic in a range of offsets. Run `cairn table describe {{ $labels.topic }}`."
 
       - alert: CairnRemoteUploadFailing
         expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", topic=""}[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot upload to the remote store, and keeps its segments on disk. Run cairn doctor."
+          summary: "{{ $labels.instance }} cannot upload to the remote store, and keeps its segments on disk. Run `cairn doctor`."
 
       - alert: CairnRemoteUploadLagging
         expr: kafka_server_brokertopicmetrics_remotecopylagbytes{job="kafka", topic=""} > 4 * 2^30
@@ -197,32 +197,32 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The newest restorable point is older than three upload intervals. Run cairn backup status.
+          summary: The newest restorable point is older than three upload intervals. Run `cairn backup status`.
 
       - alert: CairnBackupNotRestorable
         expr: max by (namespace, strimzi_io_cluster) (cairn_backup_state{job="kafka", state=~"not_in_force|no_point"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The backup is switched on, but is not in force or has no restorable point. Run cairn backup status.
+          summary: The backup is switched on, but is not in force or has no restorable point. Run `cairn backup status`.
 
       - alert: CairnMirrorFailed
         expr: sum by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_failed_partitions{job="kafka"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} has stopped copying partitions: {{ $value }}. Run cairn mirror describe."
+          summary: "Mirror {{ $labels.mirror }} has stopped copying partitions: {{ $value }}. Run `cairn mirror describe {{ $labels.mirror }}`."
 
       - alert: CairnMirrorLagging
         expr: max by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_lag_seconds{job="kafka"}) > 300
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} is {{ $value }} seconds behind its source. Run cairn mirror describe."
+          summary: "Mirror {{ $labels.mirror }} is {{ $value }} seconds behind its source. Run `cairn mirror describe {{ $labels.mirror }}`."
 
       - alert: CairnMirrorProblems
         expr: max by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_problems{job="kafka"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Mirror {{ $labels.mirror }} cannot copy some topics, configs, ACLs or group offsets. Run cairn mirror describe."
+          summary: "Mirror {{ $labels.mirror }} cannot copy some topics, configs, ACLs or group offsets. Run `cairn mirror describe {{ $labels.mirror }}`."

@@ -35,7 +35,7 @@ static struct session open_session(const struct args *args, const char *id)
     struct session session = {.args = args};
     (void)arg_json(args);
     if (id && (!uuid_parse(str_of(id), &session.id) || uuid_is_zero(session.id))) {
-        note(STR("--id must be a table's id, as cairn table list shows it"));
+        note(STR("--id must be a table's id, as `cairn table list` shows it"));
         exit(USAGE);
     }
 
@@ -263,7 +263,7 @@ int cli_table_describe(const struct args *args)
     if (table)
         print_table(&session, table, find_catalog(&session, all));
     if (table && all->tables.count > 1 && uuid_is_zero(session.id))
-        note(STR("Other tables have this name too; see cairn table list, and --id."));
+        note(STR("Other tables have this name too; see `cairn table list`, and --id."));
     return close_session(&session, table ? 0 : 1);
 }
 

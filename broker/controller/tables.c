@@ -107,9 +107,9 @@ static const char *why_no_table(const struct controller *controller, struct str 
     if (!image_checks_nodes(controller->image))
         return "Tables need " CAIRN_FEATURE " 8. Upgrade all nodes first.";
     if (image_is_drill(controller->image))
-        return "A cluster from cairn restore --drill writes no tables.";
+        return "A cluster from `cairn restore --drill` writes no tables.";
     if (image_table_count(controller->image) >= TABLES_MAX)
-        return "The cluster has 10,000 tables. Drop some with cairn table drop.";
+        return "The cluster has 10,000 tables. Drop some of those that `cairn table list` shows.";
     return NULL;
 }
 
@@ -289,7 +289,7 @@ static const char *why_not_dropped(const struct controller *controller, const st
 {
     const struct topic *topic = image_topic_by_id(controller->image, table->topic_id);
     if (image_is_drill(controller->image))
-        return "A cluster from cairn restore --drill deletes nothing.";
+        return "A cluster from `cairn restore --drill` deletes nothing.";
     if (table->role != TABLE_CURRENT || !topic)
         return NULL;
 

@@ -186,11 +186,14 @@ enum err objects_examine(struct table_access *access, bool *is_published)
     if (err || !examining.has_foreign)
         return err;
 
+    char id[UUID_TEXT];
     buf_printf(
         &access->why,
         "the store has a commit of this table that the cluster does not know. Another copy of the cluster "
         "writes it, or this one was started from old disks. To begin a new table and leave those files "
-        "alone, set " TABLE_ENABLE "=false, run cairn table drop --keep-files, and set it to true again");
+        "alone, set " TABLE_ENABLE
+        "=false, run `cairn table drop %s --id %s --keep-files`, and set it to true again",
+        access->record.first_name, uuid_print(access->record.id, id));
     return ERR_EXISTS;
 }
 

@@ -55,7 +55,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, strimzi_io_cluster: one}
             exp_annotations:
-              summary: "Partitions without a leader: 3. Run cairn doctor."
+              summary: "Partitions without a leader: 3. Run `cairn doctor`."
 
   - name: CairnUnderMinIsr
     interval: 1m
@@ -73,7 +73,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, strimzi_io_cluster: one}
             exp_annotations:
-              summary: "Partitions below min.insync.replicas, which reject acks=all: 3. Run cairn doctor."
+              summary: "Partitions below min.insync.replicas, which reject acks=all: 3. Run `cairn doctor`."
 
   - name: CairnUnderReplicatedPartitions
     interval: 1m
@@ -91,7 +91,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, strimzi_io_cluster: one}
             exp_annotations:
-              summary: "Under-replicated partitions: 3. Run cairn doctor."
+              summary: "Under-replicated partitions: 3. Run `cairn doctor`."
 
   - name: CairnSecondCluster
     interval: 1m
@@ -119,7 +119,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: a}
             exp_annotations:
-              summary: "Replicas on unregistered brokers: 1. Run cairn rebalance."
+              summary: "Replicas on unregistered brokers: 1. Run `cairn rebalance`."
 
   - name: CairnHangingTransaction
     interval: 1m
@@ -133,7 +133,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: a}
             exp_annotations:
-              summary: "Partitions with an overdue transaction on a: 1. Run cairn doctor."
+              summary: "Partitions with an overdue transaction on a: 1. Run `cairn doctor`."
 
   - name: CairnUncleanLeaderElection, but not for a failover of the controller at 20m
     interval: 1m
@@ -166,7 +166,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kafka, instance: a, state: lost}
             exp_annotations:
-              summary: "a has set aside records that their partitions have lost. Run cairn doctor."
+              summary: "a has set aside records that their partitions have lost. Run `cairn doctor`."
 
   - name: CairnLogDirectoryOffline
     interval: 1m
@@ -322,7 +322,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, consumergroup: stuck, topic: t}
             exp_annotations:
-              summary: "Group stuck has members and lag in t, but commits no progress. Run cairn group describe."
+              summary: "Group stuck has members and lag in t, but commits no progress. Run `cairn group describe -- 'stuck'`."
 
   - name: CairnMirrorFailed
     interval: 1m
@@ -338,7 +338,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mirror: bad}
             exp_annotations:
-              summary: "Mirror bad has stopped copying partitions: 2. Run cairn mirror describe."
+              summary: "Mirror bad has stopped copying partitions: 2. Run `cairn mirror describe bad`."
 
   - name: CairnMirrorLagging
     interval: 1m
@@ -354,7 +354,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mirror: bad}
             exp_annotations:
-              summary: "Mirror bad is 302 seconds behind its source. Run cairn mirror describe."
+              summary: "Mirror bad is 302 seconds behind its source. Run `cairn mirror describe bad`."
 
   - name: CairnShareGroupAtWaitingLimit
     interval: 1m
@@ -370,7 +370,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: bad}
             exp_annotations:
-              summary: "bad leads share-partitions that take in no new records: 2. Run cairn doctor."
+              summary: "bad leads share-partitions that take in no new records: 2. Run `cairn doctor`."
 
   - name: CairnWaitingRecordsDeleted
     interval: 1m
@@ -386,7 +386,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: bad}
             exp_annotations:
-              summary: "bad has deleted records that waited in a share group. Run cairn doctor."
+              summary: "bad has deleted records that waited in a share group. Run `cairn doctor`."
 
   - name: CairnTableBehind
     interval: 1m
@@ -402,7 +402,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, topic: bad}
             exp_annotations:
-              summary: "The Iceberg table of bad has lacked records for 700 seconds. Run cairn table list."
+              summary: "The Iceberg table of bad has lacked records for 700 seconds. Run `cairn table list`."
 
   - name: CairnTableGap
     interval: 1m
@@ -418,7 +418,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, topic: bad}
             exp_annotations:
-              summary: "The Iceberg table of bad differs from its topic in a range of offsets. Run cairn table describe."
+              summary: "The Iceberg table of bad differs from its topic in a range of offsets. Run `cairn table describe bad`."
 
   - name: CairnMirrorProblems
     interval: 1m
@@ -434,7 +434,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mirror: bad}
             exp_annotations:
-              summary: "Mirror bad cannot copy some topics, configs, ACLs or group offsets. Run cairn mirror describe."
+              summary: "Mirror bad cannot copy some topics, configs, ACLs or group offsets. Run `cairn mirror describe bad`."
 
   - name: CairnRemoteUploadFailing
     interval: 1m
@@ -452,7 +452,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: bad}
             exp_annotations:
-              summary: "bad cannot upload to the remote store, and keeps its segments on disk. Run cairn doctor."
+              summary: "bad cannot upload to the remote store, and keeps its segments on disk. Run `cairn doctor`."
 
   - name: CairnBackupBehind
     interval: 1m
@@ -476,7 +476,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: bad}
             exp_annotations:
-              summary: The newest restorable point is older than three upload intervals. Run cairn backup status.
+              summary: The newest restorable point is older than three upload intervals. Run `cairn backup status`.
 
   - name: CairnBackupNotRestorable
     interval: 1m
@@ -492,7 +492,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: bad}
             exp_annotations:
-              summary: The backup is switched on, but is not in force or has no restorable point. Run cairn backup status.
+              summary: The backup is switched on, but is not in force or has no restorable point. Run `cairn backup status`.
 
   - name: CairnRemoteUploadLagging
     interval: 1m
@@ -528,7 +528,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, strimzi_io_cluster: one}
             exp_annotations:
-              summary: The balancer cannot make moves that are needed. Run cairn rebalance --status.
+              summary: The balancer cannot make moves that are needed. Run `cairn rebalance --status`.
 
   - name: CairnBalancerPaused
     interval: 1m
@@ -544,4 +544,4 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, strimzi_io_cluster: one}
             exp_annotations:
-              summary: The balancer is paused, and replaces no lost replicas. Run cairn rebalance --resume, or set balancer.enable=false.
+              summary: The balancer is paused, and replaces no lost replicas. Run `cairn rebalance --resume`, or set balancer.enable=false.
