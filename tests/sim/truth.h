@@ -140,6 +140,7 @@ struct truth {
     struct mixed_commits *mixed_commits; /* See mixed_commits.h; NULL: there was none yet. */
     struct slowness *slowness;           /* See slowness.h; NULL: nothing is being measured. */
     struct timer wrong_clock;
+    int64_t wrong_clock_us; /* When that timer made a clock wrong. */
     struct world *world;
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */

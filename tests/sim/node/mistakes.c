@@ -2,6 +2,7 @@
 #include "tests/sim/node/mistakes.h"
 
 #include "broker/http/node_health.h"
+#include "broker/metadata/clock_record.h"
 #include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
 #include "tests/sim/broker.h"
@@ -24,12 +25,21 @@ static bool knows_several_nodes(const struct world *world)
     return count > 1;
 }
 
-/* Nothing can outvote the clock of the only node, also not one that has yet to register. */
+/* The checkers of the stores and of full disks go by the true time, which a single node cannot know. */
+static bool may_step_alone(const struct world *world)
+{
+    const struct plan *plan = &world->plan;
+    bool has_store = plan_has(plan, WITH_TIERS) || plan_has(plan, WITH_BACKUP) || plan_has(plan, WITH_TABLES);
+    return plan->nodes == 1 && !has_store && !plan_has(plan, WITH_FULL_DISKS) &&
+           image_recorded_ms(brokers_image(world));
+}
+
+/* Nothing outvotes the clock of the only node, also not one that has yet to register. Its step is a gap. */
 static void on_wrong_clock(struct timer *timer)
 {
     struct world *world = container_of(timer, struct truth, wrong_clock)->world;
-    if (!knows_several_nodes(world)) {
-        excuses_note("D1: no wrong clock while the cluster has one node");
+    if (!knows_several_nodes(world) && !may_step_alone(world)) {
+        excuses_note("D1: no wrong clock while one node has a store, a full disk or others to come");
         if (world->plan.nodes > 1)
             timer_set(&world->events, timer, world->now_us + SETTLED_US);
         return;
@@ -41,6 +51,7 @@ static void on_wrong_clock(struct timer *timer)
     if (boots)
         process_kill(machine);
     machine->wrong_clock_ms = MONTH_MS;
+    world->truth->wrong_clock_us = world->now_us;
     world_exercise(world, WITH_WRONG_CLOCK);
 }
 
@@ -55,6 +66,11 @@ int64_t mistakes_wall_ms(const struct machine *machine)
 {
     const struct world *world = machine->world;
     int64_t skew_ms = machine->skew_ms;
+
+    /* A gap shields only what is older. The clients' clocks are right, so all their records seem to be. */
+    int64_t since_step_ms = (world->now_us - world->truth->wrong_clock_us + 999) / 1000;
+    if (world->plan.nodes == 1 && since_step_ms >= world->plan.retention_ms)
+        return world_wall_ms(world) + skew_ms + machine->wrong_clock_ms;
 
     for (int i = 1; machine->wrong_clock_ms && i <= world->plan.nodes; i++)
         if (world->machines[i].skew_ms > skew_ms)

@@ -14,7 +14,8 @@
  *
  * Each mistake is made among the other faults and again on the calm cluster; the clone runs only at the end.
  * With wrong-volumes the metadata has a volume of its own. A wrong clock lasts from a boot or a jump until
- * the faults end, and D1, D3 and O4 go by the other clocks.
+ * the faults end, and D1, D3 and O4 go by the other clocks. A single node may follow its clock once it has
+ * run for the retention since the step.
  *
  * X1 means that no replica leads without such a record, an offline partition's missing directory is named, a
  * replica that truncates below its high watermark has set those records aside, and a clone is never
