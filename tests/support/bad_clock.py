@@ -3,7 +3,7 @@ import os
 import struct
 import subprocess
 
-from support.cluster import ROOT, Cluster
+from support.cluster import CAIRN, GUARD_S, ROOT, Cluster
 
 
 class SkewedCluster(Cluster):
@@ -16,6 +16,7 @@ class SkewedCluster(Cluster):
         with open(self.control, "wb") as file:
             file.write(bytes(16))
         self.environment = {"LD_PRELOAD": library, "BAD_CLOCK": self.control, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.boot_seconds = 0
 
     def turn(self, node, seconds):
         with open(self.control, "r+b") as file:
@@ -27,6 +28,12 @@ class SkewedCluster(Cluster):
 
     def boot(self, node, seconds, **settings):
         """Starts a node whose clock is already turned."""
+        self.boot_seconds = seconds
         self.environment["BAD_CLOCK_SECONDS"] = str(seconds)
         node.start(**settings)
         del self.environment["BAD_CLOCK_SECONDS"]
+
+    def doctor(self):
+        """It compares its own clock too, so it runs with that of all nodes."""
+        return subprocess.run([CAIRN, "doctor", "--bootstrap-server", self.bootstrap], capture_output=True, text=True, timeout=GUARD_S * 2,
+                              env={**os.environ, **self.environment, "BAD_CLOCK_SECONDS": str(self.boot_seconds)})

@@ -53,7 +53,7 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     wait_for(lambda: counter.done >= 10 and holding(segments_in(tmp_path), "afterwards"), "uploads")
     decided_ms = max(int(line) for line in cluster.cairn("consume", "__consumer_offsets", "--until-end", "--format", "%T\n").split())
     wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > decided_ms, "a later cut")
-    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.run("doctor").returncode == 0, "a current backup")
+    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.doctor().returncode == 0, "a current backup")
 
     counter.stop()
     lose_and_restore(cluster)
@@ -73,7 +73,7 @@ def test_after_a_downtime_the_backup_goes_by_the_clocks(clusters, tmp_path, node
     cluster.start()
     write(cluster, "t", ["meanwhile"])
     wait_for_rounds(cluster, tmp_path)
-    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.run("doctor").returncode == 0, "a current backup")
+    wait_for(lambda: cluster.run("backup", "status").returncode == cluster.doctor().returncode == 0, "a current backup")
     assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > (time.time() + MONTH_S - HOUR_S) * 1000
 
     cluster.turn_all(0)

@@ -1,6 +1,7 @@
 """One wrong clock is outvoted (broker/quorum/clocks.h), and a step of most is a gap (broker/metadata/time_gaps.h)."""
 import re
 import time
+from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
@@ -158,7 +159,7 @@ def in_days(days):
 def wait_for_health(cluster, gap):
     """`doctor` passes, and has a note on a gap of this length, or on none. Returns its notes."""
     def passes():
-        done = cluster.run("doctor")
+        done = cluster.doctor()
         has_gap = GAP + gap in done.stderr if gap else GAP not in done.stderr
         return done.returncode == 0 and has_gap and done
 
@@ -186,17 +187,25 @@ def test_a_step_of_all_clocks_delays_only_older_records_until_it_is_confirmed(cl
     wait_for_health(cluster, None)
 
 
+def step_and_record(cluster, seconds):
+    def records():
+        return sum(path.read_bytes().count(b"agreed.ms") for path in Path(cluster.nodes[1].directory).glob("*/__cluster_metadata-0/*.log"))
+
+    before = wait_for(records, "a recorded time")
+    cluster.turn_all(seconds)
+    wait_for(lambda: records() > before, "the step to be recorded")
+
+
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_deletion_catches_up_once_the_cluster_has_run_as_long_as_the_gap(clusters, nodes):
     cluster = clusters(nodes, **QUICK, **PATIENT)
     fill(cluster, "kept", ":".join(map(str, cluster.nodes)), "retention.ms=%d" % (20 * 60000))
-    cluster.turn_all(12 * 60)
+    step_and_record(cluster, 12 * 60)
     wait_for_health(cluster, "12 minutes")
 
     # Steps of a recording interval count as running.
     for minutes in 17, 22:
-        cluster.turn_all(minutes * 60)
-        time.sleep(1.5)  # The clocks are compared and recorded, which nothing shows.
+        step_and_record(cluster, minutes * 60)
         wait_for_retention(cluster, *cluster.nodes.values())
         assert read_all(cluster, "kept")[0] == [(0, b"a")]
 
@@ -304,11 +313,12 @@ def test_a_step_of_all_clocks_does_not_age_tombstones_or_transactional_ids(clust
 
 
 def test_what_is_written_after_a_gap_expires_on_time(clusters):
-    cluster = clusters(1, **QUICK, **PATIENT, log_cleaner_backoff_ms=50, transactional_id_expiration_ms=1000, offsets_retention_minutes=1,
+    cluster = clusters(1, **QUICK, log_cleaner_backoff_ms=50, transactional_id_expiration_ms=1000, offsets_retention_minutes=1,
                        transaction_remove_expired_transaction_cleanup_interval_ms=50, deleted_topic_retention_ms=1000)
-    cluster.create("t", cleanup_policy="compact", delete_retention_ms=100, segment_ms=1, min_cleanable_dirty_ratio=0)
+    cluster.create("t", cleanup_policy="compact", delete_retention_ms=100, segment_ms=1, min_cleanable_dirty_ratio=0,
+                   message_timestamp_type="LogAppendTime")
     cluster.create("gone")
-    cluster.turn_all(3 * DAY_S)
+    step_and_record(cluster, 3 * DAY_S)
     wait_for_health(cluster, "3 days")
 
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "billing"})
@@ -317,7 +327,7 @@ def test_what_is_written_after_a_gap_expires_on_time(clusters):
     producer.produce("t", key="deleted")
     producer.commit_transaction()
     cluster.cairn("consume", "t", "--group", "readers", "--until-end")
-    cluster.cairn("topic", "delete", "gone", "--yes")
+    cluster.cairn("topic", "delete", "gone")
     cluster.turn_all(3 * DAY_S + 120)
 
     wait_for(lambda: "deleted" not in compact_until_gone(cluster, "t"), "the tombstone to expire")
