@@ -136,7 +136,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The system clock of {{ $labels.instance }} differs from the other nodes' or jumped forward. Check NTP."
+          summary: "The system clock of {{ $labels.instance }} differs from the other nodes'. Check NTP."
 
       - alert: CairnConsumerGroupStalled
         # The series move between nodes with the group's coordinator, hence the subqueries.

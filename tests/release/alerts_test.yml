@@ -286,7 +286,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kafka, instance: a}
             exp_annotations:
-              summary: "The system clock of a differs from the other nodes' or jumped forward. Check NTP."
+              summary: "The system clock of a differs from the other nodes'. Check NTP."
 
   - name: CairnConsumerGroupStalled
     interval: 1m
