@@ -68,10 +68,10 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     written = cluster.write("t")
     cluster.wait_offloaded("t")
     released_objects = set(cluster.objects("t"))
-    has_claims = cluster.level_max() >= 4
+    level = max(used for used in (2, 4, 8) if used <= cluster.level_max())  # Of tiers, claims and node checks.
 
     for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
-        assert cluster.level() == (4 if has_claims else 2)
+        assert cluster.level() == level
         cluster.replace_binary(cluster.nodes[number], binary, "t")
         written += cluster.write("t")
         cluster.wait_offloaded("t", len(written) - 100)
