@@ -2,8 +2,7 @@
  * json.h - JSON files that Kafka's commands take, like {"partitions":[{"topic":"t","partition":0}]}.
  *
  * jansson parses them. As in Kafka (Jackson's readTree), the last of two equal keys counts and reading ends
- * with the first value. Numbers like +1 and 01, and control characters or Latin-1 within strings, are not
- * JSON and are accepted too, since files that work with an earlier release may have them.
+ * with the first value.
  */
 #ifndef BROKER_CLI_KAFKA_JSON_H
 #define BROKER_CLI_KAFKA_JSON_H

@@ -26,17 +26,11 @@ Test(json, reads_all_kinds_of_values)
     arena_free(&arena);
 }
 
-Test(json, tolerates_loose_numbers_and_strings_and_trailing_text)
+Test(json, names_the_line_of_trailing_text)
 {
     struct arena arena = {0};
-    struct json_file file =
-        json_read(&arena, STR("[010, +2, -01, 99999999999999999999, \"caf\xe9\t\\\"07\", true]\n\n{}"));
-    static const int64_t wanted[] = {10, 2, -1};
-    int64_t number = 0;
-    for (size_t i = 0; i < countof(wanted); i++)
-        cr_assert(json_int(json_array_get(file.root, i), -1, 10, &number) && number == wanted[i]);
-    cr_assert(!json_int(json_array_get(file.root, 3), INT64_MIN, INT64_MAX, &number));
-    cr_assert(str_is(json_text(&arena, json_array_get(file.root, 4)), "caf??\"07"));
+    struct json_file file = json_read(&arena, STR("[10, true]\n\n{}"));
+    cr_assert_eq(json_array_size(file.root), 2);
     cr_assert_eq(file.trailing_line, 3);
     json_decref(file.root);
     arena_free(&arena);
@@ -56,6 +50,9 @@ Test(json, refuses_what_is_none)
     cr_expect_null(json_read(&arena, (struct str){(char *)deep.data, (int32_t)deep.size}).root);
     cr_expect_str_eq(json_read(&arena, STR("[1,\r\n 2 3]")).error.data,
                      "line 2, column 4: ']' expected near '3'");
+    static const char *const loose[] = {"[010]", "[+2]", "[\"caf\xe9\"]", "[\"a\tb\"]"};
+    for (size_t i = 0; i < countof(loose); i++)
+        cr_expect(strstr(json_read(&arena, str_of(loose[i])).error.data, "line 1, column"), "%s", loose[i]);
     cr_expect_str_eq(json_read(&arena, STR(" \n")).error.data, "line 1, column 1: the file is empty");
     buf_free(&deep);
     arena_free(&arena);
