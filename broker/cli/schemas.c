@@ -97,61 +97,6 @@ static void put_version(struct table *table, struct str subject, const struct do
 
 /* ---- list ---- */
 
-/* Returns false after a refusal. What was deleted since it was listed is left out. */
-static bool add_row(struct command_run *run, struct str subject, struct table *table)
-{
-    struct registry_reply reply = ask(run, "GET");
-    if (reply.status == 404)
-        return true;
-    if (registry_client_complain(&reply, "cannot get subject", subject.data))
-        return false;
-
-    put_version(table, subject, reply.json);
-    return true;
-}
-
-/* Takes the memory of the last reply, so that it stays valid during the next calls. */
-static struct arena keep_reply(struct command_run *run)
-{
-    struct arena kept = run->registry.arena;
-    run->registry.arena = (struct arena){0};
-    return kept;
-}
-
-/* For a broker of release 1.1.0, which has no summaries. It takes a call for each row. */
-static int list_one_by_one(struct command_run *run)
-{
-    if (run->subject) {
-        aim_at_subject(run, "", str_of(run->subject));
-        buf_printf(&run->target, "/versions");
-    } else {
-        run->target.size = 0;
-        buf_printf(&run->target, "/subjects?subjectPrefix=%%3A%%2A%%3A"); /* ":*:" is every context. */
-    }
-
-    struct registry_reply reply = ask(run, "GET");
-    if (registry_client_complain(&reply, "cannot list", run->subject ? run->subject : "the subjects"))
-        return end(run, true);
-    client_expect(doc_is(reply.json, DOC_ARRAY));
-
-    struct arena kept = keep_reply(run);
-    struct table table = table_of(run->args, "subject version id type");
-    bool is_complete = true;
-    for (uint32_t i = 0; i < reply.json->count; i++) {
-        const struct doc *item = &reply.json->items[i];
-        client_expect(doc_is(item, run->subject ? DOC_NUMBER : DOC_STRING));
-
-        struct str subject = run->subject ? str_of(run->subject) : item->text;
-        aim_at_subject(run, "", subject);
-        buf_printf(&run->target, "/versions/%s", run->subject ? item->text.data : "latest");
-        is_complete &= add_row(run, subject, &table);
-    }
-
-    table_print(&table);
-    arena_free(&kept);
-    return end(run, !is_complete);
-}
-
 /* `last` is the last entry of the page before, or NULL. */
 static void aim_at_page(struct command_run *run, const struct doc *last)
 {
@@ -180,8 +125,10 @@ int cli_schema_list(const struct args *args)
     aim_at_page(&run, NULL);
 
     struct registry_reply reply = ask(&run, "GET");
-    if (reply.error_code == ROUTE_NOT_FOUND)
-        return list_one_by_one(&run);
+    if (reply.error_code == ROUTE_NOT_FOUND) {
+        fprintf(stderr, "cairn: cannot list schemas: the broker is older than 1.2.0; upgrade the brokers\n");
+        return end(&run, true);
+    }
 
     struct table table = table_of(args, "subject version id type");
     for (;; reply = ask(&run, "GET")) {
