@@ -79,7 +79,7 @@ void registry_cancel(struct registry_task *task);
 /* Valid until the next event. It is empty if there is no _schemas. */
 const struct registry_state *registry_state_of(const struct registry *registry);
 
-/* It grows whenever the state is replaced by an empty one, in which registry_state_changes() begins anew. */
+/* It grows whenever the state is replaced by an empty one. */
 uint64_t registry_generation(const struct registry *registry);
 
 enum registry_result { REGISTRY_SUCCESS, REGISTRY_CLIENT_ERROR, REGISTRY_SERVER_ERROR, REGISTRY_RESULTS };

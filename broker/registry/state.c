@@ -32,8 +32,6 @@ void registry_state_free(struct registry_state *state)
         mem_free(context);
     }
 
-    for (int i = 0; i < STATE_CHANGES_KEPT; i++)
-        buf_free(&state->recent[i].subject);
     spellings_free(&state->spellings);
     map_free(&state->overwritten);
     skipped_free(&state->skipped);

@@ -81,16 +81,6 @@ typedef void registry_version_visit(void *context, const struct registry_version
 /* In the order of subjects and then of versions, with the soft-deleted ones. */
 void registry_state_each(const struct registry_state *state, registry_version_visit *visit, void *context);
 
-/* It begins at 0 and grows whenever a version is added, deleted or replaced. */
-uint64_t registry_state_changes(const struct registry_state *state);
-
-/*
- * Visits each subject whose versions have changed since the counter was `since`, perhaps more than once. It
- * may have no versions left. false: that is too long ago, and nothing was visited.
- */
-bool registry_state_each_changed(const struct registry_state *state, uint64_t since,
-                                 void (*visit)(void *context, struct str subject), void *context);
-
 /* ---- Schemas for a job ---- */
 
 /* It keeps texts alive without copying them, also beyond the state. Any one thread may use and free it. */

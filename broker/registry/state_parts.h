@@ -20,7 +20,7 @@
 #include "broker/registry/tree.h"
 #include "common/vec.h"
 
-enum { STATE_CHANGES_KEPT = 256, STATE_RETIRED_BYTES_MAX = 32 * 1024 * 1024 };
+enum { STATE_RETIRED_BYTES_MAX = 32 * 1024 * 1024 };
 
 struct stored_schema {
     struct registry_schema schema;
@@ -84,11 +84,6 @@ struct stored_scope {
     char text[];
 };
 
-struct state_change {
-    uint64_t last; /* The counter after the last of a run of changes to this subject. */
-    struct buf subject;
-};
-
 struct registry_state {
     struct tree_node *subjects, *contexts, *scopes, *links;
     struct map guids; /* A GUID -> struct stored_guid. */
@@ -105,10 +100,7 @@ struct registry_state {
     size_t retired_bytes;
     struct skipped_records skipped;
 
-    uint64_t changes, removals;
-    uint64_t forgotten; /* The changes up to this one are no longer in `recent`. */
-    uint64_t runs;      /* That have been put into `recent`. */
-    struct state_change recent[STATE_CHANGES_KEPT];
+    uint64_t removals;
 };
 
 static inline const struct stored_version *state_stored(const struct registry_version *version)

@@ -5,18 +5,6 @@
 
 enum { INDEX_ENTRY_SIZE = 96 }; /* About what a map and the allocator add for an id or a GUID. */
 
-static void note_change(struct registry_state *state, struct str subject)
-{
-    struct state_change *change = &state->recent[state->runs % STATE_CHANGES_KEPT];
-    if (!state->changes || !str_eq(text_of_buf(&change->subject), subject)) {
-        change = &state->recent[++state->runs % STATE_CHANGES_KEPT];
-        state->forgotten = change->last;
-        change->subject.size = 0;
-        text_put_str(&change->subject, subject);
-    }
-    change->last = ++state->changes;
-}
-
 struct stored_context *state_add_context(struct registry_state *state, struct str name)
 {
     struct stored_context *context = state_context(state, name);
@@ -162,7 +150,6 @@ static void set_deleted(struct registry_state *state, struct stored_version *sto
     state->counts.versions += is_deleted ? -1 : 1;
     state->counts.deleted_versions += is_deleted ? 1 : -1;
     state->removals += is_deleted;
-    note_change(state, stored->version.subject);
 }
 
 static size_t version_size(const struct registry_schema *schema)
@@ -197,7 +184,6 @@ void state_put_version(struct registry_state *state, const struct entry *entry)
 
     state->counts.deleted_versions++;
     state->counts.bytes += (int64_t)version_size(&entry->schema) + INDEX_ENTRY_SIZE;
-    note_change(state, stored->version.subject);
     set_deleted(state, stored, entry->is_deleted);
 }
 
@@ -212,7 +198,6 @@ void state_remove_version(struct registry_state *state, const struct registry_ve
     struct stored_subject *subject = stored->subject;
     struct state_position at = state_position_of(version);
     set_deleted(state, stored, true);
-    note_change(state, version->subject);
     map_remove_int(&state->overwritten, (intptr_t)version);
     map_remove_int(&state->contested, (intptr_t)version);
     state->counts.deleted_versions--;

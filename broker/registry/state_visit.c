@@ -17,23 +17,6 @@ void registry_state_each(const struct registry_state *state, registry_version_vi
         visit_subject(subject, visit, context);
 }
 
-uint64_t registry_state_changes(const struct registry_state *state)
-{
-    return state->changes;
-}
-
-bool registry_state_each_changed(const struct registry_state *state, uint64_t since,
-                                 void (*visit)(void *context, struct str subject), void *context)
-{
-    if (since < state->forgotten || since > state->changes)
-        return false;
-
-    for (int i = 0; i < STATE_CHANGES_KEPT; i++)
-        if (state->recent[i].last > since)
-            visit(context, text_of_buf(&state->recent[i].subject));
-    return true;
-}
-
 struct registry_counts registry_state_counts(const struct registry_state *state)
 {
     struct registry_counts counts = state->counts;

@@ -185,33 +185,16 @@ Test(registry_state, a_guid_covers_references_metadata_and_rules)
     check_every_compaction();
 }
 
-static void note_subject(void *out, struct str subject)
+Test(registry_state, subjects_versions_and_schemas_are_counted)
 {
-    buf_printf(out, "%.*s;", STR_ARG(subject));
-}
-
-Test(registry_state, changes_are_counted_and_the_recent_ones_are_named)
-{
-    struct buf names = {0};
     write_version("a", 1, 1, "");
-    uint64_t seen = registry_state_changes(driver.state);
-    WRITE("{'keytype':'CONFIG','magic':0}", "{}");
-    cr_assert_eq(registry_state_changes(driver.state), seen);
-
     write_version(":.c:b", 1, 1, "");
     write_version(":.c:b", 2, 2, ",'deleted':true");
     WRITE(KEY("a", 1), NULL);
-    cr_assert(registry_state_each_changed(driver.state, seen, note_subject, &names));
-    cr_assert(str_is(text_of_buf(&names), ":.c:b;a;"));
 
     struct registry_counts counts = registry_state_counts(driver.state);
     cr_assert(counts.subjects == 1 && counts.versions == 1 && counts.deleted_versions == 1);
     cr_assert_eq(counts.schemas[SCHEMA_AVRO], 2);
-
-    for (int i = 0; i < STATE_CHANGES_KEPT; i++)
-        write_version(i % 2 ? "odd" : "even", 1, 1, "");
-    cr_assert(!registry_state_each_changed(driver.state, seen, note_subject, &names));
-    buf_free(&names);
 }
 
 enum { MANY = CALL_EFFORT_MAX + 100 };
