@@ -25,8 +25,7 @@
 struct shard;
 
 struct coordinator_kind {
-    const char *topic;          /* "__consumer_offsets" */
-    const char *partitions_key; /* The setting that says how many partitions it has. */
+    const char *topic; /* "__consumer_offsets" */
     void *(*create)(struct shard *shard);
     void (*destroy)(struct shard *shard, void *state); /* Answers whoever waits in it: NOT_COORDINATOR. */
     /* One record of the log, in order. A null value removes the key. `batch` tells producer and epoch. */

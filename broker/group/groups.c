@@ -378,5 +378,4 @@ static void loaded(void *state)
     set_regular(groups);
 }
 
-const struct coordinator_kind group_kind = {
-    "__consumer_offsets", "offsets.topic.num.partitions", create, destroy, replay, on_marker, loaded};
+const struct coordinator_kind group_kind = {"__consumer_offsets", create, destroy, replay, on_marker, loaded};

@@ -121,12 +121,6 @@ bool topic_setting_bool(const struct settings *settings, struct str topic, const
     return strcasecmp(topic_setting(settings, topic, name, number), "true") == 0;
 }
 
-double topic_setting_double(const struct settings *settings, struct str topic, const char *name)
-{
-    char number[NUMBER_TEXT];
-    return strtod(topic_setting(settings, topic, name, number), NULL);
-}
-
 bool topic_setting_has(const struct settings *settings, struct str topic, const char *name, const char *item)
 {
     char number[NUMBER_TEXT];

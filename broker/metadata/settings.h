@@ -49,7 +49,6 @@ const char *topic_setting(const struct settings *settings, struct str topic, con
                           char number[NUMBER_TEXT]);
 int64_t topic_setting_int(const struct settings *settings, struct str topic, const char *name);
 bool topic_setting_bool(const struct settings *settings, struct str topic, const char *name);
-double topic_setting_double(const struct settings *settings, struct str topic, const char *name);
 /* Does a list have this item? */
 bool topic_setting_has(const struct settings *settings, struct str topic, const char *name, const char *item);
 

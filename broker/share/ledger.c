@@ -369,10 +369,4 @@ static void loaded(void *state)
     coordinator_write(ledgers->shard);
 }
 
-const struct coordinator_kind share_kind = {"__share_group_state",
-                                            "share.coordinator.state.topic.num.partitions",
-                                            create,
-                                            destroy,
-                                            replay,
-                                            NULL,
-                                            loaded};
+const struct coordinator_kind share_kind = {"__share_group_state", create, destroy, replay, NULL, loaded};

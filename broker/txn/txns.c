@@ -188,5 +188,4 @@ static void destroy(struct shard *shard, void *state)
     mem_free(txns);
 }
 
-const struct coordinator_kind txn_kind = {
-    "__transaction_state", "transaction.state.log.num.partitions", create, destroy, replay, NULL, loaded};
+const struct coordinator_kind txn_kind = {"__transaction_state", create, destroy, replay, NULL, loaded};
