@@ -30,6 +30,19 @@ static inline void buf_reserve(struct buf *buf, size_t size)
         buf_grow(buf, size);
 }
 
+/* What has been written, which is never null. It is valid until the buffer changes. */
+static inline struct str buf_text(const struct buf *buf)
+{
+    return buf->size ? (struct str){(const char *)buf->data, (int32_t)buf->size} : STR("");
+}
+
+/* Null adds nothing. */
+static inline void buf_put_str(struct buf *buf, struct str text)
+{
+    if (text.size > 0)
+        buf_put(buf, text.data, (size_t)text.size);
+}
+
 /* Big-endian numbers at any address. */
 static inline void put_be16(void *at, uint16_t value)
 {

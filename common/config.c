@@ -291,11 +291,6 @@ static char *copy_text(struct str text)
     return mem_copy_text(text.data, text.size > 0 ? (size_t)text.size : 0);
 }
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
 static void give(struct config *config, struct str name, char *value)
 {
     struct config_entry *entry = map_get_str(&config->by_name, name);
@@ -333,10 +328,10 @@ enum err config_set(struct config *config, struct str name, struct str value, st
     }
     struct buf normal = {0}, note = {0};
     option_normalize(option, value, &normal, &note);
-    bool good = !option || normal.size == 0 || option_check(option, text_of(&normal), why);
+    bool good = !option || normal.size == 0 || option_check(option, buf_text(&normal), why);
     if (good) {
-        give(config, name, copy_text(text_of(&normal)));
-        mem_free(note.size ? map_put_str(&config->adjusted, name, copy_text(text_of(&note)))
+        give(config, name, copy_text(buf_text(&normal)));
+        mem_free(note.size ? map_put_str(&config->adjusted, name, copy_text(buf_text(&note)))
                            : map_remove_str(&config->adjusted, name));
     }
     buf_free(&normal);
@@ -355,7 +350,7 @@ enum err config_accept(struct config *config, struct str name, struct str value,
     if (!known || (err && option_is_retired(text))) { /* Kafka does not check what it does not read. */
         struct buf normal = {0};
         option_normalize(NULL, value, &normal, NULL);
-        mem_free(map_put_str(&config->unknown, name, copy_text(text_of(&normal))));
+        mem_free(map_put_str(&config->unknown, name, copy_text(buf_text(&normal))));
         buf_free(&normal);
         why->size = before;
         err = OK;

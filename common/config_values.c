@@ -21,11 +21,6 @@ static struct str trim(struct str text)
     return text.size > 0 ? text : STR("");
 }
 
-static void put(struct buf *out, struct str text)
-{
-    buf_put(out, text.data, (size_t)text.size);
-}
-
 /* ---- lists ---- */
 
 /* Earlier releases ignored this config, so a file with a Java class in it has to start. */
@@ -77,7 +72,7 @@ static void put_list(const struct option *option, const char *text, struct buf *
         mem_free(kept);
     }
     if (!changed)
-        put(out, str_of(text));
+        buf_put_str(out, str_of(text));
     const char *comma = "";
     for (size_t at = 0; map_next(&items, &at, &kept); comma = ",") {
         if (changed)
@@ -158,7 +153,7 @@ void option_normalize(const struct option *option, struct str value, struct buf 
 {
     value = trim(value);
     if (!option) {
-        put(out, value);
+        buf_put_str(out, value);
         return;
     }
     char *copy = mem_copy_str(value);
@@ -175,10 +170,10 @@ void option_normalize(const struct option *option, struct str value, struct buf 
         buf_put_decimal(out, option->min);
         buf_printf(note, "the lowest supported value, %lld, is used", (long long)option->min);
     } else if (falls_back_to_default(option, text)) {
-        put(out, str_of(option->value));
+        buf_put_str(out, str_of(option->value));
         buf_printf(note, "the value is not valid, so the default, %s, is used", option->value);
     } else {
-        put(out, str_of(text));
+        buf_put_str(out, str_of(text));
     }
     mem_free(copy);
 }

@@ -26,11 +26,6 @@ struct decoder {
     int64_t warning_count, caveat_count;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 struct decoder *decoder_new(const struct args *args, struct decoder_output output)
 {
     struct decoder *decoder = mem_alloc(sizeof *decoder);
@@ -94,7 +89,7 @@ static struct bytes decode(struct decoder *decoder, struct decoded *decoded, con
     if (decoded->outcome == SCHEMA_DONE && why->size && decoded->is_shown &&
         ++decoder->caveat_count <= WARNINGS_MAX)
         fprintf(stderr, "cairn: warning: %s: the %s's %.*s\n", topic, decoded->name,
-                TERMINAL_ARG(text_of(why)));
+                TERMINAL_ARG(buf_text(why)));
 
     const struct buf *json = &decoded->result.data;
     return decoded->outcome == SCHEMA_DONE ? (struct bytes){json->data, (int32_t)json->size} : raw;
@@ -115,7 +110,8 @@ void decoder_warn(struct decoder *decoder, const char *topic, int32_t partition,
         if (both[i]->is_shown && both[i]->outcome == SCHEMA_FAILED &&
             ++decoder->warning_count <= WARNINGS_MAX)
             fprintf(stderr, "cairn: warning: %s-%d offset %lld: the %s is shown raw: %.*s\n", topic,
-                    partition, (long long)offset, both[i]->name, TERMINAL_ARG(text_of(&both[i]->result.why)));
+                    partition, (long long)offset, both[i]->name,
+                    TERMINAL_ARG(buf_text(&both[i]->result.why)));
 }
 
 void decoder_extend_line(const struct decoder *decoder, struct buf *out)

@@ -33,11 +33,6 @@ struct demo_schema {
     struct schema_result result;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 /* It tries each broker once, and returns the body of a success. Otherwise it prints why, and returns null. */
 static struct str ask(struct demo_schema *schema, const char *method, struct str target, struct str body)
 {
@@ -71,9 +66,9 @@ static int32_t register_version(struct demo_schema *schema)
     doc_print_string(STR(SHIPMENT), &body);
     buf_put_u8(&body, '}');
 
-    struct str answer = ask(schema, "POST", STR("/subjects/" SUBJECT "/versions"), text_of(&body));
+    struct str answer = ask(schema, "POST", STR("/subjects/" SUBJECT "/versions"), buf_text(&body));
     if (answer.size >= 0)
-        answer = ask(schema, "POST", STR("/subjects/" SUBJECT), text_of(&body));
+        answer = ask(schema, "POST", STR("/subjects/" SUBJECT), buf_text(&body));
 
     int64_t version = -1;
     if (answer.size >= 0) {
@@ -123,10 +118,10 @@ struct str demo_schema_encode(struct demo_schema *schema, struct str json)
     }
 
     if (outcome == SCHEMA_DONE)
-        return text_of(&schema->result.data);
+        return buf_text(&schema->result.data);
 
     fprintf(stderr,
             "cairn: the demo leaves out " DEMO_SHIPMENTS ", because it cannot encode a record: %.*s\n",
-            TERMINAL_ARG(text_of(&schema->result.why)));
+            TERMINAL_ARG(buf_text(&schema->result.why)));
     return STR_NULL;
 }

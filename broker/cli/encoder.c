@@ -27,11 +27,6 @@ struct encoder {
     struct field fields[FIELDS];
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 static bool is_encoded(const struct field *field)
 {
     return field->choice.subject.size >= 0;
@@ -66,8 +61,8 @@ static void fix_version(struct encoder *encoder, struct field *field)
     schema_put_segment(&target, choice->subject);
     buf_printf(&target, "/versions/%d", choice->version);
 
-    struct registry_reply reply =
-        registry_client_ask(&encoder->registry, (struct registry_question){"GET", text_of(&target), STR("")});
+    struct registry_reply reply = registry_client_ask(
+        &encoder->registry, (struct registry_question){"GET", buf_text(&target), STR("")});
     buf_free(&target);
     if (registry_client_complain(&reply, "cannot get the schema of subject", choice->subject.data))
         exit(1);
@@ -137,7 +132,7 @@ static bool encode(struct encoder *encoder, int index, struct bytes *bytes, stru
                field->choice.version);
     printable_put(error, field->choice.subject);
     buf_printf(error, ": ");
-    printable_put(error, text_of(&field->result.why));
+    printable_put(error, buf_text(&field->result.why));
     return false;
 }
 
@@ -174,7 +169,7 @@ static void put_as_text(struct buf *out, int index, const struct doc *value)
     doc_print(value, DOC_AS_WRITTEN, &text);
 
     put_name(out, str_of(FIELD_NAMES[index]));
-    doc_print_string(text_of(&text), out);
+    doc_print_string(buf_text(&text), out);
     buf_free(&text);
 }
 
@@ -252,7 +247,7 @@ bool encoder_read_line(struct encoder *encoder, struct json_line *line, struct s
         put_plain_line(encoder, object, &plain);
 
     /* json_line_read() explains what is wrong with a line that is no object. */
-    bool is_read = json_line_read(line, plain.size ? text_of(&plain) : text, now_ms, error);
+    bool is_read = json_line_read(line, plain.size ? buf_text(&plain) : text, now_ms, error);
     buf_free(&plain);
     buf_free(&ignored);
 

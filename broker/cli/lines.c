@@ -7,11 +7,6 @@ enum { SAMPLE_SIZE = 64 * 1024 };
 
 static const struct encoding undecided = {0, false}, plain_bytes = {1, false};
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
 static void drop_front(struct buf *buf, size_t size)
 {
     verify(size <= buf->size);
@@ -54,7 +49,7 @@ static struct encoding choose_encoding(struct str sample, bool is_final)
 
 static void decode(struct lines *lines)
 {
-    struct str bytes = text_of(&lines->undecoded);
+    struct str bytes = buf_text(&lines->undecoded);
     if (!lines->encoding.unit_size) {
         bool is_full = bytes.size >= SAMPLE_SIZE;
         struct str sample = {bytes.data, is_full ? SAMPLE_SIZE : bytes.size};
@@ -95,7 +90,7 @@ static struct str without_mark(struct lines *lines, struct str line)
 
 enum lines_result lines_peek(struct lines *lines, struct str *line)
 {
-    const char *start = text_of(&lines->text).data + lines->pos;
+    const char *start = buf_text(&lines->text).data + lines->pos;
     size_t left = lines->text.size - lines->pos;
     const char *end = memchr(start + lines->searched, '\n', left - lines->searched);
     lines->searched = end ? (size_t)(end - start) : left;

@@ -8,19 +8,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void put_number(struct buf *out, int64_t value)
-{
-    char text[24];
-    char *at = text + sizeof text;
-    uint64_t left = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
-    do
-        *--at = (char)('0' + left % 10);
-    while (left /= 10);
-    if (value < 0)
-        *--at = '-';
-    buf_put(out, at, (size_t)(text + sizeof text - at));
-}
-
 static void put_bytes(struct buf *out, struct bytes bytes)
 {
     buf_put(out, bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
@@ -43,13 +30,13 @@ static void put_field(struct buf *out, char letter, struct record_origin from, c
 {
     switch (letter) {
     case 's': put_bytes(out, record->value); return;
-    case 'S': put_number(out, record->value.size); return;
+    case 'S': buf_put_decimal(out, record->value.size); return;
     case 'k': put_bytes(out, record->key); return;
-    case 'K': put_number(out, record->key.size); return;
-    case 'T': put_number(out, record->timestamp); return;
+    case 'K': buf_put_decimal(out, record->key.size); return;
+    case 'T': buf_put_decimal(out, record->timestamp); return;
     case 't': buf_put(out, from.topic, strlen(from.topic)); return;
-    case 'p': put_number(out, from.partition); return;
-    case 'o': put_number(out, record->offset); return;
+    case 'p': buf_put_decimal(out, from.partition); return;
+    case 'o': buf_put_decimal(out, record->offset); return;
     case 'h': put_headers(out, *record); return;
     default: buf_put_u8(out, '%'); return;
     }

@@ -17,11 +17,6 @@ struct command_run {
     struct buf target, body;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){buf->data ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
 static void begin(struct command_run *run, const struct args *args)
 {
     int at = 0;
@@ -52,9 +47,9 @@ static void aim_at_subject(struct command_run *run, const char *prefix, struct s
 
 static struct registry_reply ask(struct command_run *run, const char *method)
 {
-    struct str body = strcmp(method, "POST") == 0 ? text_of(&run->body) : STR("");
+    struct str body = strcmp(method, "POST") == 0 ? buf_text(&run->body) : STR("");
     return registry_client_ask(&run->registry,
-                               (struct registry_question){method, text_of(&run->target), body});
+                               (struct registry_question){method, buf_text(&run->target), body});
 }
 
 static struct registry_reply ask_for_latest(struct command_run *run, struct str subject)
@@ -173,7 +168,7 @@ static void print_schema(const struct command_run *run, const struct doc *versio
     struct buf references = {0};
     const struct doc *list = doc_get(version, "references");
     doc_print(list ? list : &(struct doc){.kind = DOC_ARRAY}, DOC_AS_WRITTEN, &references);
-    table_json(&table, text_of(&references));
+    table_json(&table, buf_text(&references));
     buf_free(&references);
 
     table_text(&table, text);
@@ -262,7 +257,7 @@ static void print_verdict(const struct command_run *run, bool is_compatible, con
         doc_print(messages, DOC_AS_WRITTEN, &list);
         table_text(&table, str_of(run->subject));
         table_bool(&table, is_compatible);
-        table_json(&table, text_of(&list));
+        table_json(&table, buf_text(&list));
         table_print(&table);
         buf_free(&list);
         return;

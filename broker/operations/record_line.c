@@ -56,11 +56,6 @@ void record_line_end(struct buf *out)
     buf_printf(out, "]}");
 }
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 /* Unprintable characters can only be inside its strings, where an escape means the same. */
 static void put_printable_json(struct buf *out, struct str json)
 {
@@ -89,15 +84,15 @@ void record_line_add_decoded(struct buf *out, const char *name, enum schema_outc
         buf_printf(out, ",\"%s_schema_id\":%d", name, result->id);
     if (result->message.size) {
         buf_printf(out, ",\"%s_message\":", name);
-        printable_put_json(out, text_of(&result->message));
+        printable_put_json(out, buf_text(&result->message));
     }
 
     if (outcome == SCHEMA_DONE) {
         buf_printf(out, ",\"%s_decoded\":", name);
-        put_printable_json(out, text_of(&result->data));
+        put_printable_json(out, buf_text(&result->data));
     } else {
         buf_printf(out, ",\"%s_decode_error\":", name);
-        printable_put_json(out, text_of(&result->why));
+        printable_put_json(out, buf_text(&result->why));
     }
     buf_put_u8(out, '}');
 }

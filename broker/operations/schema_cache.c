@@ -36,11 +36,6 @@ struct schema_cache {
     struct buf target, joined_bytes; /* Scratch space. */
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){buf->data ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
 static void set_text(struct buf *buf, struct str text)
 {
     buf->size = 0;
@@ -96,7 +91,7 @@ void schema_cache_free(struct schema_cache *cache)
 
 struct str schema_cache_wanted(const struct schema_cache *cache)
 {
-    return text_of(&cache->wanted);
+    return buf_text(&cache->wanted);
 }
 
 /* The part of ":.name:subject" that names the context, or an empty text. */
@@ -126,7 +121,7 @@ static bool read_reference(struct entry *entry, size_t index, const struct doc *
     buf_printf(&target, "/versions/%lld?deleted=true", (long long)version);
 
     entry->references[index].name = arena_str(&entry->arena, name);
-    entry->targets[index] = arena_str(&entry->arena, text_of(&target));
+    entry->targets[index] = arena_str(&entry->arena, buf_text(&target));
     buf_free(&target);
     return true;
 }
@@ -247,7 +242,7 @@ static enum schema_outcome link_entry(struct schema_cache *cache, struct entry *
 
 static void begin_root(struct schema_cache *cache, struct str target)
 {
-    if (str_eq(text_of(&cache->root), target))
+    if (str_eq(buf_text(&cache->root), target))
         return;
 
     set_text(&cache->root, target);
@@ -258,7 +253,7 @@ static void begin_root(struct schema_cache *cache, struct str target)
 /* Finds the parsed schema of cache->target. */
 static enum schema_outcome find_schema(struct schema_cache *cache, struct entry **found, struct buf *why)
 {
-    struct str target = text_of(&cache->target);
+    struct str target = buf_text(&cache->target);
     struct entry *entry = map_get_str(&cache->entries, target);
     *found = entry;
     if (entry && entry->parsed)
@@ -277,7 +272,7 @@ static enum schema_outcome find_schema(struct schema_cache *cache, struct entry 
     if (outcome == SCHEMA_DONE)
         cache->bytes += PARSED_WEIGHT * entry->total_size;
     if (outcome == SCHEMA_FAILED)
-        set_text(&entry->failure, text_of(why));
+        set_text(&entry->failure, buf_text(why));
     return outcome;
 }
 
@@ -325,7 +320,7 @@ static struct str payload_after_header(struct schema_cache *cache, struct str in
 
     set_text(&cache->joined_bytes, indexes);
     buf_put(&cache->joined_bytes, data.data, (size_t)data.size);
-    return text_of(&cache->joined_bytes);
+    return buf_text(&cache->joined_bytes);
 }
 
 /*

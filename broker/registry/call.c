@@ -162,7 +162,7 @@ static void parse_body(struct registry_call *call)
         call->body = lenient_convert_body(call->body, &call->arena);
 
     if (!call->body)
-        call_fail(call, CALL_BAD_REQUEST, "The body cannot be read. %.*s", STR_ARG(text_of_buf(&why)));
+        call_fail(call, CALL_BAD_REQUEST, "The body cannot be read. %.*s", STR_ARG(buf_text(&why)));
     else if (call->body->kind != DOC_OBJECT)
         call_fail(call, CALL_BAD_REQUEST, "The body must be a JSON object.");
     else

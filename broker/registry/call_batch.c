@@ -38,7 +38,7 @@ bool call_add_entry(struct registry_call *call, const struct entry *entry)
     entry_put_key(&key, &entry->key);
     entry_put_value(&value, entry);
 
-    bool fits = add_record(&call->batch, (struct registry_record){text_of_buf(&key), text_of_buf(&value)});
+    bool fits = add_record(&call->batch, (struct registry_record){buf_text(&key), buf_text(&value)});
     buf_free(&key);
     buf_free(&value);
     return fits;
@@ -53,7 +53,7 @@ bool call_add_tombstone(struct registry_call *call, struct entry_key key)
     struct buf text = {0};
     size_t before = batch->records.count;
     entry_put_key(&text, &key);
-    if (!spellings_each(&call->state->spellings, text_of_buf(&text), add_spelling, batch))
+    if (!spellings_each(&call->state->spellings, buf_text(&text), add_spelling, batch))
         batch->leaves_spellings |= batch->records.count > before;
 
     buf_free(&text);

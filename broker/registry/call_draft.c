@@ -47,7 +47,7 @@ static void parse_draft(struct registry_call *call)
 
     schema_print(draft->parsed, draft->normalizes ? SCHEMA_FORM_NORMALIZED : SCHEMA_FORM_STORED,
                  &draft->text);
-    draft->schema.text = text_of_buf(&draft->text);
+    draft->schema.text = buf_text(&draft->text);
     draft->is_descriptor = is_descriptor(&draft->source);
 }
 
@@ -143,7 +143,7 @@ bool call_need_draft(struct registry_call *call, enum schema_origin origin, bool
         return true;
 
     struct call_draft *draft = new_draft(call, origin, normalizes);
-    if (call->draft && str_eq(text_of_buf(&draft->identity), text_of_buf(&call->draft->identity))) {
+    if (call->draft && str_eq(buf_text(&draft->identity), buf_text(&call->draft->identity))) {
         call_free_draft(draft);
         return true;
     }
@@ -160,5 +160,5 @@ bool call_need_draft(struct registry_call *call, enum schema_origin origin, bool
 struct str call_draft_refusal(struct registry_call *call)
 {
     return arena_printf(&call->arena, "Invalid schema of type %s, details: %.*s",
-                        schema_type_name(call->draft->schema.type), STR_ARG(text_of_buf(&call->draft->why)));
+                        schema_type_name(call->draft->schema.type), STR_ARG(buf_text(&call->draft->why)));
 }

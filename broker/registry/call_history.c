@@ -82,7 +82,7 @@ static bool is_served_as(const struct schema *parsed, struct str descriptor)
 {
     struct buf served = {0};
     schema_print(parsed, SCHEMA_FORM_SERIALIZED, &served);
-    bool is_equal = str_eq(text_of_buf(&served), lenient_trim(descriptor));
+    bool is_equal = str_eq(buf_text(&served), lenient_trim(descriptor));
     buf_free(&served);
     return is_equal;
 }
@@ -96,9 +96,9 @@ static bool prints_as_draft(struct history_job *job, const struct old_version *o
     job->parsed_bytes += sources_weight(old->source);
     if (!schema_parse(old->source, SCHEMA_STORED, &parsed, &why)) {
         schema_print(parsed, is_resolved ? SCHEMA_FORM_RESOLVED : SCHEMA_FORM_STORED, &text);
-        is_equal = str_eq(text_of_buf(&text), job->draft->schema.text) ||
+        is_equal = str_eq(buf_text(&text), job->draft->schema.text) ||
                    (job->draft->is_descriptor && is_served_as(parsed, job->draft->source.text));
-        if (!is_resolved && str_eq(text_of_buf(&text), old->schema->text))
+        if (!is_resolved && str_eq(buf_text(&text), old->schema->text))
             __atomic_store_n(&state_stored_schema(old->schema)->is_canonical, 1, __ATOMIC_RELAXED);
     }
 
@@ -153,7 +153,7 @@ static void compare_pair(struct history_job *job, struct schema_comparison compa
         history->error = CALL_TOO_LARGE;
 
     job->steps += comparison.steps;
-    text_put_str(&history->messages, text_of_buf(&comparison.differences));
+    buf_put_str(&history->messages, buf_text(&comparison.differences));
     buf_free(&comparison.differences);
 }
 
@@ -175,13 +175,13 @@ static void compare_with(struct history_job *job, const struct old_version *old)
     struct schema *parsed = NULL;
     struct buf why = {0};
 
-    text_put_str(&why, old->failure);
+    buf_put_str(&why, old->failure);
     if (!old->source || schema_parse(old->source, SCHEMA_STORED, &parsed, &why)) {
         history->error = CALL_INVALID_SCHEMA;
         buf_printf(&history->why,
                    "Invalid schema in the stored version %d, so nothing can be compared with it. Delete that "
                    "version, or set the level NONE. Details: %.*s",
-                   old->number, STR_ARG(text_of_buf(&why)));
+                   old->number, STR_ARG(buf_text(&why)));
         buf_free(&why);
         return;
     }
@@ -255,7 +255,7 @@ static void judge(struct registry_call *call)
 static struct str keep_text(struct call_history *history, struct str text)
 {
     buf_put_u32(&history->identity, (uint32_t)text.size);
-    text_put_str(&history->identity, text);
+    buf_put_str(&history->identity, text);
     return arena_str(&history->arena, text);
 }
 
@@ -303,7 +303,7 @@ static void add_version(const struct registry_call *call, struct call_history *h
     struct buf why = {0};
     struct registry_sources *sources = old.is_compared ? history->sources : history->searched;
     old.source = registry_sources_add(sources, call->state, version, &why);
-    old.failure = arena_str(&history->arena, text_of_buf(&why));
+    old.failure = arena_str(&history->arena, buf_text(&why));
     buf_free(&why);
 
     if (!old.source && sources->count > REGISTRY_SOURCES_MAX)
@@ -352,7 +352,7 @@ bool call_need_history(struct registry_call *call, const struct history_question
     buf_put_u8(&history->identity, history->is_cut);
     sources_put_identity(history->sources, &history->identity);
 
-    if (call->history && str_eq(text_of_buf(&history->identity), text_of_buf(&call->history->identity))) {
+    if (call->history && str_eq(buf_text(&history->identity), buf_text(&call->history->identity))) {
         call_free_history(history);
         return true;
     }

@@ -219,11 +219,11 @@ static void put_context(struct registry_call *call, struct str context)
 {
     struct buf name = {0};
     text_put(&name, ".");
-    text_put_str(&name, context);
+    buf_put_str(&name, context);
 
     struct str prefix = call_parameter(call, "contextPrefix");
-    if ((prefix.size < 0 || text_begins_with(text_of_buf(&name), prefix)) && begin_entry(call))
-        doc_print_string(text_of_buf(&name), &call->response.body);
+    if ((prefix.size < 0 || text_begins_with(buf_text(&name), prefix)) && begin_entry(call))
+        doc_print_string(buf_text(&name), &call->response.body);
     buf_free(&name);
 }
 

@@ -40,7 +40,7 @@ void call_put_version(struct registry_call *call, const struct registry_version 
     struct buf *out = &call->response.body;
     struct registry_schema schema = *version->schema;
     if (view == VIEW_TEXT) {
-        text_put_str(out, schema.text);
+        buf_put_str(out, schema.text);
         return;
     }
 
@@ -77,7 +77,7 @@ static void fail_stored(struct registry_call *call, const struct registry_versio
                         const struct buf *why)
 {
     call_fail(call, CALL_INVALID_SCHEMA, "Invalid schema stored under the id %d, details: %.*s", version->id,
-              STR_ARG(text_of_buf(why)));
+              STR_ARG(buf_text(why)));
 }
 
 static void print_shown(struct registry_call *call)
@@ -92,7 +92,7 @@ static void print_shown(struct registry_call *call)
         struct registry_schema schema = *shown->version.schema;
         struct registry_version version = shown->version;
         schema_print(parsed, shown->form, &text);
-        schema.text = text_of_buf(&text);
+        schema.text = buf_text(&text);
         version.schema = &schema;
         call_put_version(call, &version, shown->view);
     }

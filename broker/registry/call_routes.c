@@ -181,7 +181,7 @@ static void take_route(struct registry_call *call, const struct route *route, co
     if (route->change) {
         struct buf text = {0};
         subject_put(&text, call->named);
-        call->named_text = arena_str(&call->arena, text_of_buf(&text));
+        call->named_text = arena_str(&call->arena, buf_text(&text));
         buf_free(&text);
     }
 }

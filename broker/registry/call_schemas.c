@@ -259,19 +259,19 @@ static bool check_verdict(struct registry_call *call)
     if (call->draft->why.size)
         return fail_draft(call);
     if (history->error)
-        return call_fail(call, history->error, "%.*s", STR_ARG(text_of_buf(&history->why)));
+        return call_fail(call, history->error, "%.*s", STR_ARG(buf_text(&history->why)));
     if (!history->messages.size)
         return true;
 
     struct buf details = {0};
-    for (struct str rest = text_of_buf(&history->messages); rest.size;) {
-        text_put_str(&details, text_take_until(&rest, '\0'));
+    for (struct str rest = buf_text(&history->messages); rest.size;) {
+        buf_put_str(&details, text_take_until(&rest, '\0'));
         text_put(&details, rest.size ? ", " : "");
     }
     call_fail(call, CALL_INCOMPATIBLE,
               "Schema being registered is incompatible with an earlier schema for subject \"" SUBJECT_FORMAT
               "\", details: [%.*s]",
-              SUBJECT_ARG(call->subject), STR_ARG(text_of_buf(&details)));
+              SUBJECT_ARG(call->subject), STR_ARG(buf_text(&details)));
     buf_free(&details);
     return false;
 }
@@ -487,9 +487,9 @@ static void check_compatibility(struct registry_call *call, struct attempt *atte
 
     const struct call_history *history = call->history;
     if (history->error)
-        call_fail(call, history->error, "%.*s", STR_ARG(text_of_buf(&history->why)));
+        call_fail(call, history->error, "%.*s", STR_ARG(buf_text(&history->why)));
     else
-        put_verdict(call, text_of_buf(&history->messages));
+        put_verdict(call, buf_text(&history->messages));
 }
 
 void call_check_subject(struct registry_call *call)

@@ -203,7 +203,7 @@ static struct str print(enum contract_part part, struct layers objects, struct a
 {
     struct buf out = {0};
     put_object(&out, fields_of(part), objects);
-    struct str text = arena_str(arena, text_of_buf(&out));
+    struct str text = arena_str(arena, buf_text(&out));
     buf_free(&out);
     return text;
 }
@@ -327,11 +327,11 @@ static void put_hashed(const struct doc *value, bool is_map, struct buf *out)
 {
     if (value->kind == DOC_TRUE)
         buf_put_u8(out, 1);
-    text_put_str(out, doc_string(value));
+    buf_put_str(out, doc_string(value));
 
     for (uint32_t i = 0; i < value->count; i++) {
         if (is_map && value->kind == DOC_OBJECT)
-            text_put_str(out, value->items[i].name);
+            buf_put_str(out, value->items[i].name);
         put_hashed(&value->items[i], value->kind == DOC_OBJECT, out);
     }
 }

@@ -20,14 +20,14 @@ void entry_set_guid(struct registry_schema *schema)
 {
     struct buf rest = {0};
     for (size_t i = 0; i < schema->reference_count; i++) {
-        text_put_str(&rest, schema->references[i].name);
-        text_put_str(&rest, schema->references[i].subject);
+        buf_put_str(&rest, schema->references[i].name);
+        buf_put_str(&rest, schema->references[i].subject);
         buf_put_u32(&rest, (uint32_t)schema->references[i].version);
     }
     contract_put_hashed(schema->metadata, &rest);
     contract_put_hashed(schema->rule_set, &rest);
 
-    const struct str parts[] = {schema->text, text_of_buf(&rest)};
+    const struct str parts[] = {schema->text, buf_text(&rest)};
     md5_of(parts, countof(parts), schema->guid);
     schema->has_stored_guid = false;
     buf_free(&rest);
@@ -191,7 +191,7 @@ static const struct doc *parse_part(const char *part, struct str text, struct ar
     struct buf reason = {0};
     const struct doc *value = doc_parse(text.size < 0 ? STR("") : text, DOC_STRICT, arena, &err, &reason);
     if (!value)
-        buf_printf(why, "The %s cannot be read. %.*s", part, STR_ARG(text_of_buf(&reason)));
+        buf_printf(why, "The %s cannot be read. %.*s", part, STR_ARG(buf_text(&reason)));
     buf_free(&reason);
     return value;
 }
@@ -224,8 +224,8 @@ static void put_context(struct buf *out, const char *name, struct str context)
 {
     struct buf text = {0};
     text_put(&text, ".");
-    text_put_str(&text, context);
-    text_put_string(out, name, text_of_buf(&text));
+    buf_put_str(&text, context);
+    text_put_string(out, name, buf_text(&text));
     buf_free(&text);
 }
 

@@ -27,7 +27,7 @@ void skipped_note(struct skipped_records *skipped, const struct registry_record 
 
     /* The record may be a copy, or may replace one that has none yet. */
     forget(skipped, record->key);
-    forget(skipped, text_of_buf(&key));
+    forget(skipped, buf_text(&key));
 
     if (is_skipped) {
         size_t size = key.size + text_size(record->value);
@@ -35,7 +35,7 @@ void skipped_note(struct skipped_records *skipped, const struct registry_record 
         if (size <= SKIPPED_RECORD_BYTES_MAX && skipped->bytes + size <= SKIPPED_BYTES_MAX)
             buf_put(value, record->value.data, text_size(record->value));
 
-        map_put_str(&skipped->copies, text_of_buf(&key), value);
+        map_put_str(&skipped->copies, buf_text(&key), value);
         skipped->bytes += key.size + value->size;
     }
     buf_free(&key);
@@ -47,7 +47,7 @@ bool skipped_next_copy(const struct skipped_records *skipped, size_t *at, struct
     if (!map_next_key(&skipped->copies, at, &copy->key, (void *)&value))
         return false;
 
-    copy->value = text_of_buf(value);
+    copy->value = buf_text(value);
     return true;
 }
 

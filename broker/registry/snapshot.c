@@ -81,7 +81,7 @@ void registry_snapshot_export(const struct registry_snapshot *snapshot,
         key.size = value.size = 0;
         entry_put_key(&key, &entry.key);
         entry_put_value(&value, &entry);
-        visit(context, &(struct registry_record){text_of_buf(&key), text_of_buf(&value)});
+        visit(context, &(struct registry_record){buf_text(&key), buf_text(&value)});
     }
     buf_free(&key);
     buf_free(&value);

@@ -130,7 +130,7 @@ static void note_spelling(struct registry_state *state, const struct entry_key *
 {
     struct buf text = {0};
     entry_put_key(&text, key);
-    change.key = text_of_buf(&text);
+    change.key = buf_text(&text);
     spellings_apply(&state->spellings, &change);
     buf_free(&text);
 }

@@ -73,7 +73,7 @@ static bool is_same_schema(const struct registry_state *state, const struct regi
 
     const struct schema_source *source = registry_sources_add(sources, state, holder, &why);
     bool is_same = source && normalize(*source, holder->schema->text, &first) &&
-                   normalize(*source, text, &second) && str_eq(text_of_buf(&first), text_of_buf(&second));
+                   normalize(*source, text, &second) && str_eq(buf_text(&first), buf_text(&second));
 
     buf_free(&second);
     buf_free(&first);

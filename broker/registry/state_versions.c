@@ -33,7 +33,7 @@ static struct stored_subject *add_subject(struct registry_state *state, struct s
     subject = mem_zalloc(sizeof *subject + text.size);
     char *at = subject->text;
     subject->size = (int32_t)text.size;
-    subject->name = subject_split(text_place(&at, text_of_buf(&text)));
+    subject->name = subject_split(text_place(&at, buf_text(&text)));
     buf_free(&text);
 
     verify(subject_cmp(subject->name, name) == 0);

@@ -45,7 +45,7 @@ static void export_entry(struct exporter *exporter, const struct entry *entry)
     entry_put_key(&exporter->key, &entry->key);
     entry_put_value(&exporter->value, entry);
     exporter->visit(exporter->context,
-                    &(struct registry_record){text_of_buf(&exporter->key), text_of_buf(&exporter->value)});
+                    &(struct registry_record){buf_text(&exporter->key), buf_text(&exporter->value)});
 }
 
 static void export_version(void *context, const struct registry_version *version)

@@ -43,17 +43,17 @@ void subject_put(struct buf *out, struct subject_name subject)
 {
     if (subject.context.size) {
         text_put(out, ":.");
-        text_put_str(out, subject.context);
+        buf_put_str(out, subject.context);
         text_put(out, ":");
     }
-    text_put_str(out, subject.name);
+    buf_put_str(out, subject.name);
 }
 
 void subject_put_json(struct buf *out, struct subject_name subject)
 {
     struct buf text = {0};
     subject_put(&text, subject);
-    doc_print_string(text_of_buf(&text), out);
+    doc_print_string(buf_text(&text), out);
     buf_free(&text);
 }
 

@@ -4,12 +4,6 @@
 
 #include "broker/schema/json_doc.h"
 
-/* Never null. */
-static inline struct str text_of_buf(const struct buf *buf)
-{
-    return buf->size ? (struct str){(const char *)buf->data, (int32_t)buf->size} : STR("");
-}
-
 static inline size_t text_size(struct str text)
 {
     return text.size > 0 ? (size_t)text.size : 0;
@@ -47,15 +41,9 @@ static inline int text_hex_value(char c)
     return -1;
 }
 
-static inline void text_put_str(struct buf *out, struct str text)
-{
-    if (text.size > 0)
-        buf_put(out, text.data, (size_t)text.size);
-}
-
 static inline void text_put(struct buf *out, const char *text)
 {
-    text_put_str(out, str_of(text));
+    buf_put_str(out, str_of(text));
 }
 
 /* Separates an item or a member from the one before it, if its array or object has one. */
@@ -94,7 +82,7 @@ static inline void text_put_json(struct buf *out, const char *name, struct str j
 {
     if (json.size >= 0) {
         text_put_name(out, name);
-        text_put_str(out, json);
+        buf_put_str(out, json);
     }
 }
 

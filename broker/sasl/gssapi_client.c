@@ -59,7 +59,7 @@ static void on_renewal_done(struct job *job)
         if (self->logger && self->err)
             log_event(self->logger, LOG_WARN, "net", "cannot get a Kerberos ticket",
                       "principal=\"%s\" reason=\"%.*s\" retry_ms=%lld", self->user,
-                      STR_ARG(gssapi_text(&self->why)), (long long)delay_ms);
+                      STR_ARG(buf_text(&self->why)), (long long)delay_ms);
         else if (self->logger)
             log_event(self->logger, LOG_INFO, "net", "got a Kerberos ticket",
                       "principal=\"%s\" valid_ms=%lld renewal_ms=%lld", self->user,
@@ -83,8 +83,8 @@ static void on_round(struct gssapi_exchange *exchange)
 {
     if (exchange->round.established)
         exchange->state = GSSAPI_NEGOTIATING;
-    gssapi_report(exchange, &(struct sasl_step){.outcome = SASL_CONTINUE,
-                                                .token = gssapi_text(&exchange->round.output)});
+    gssapi_report(exchange,
+                  &(struct sasl_step){.outcome = SASL_CONTINUE, .token = buf_text(&exchange->round.output)});
 }
 
 static void step(struct sasl_exchange *base, struct str token)

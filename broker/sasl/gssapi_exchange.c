@@ -70,10 +70,10 @@ void gssapi_fail(struct gssapi_exchange *exchange)
     /* Kafka's message. The reason could show a client which principals exist. */
     const struct sasl_step step = {
         .outcome = SASL_FAILED,
-        .user = gssapi_text(&exchange->round.peer),
+        .user = buf_text(&exchange->round.peer),
         .message = STR("Authentication failed during authentication due to invalid credentials with SASL "
                        "mechanism GSSAPI"),
-        .reason = gssapi_text(&exchange->why)};
+        .reason = buf_text(&exchange->why)};
     gssapi_report(exchange, &step);
 }
 
@@ -157,5 +157,5 @@ void gssapi_send_negotiation(struct gssapi_exchange *exchange, enum sasl_outcome
     if (exchange->provider->kerberos->wrap(exchange->context, GSSAPI_NO_LAYER, token, &exchange->why))
         gssapi_fail(exchange);
     else
-        gssapi_report(exchange, &(struct sasl_step){.outcome = outcome, .token = gssapi_text(token)});
+        gssapi_report(exchange, &(struct sasl_step){.outcome = outcome, .token = buf_text(token)});
 }

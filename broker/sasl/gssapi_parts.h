@@ -43,11 +43,6 @@ struct gssapi_exchange {
     void (*on_round)(struct gssapi_exchange *exchange);
 };
 
-static inline struct str gssapi_text(const struct buf *buf)
-{
-    return buf->size ? (struct str){(const char *)buf->data, (int32_t)buf->size} : STR("");
-}
-
 /* ---- gssapi_options.c ---- */
 
 /* Reads the options of Krb5LoginModule and opens the identity. The provider then has one reference. */

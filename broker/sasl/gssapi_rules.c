@@ -25,11 +25,6 @@ struct gssapi_rules {
     VEC(struct rule) list;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return buf->size ? (struct str){(const char *)buf->data, (int32_t)buf->size} : STR("");
-}
-
 /* Steps over digits. false: there are none, or Java's int cannot hold them. */
 static bool read_number(const char **at, int32_t *number)
 {
@@ -125,7 +120,7 @@ static enum err add_rule(struct gssapi_rules *rules, struct str item, struct buf
                             "rules and none inside them");
     if (!good)
         buf_printf(why, GSSAPI_RULES_CONFIG ": rule %zu, '%s', cannot be used: %.*s", rules->list.count,
-                   (const char *)text.data, STR_ARG(text_of(&reason)));
+                   (const char *)text.data, STR_ARG(buf_text(&reason)));
     buf_free(&text);
     buf_free(&reason);
     return good ? OK : ERR_INVALID;
@@ -232,13 +227,13 @@ static struct str evaluate(const struct rule *rule, struct mapping *mapping)
         mapping->failure = "a rule's format has a $ that names no component, or its result is too long";
         return STR_NULL;
     }
-    struct str result = text_of(&mapping->formatted);
+    struct str result = buf_text(&mapping->formatted);
     struct java_matcher matcher = {.regex = rule->filter, .text = result, .steps = mapping->steps};
     bool applies = !rule->filter || java_matcher_matches(&matcher), failed = matcher.failed;
     if (applies && !failed && rule->from) {
         matcher = (struct java_matcher){.regex = rule->from, .text = result, .steps = matcher.steps};
         failed = !java_replace(&rule->to, &matcher, rule->global, &mapping->replaced);
-        result = text_of(&mapping->replaced);
+        result = buf_text(&mapping->replaced);
     }
     mapping->steps = matcher.steps;
     if (failed)

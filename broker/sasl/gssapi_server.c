@@ -16,16 +16,15 @@ static void on_round(struct gssapi_exchange *exchange)
     }
     if (round->established)
         exchange->state = GSSAPI_CONFIRMING;
-    gssapi_report(exchange,
-                  &(struct sasl_step){.outcome = SASL_CONTINUE, .token = gssapi_text(&round->output)});
+    gssapi_report(exchange, &(struct sasl_step){.outcome = SASL_CONTINUE, .token = buf_text(&round->output)});
 }
 
 /* As in Kafka, the user comes from the ticket. An authorization id in the client's choice is ignored. */
 static void finish(struct gssapi_exchange *exchange)
 {
     const struct acceptor *acceptor = container_of(exchange->provider, struct acceptor, common);
-    const struct gssapi_name name = {gssapi_text(&exchange->round.peer),
-                                     gssapi_text(&exchange->round.default_realm)};
+    const struct gssapi_name name = {buf_text(&exchange->round.peer),
+                                     buf_text(&exchange->round.default_realm)};
     struct buf user = {0};
     /* MIT Kerberos quotes / and @ inside a component, and the rules would split the name there. */
     const char *failure = memchr(name.principal.data, '\\', (size_t)name.principal.size)
@@ -37,7 +36,7 @@ static void finish(struct gssapi_exchange *exchange)
                    STR_ARG(name.default_realm.size ? name.default_realm : STR("none")));
         gssapi_fail(exchange);
     } else {
-        gssapi_report(exchange, &(struct sasl_step){.outcome = SASL_DONE, .user = gssapi_text(&user)});
+        gssapi_report(exchange, &(struct sasl_step){.outcome = SASL_DONE, .user = buf_text(&user)});
     }
     buf_free(&user);
 }

@@ -59,11 +59,6 @@ struct token_request {
     struct buf result; /* The message, or why there is none. */
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 static void release(struct oauth_client *client)
 {
     if (__atomic_sub_fetch(&client->refs, 1, __ATOMIC_ACQ_REL) > 0)
@@ -105,7 +100,7 @@ static enum err parse_response(struct str body, int64_t now_ms, void **value, st
     struct buf text = {0};
     enum err err = oauth_response_read_token(body, &text, why);
     if (!err)
-        err = parse_token(text_of(&text), now_ms, value, why);
+        err = parse_token(buf_text(&text), now_ms, value, why);
     buf_free(&text);
     return err;
 }
@@ -162,7 +157,7 @@ static void on_result(struct job *job)
     struct token_request *request = container_of(job, struct token_request, job);
     struct exchange *exchange = request->exchange;
     struct sasl_step step = {.outcome = request->failed ? SASL_FAILED : SASL_CONTINUE};
-    *(request->failed ? &step.reason : &step.token) = text_of(&request->result);
+    *(request->failed ? &step.reason : &step.token) = buf_text(&request->result);
     if (exchange) {
         exchange->request = NULL;
         exchange->base.on_step(exchange->base.owner, &step);
@@ -196,7 +191,7 @@ static void respond(struct oauth_waiter *waiter)
                    STR_ARG(str_empty(problem) ? STR("it expired as it arrived") : problem));
     }
     if (!request->failed)
-        oauth_message_put(&request->result, text_of(token ? &token->text : &unsecured), &client->extensions);
+        oauth_message_put(&request->result, buf_text(token ? &token->text : &unsecured), &client->extensions);
     buf_free(&unsecured);
     run_on(client->env, request->from, &request->job, on_result);
 }
@@ -323,11 +318,11 @@ static enum err read_credentials(const struct sasl_provider_args *args, struct o
     buf_put_u8(&plain, ':');
     put_value(&plain, secret, encodes);
     buf_put_base64(&text, plain.data, plain.size);
-    settings->authorization = arena_printf(arena, "Basic %.*s", STR_ARG(text_of(&text))).data;
+    settings->authorization = arena_printf(arena, "Basic %.*s", STR_ARG(buf_text(&text))).data;
     text.size = 0;
     buf_printf(&text, "grant_type=client_credentials%s", scope ? "&scope=" : "");
     put_value(&text, scope ? scope : "", encodes);
-    settings->form = arena_printf(arena, "%.*s", STR_ARG(text_of(&text))).data;
+    settings->form = arena_printf(arena, "%.*s", STR_ARG(buf_text(&text))).data;
     buf_free(&plain);
     buf_free(&text);
     return OK;

@@ -47,11 +47,6 @@ struct exchange {
     char *token, *authorization_id;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 /* NULL: no fetch has succeeded, or the keys are older than oauth.jwks.expiry.seconds. */
 static const struct jwt_keys *current_keys(const struct oauth_server *server)
 {
@@ -92,7 +87,7 @@ static void conclude(struct exchange *exchange, const struct jwt_identity *ident
     struct buf message = {0};
     if (!str_empty(reason)) {
         put_challenge(&message, &exchange->server->rules, identity);
-        step.token = text_of(&message);
+        step.token = buf_text(&message);
     } else if (*wanted && strcmp(wanted, identity->principal) != 0) {
         buf_printf(
             &message,
@@ -104,7 +99,7 @@ static void conclude(struct exchange *exchange, const struct jwt_identity *ident
         step.outcome = SASL_DONE;
         step.expires_ms = identity->expires_ms;
     }
-    step.message = text_of(&message);
+    step.message = buf_text(&message);
     exchange->base.on_step(exchange->base.owner, &step);
     buf_free(&message);
 }
@@ -143,7 +138,7 @@ static void report_unavailable(struct exchange *exchange)
                    STR_ARG(problem));
 
     exchange->base.on_step(exchange->base.owner,
-                           &(struct sasl_step){.outcome = SASL_UNAVAILABLE, .reason = text_of(&why)});
+                           &(struct sasl_step){.outcome = SASL_UNAVAILABLE, .reason = buf_text(&why)});
     buf_free(&why);
 }
 
@@ -168,7 +163,7 @@ static void decide(struct exchange *exchange, bool may_wait)
     if (err == ERR_MISSING && !keys_are_settled(exchange->server))
         report_unavailable(exchange);
     else
-        conclude(exchange, &identity, text_of(&why));
+        conclude(exchange, &identity, buf_text(&why));
     buf_free(&why);
 }
 
@@ -193,7 +188,7 @@ static void step(struct sasl_exchange *base, struct str text)
                                        .outcome = SASL_FAILED,
                                        .message = STR("Authentication failed during authentication due to "
                                                       "invalid credentials with SASL mechanism OAUTHBEARER"),
-                                       .reason = text_of(&why)});
+                                       .reason = buf_text(&why)});
         buf_free(&why);
         return;
     }

@@ -5,16 +5,6 @@
 
 #include <strings.h>
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
-static void put_str(struct buf *buf, struct str text)
-{
-    buf_put(buf, text.data, text.size > 0 ? (size_t)text.size : 0);
-}
-
 /* Takes "x=value" off the front, up to the next comma. Null: something else stands there. */
 static struct str take(struct str *rest, const char *name)
 {
@@ -115,12 +105,12 @@ bool scram_hear_first(struct scram *scram, struct str message, struct buf *user)
     if ((!str_is(flag, "n") && !str_is(flag, "y")) || other.size < 0)
         return false;
     buf_put_base64(&scram->head, message.data, (size_t)(message.size - rest.size));
-    put_str(&scram->said, rest);
+    buf_put_str(&scram->said, rest);
     struct str name = take(&rest, "n="), nonce = take(&rest, "r=");
     size_t begin = user->size;
     if (nonce.size <= 0 || !read_name(name, user))
         return false;
-    put_str(&scram->nonce, nonce);
+    buf_put_str(&scram->nonce, nonce);
     read_extensions(scram, rest);
     /* Who wants to act for somebody else has to be a better-known friend. */
     struct buf wanted = {0};
@@ -134,8 +124,8 @@ bool scram_hear_first(struct scram *scram, struct str message, struct buf *user)
 void scram_answer_first(struct scram *scram, struct str nonce, struct buf *answer)
 {
     size_t begin = answer->size;
-    put_str(&scram->nonce, nonce);
-    buf_printf(answer, "r=%.*s,s=", STR_ARG(text_of(&scram->nonce)));
+    buf_put_str(&scram->nonce, nonce);
+    buf_printf(answer, "r=%.*s,s=", STR_ARG(buf_text(&scram->nonce)));
     buf_put_base64(answer, scram->credential.salt, scram->credential.salt_size);
     buf_printf(answer, ",i=%d", scram->credential.rounds);
     buf_put_u8(&scram->said, ',');
@@ -165,9 +155,9 @@ bool scram_hear_last(struct scram *scram, struct str message, struct buf *answer
     size_t size = digest_size(scram->digest), got;
     uint8_t key[DIGEST_MAX], signature[DIGEST_MAX];
     struct str proof, rest = without_proof(message, &proof);
-    put_str(&scram->said, rest);
-    if (!str_eq(take(&rest, "c="), text_of(&scram->head)) ||
-        !ends_with(take(&rest, "r="), text_of(&scram->nonce)) || !base64_read(proof, key, size, &got) ||
+    buf_put_str(&scram->said, rest);
+    if (!str_eq(take(&rest, "c="), buf_text(&scram->head)) ||
+        !ends_with(take(&rest, "r="), buf_text(&scram->nonce)) || !base64_read(proof, key, size, &got) ||
         got != size)
         return false;
     digest_with(scram->digest, scram->credential.stored_key, size, scram->said.data, scram->said.size,
@@ -188,12 +178,12 @@ bool scram_hear_last(struct scram *scram, struct str message, struct buf *answer
 
 void scram_say_first(struct scram *scram, struct str user, struct str nonce, struct buf *message)
 {
-    put_str(&scram->nonce, nonce);
+    buf_put_str(&scram->nonce, nonce);
     buf_printf(&scram->said, "n=");
     put_name(&scram->said, user);
-    buf_printf(&scram->said, ",r=%.*s%s", STR_ARG(text_of(&scram->nonce)),
+    buf_printf(&scram->said, ",r=%.*s%s", STR_ARG(buf_text(&scram->nonce)),
                scram->by_token ? ",tokenauth=true" : "");
-    buf_printf(message, "n,,%.*s", STR_ARG(text_of(&scram->said)));
+    buf_printf(message, "n,,%.*s", STR_ARG(buf_text(&scram->said)));
 }
 
 static const uint8_t *stretch(enum digest digest, struct str password, const struct scram_credential *asked,

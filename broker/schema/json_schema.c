@@ -135,7 +135,7 @@ static enum err encode(const struct schema *base, const struct schema_input *inp
     const struct json_schema *schema = json_schema_of(base);
     if (schema->problem.size) {
         buf_printf(why, "The stored schema cannot validate records. %.*s",
-                   STR_ARG(json_text_of(&schema->problem)));
+                   STR_ARG(buf_text(&schema->problem)));
         return ERR_INVALID;
     }
     return reprint(schema, input->json, out, why);

@@ -81,7 +81,7 @@ static enum err check_pattern(const struct checker *checker, struct json_subsche
     struct json_pattern *pattern = json_pattern_new(text, &reason);
     if (!pattern) {
         buf_printf(locate(checker, at, value), " has an invalid regular expression: %.*s.",
-                   STR_ARG(json_text_of(&reason)));
+                   STR_ARG(buf_text(&reason)));
         buf_free(&reason);
         return ERR_INVALID;
     }

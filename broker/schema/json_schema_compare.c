@@ -57,7 +57,7 @@ bool json_compare_report(struct json_comparer *comparer, const struct json_path 
     buf_printf(&text, "', the %s schema %s the %s schema", is_new ? "new" : "old", rule.phrase,
                is_new ? "old" : "new");
 
-    schema_add_difference(comparer->comparison, (struct schema_difference){rule.name, json_text_of(&text)});
+    schema_add_difference(comparer->comparison, (struct schema_difference){rule.name, buf_text(&text)});
     buf_free(&text);
     return false;
 }
@@ -327,9 +327,9 @@ static void report_problem(struct schema_comparison *comparison, const struct js
     bool is_new = (&schema->base == comparison->reader) == comparison->reader_is_new;
     struct buf text = {0};
     buf_printf(&text, "The %s schema cannot be compared. %.*s", is_new ? "new" : "old",
-               STR_ARG(json_text_of(&schema->problem)));
+               STR_ARG(buf_text(&schema->problem)));
 
-    schema_add_difference(comparison, (struct schema_difference){"INVALID_SCHEMA", json_text_of(&text)});
+    schema_add_difference(comparison, (struct schema_difference){"INVALID_SCHEMA", buf_text(&text)});
     buf_free(&text);
 }
 

@@ -207,7 +207,7 @@ struct json_pattern *json_pattern_new(struct str text, struct buf *why)
 
     if (text.size <= TEXT_MAX && slow_ranges <= SLOW_RANGES_MAX) {
         translate(&translation);
-        pattern.code = compile(json_text_of(&translation.out), &error);
+        pattern.code = compile(buf_text(&translation.out), &error);
         pattern.cost += slow_ranges * COST_OF_SLOW_RANGE;
     }
     buf_free(&translation.out);

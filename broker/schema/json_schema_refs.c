@@ -52,7 +52,7 @@ static struct str resolve_uri(struct json_loader *loader, struct str base, struc
 
     struct buf uri = {0};
     json_uri_resolve(base, json_uri_without_fragment(reference), &uri);
-    struct str copy = arena_str(&loader->schema->arena, json_text_of(&uri));
+    struct str copy = arena_str(&loader->schema->arena, buf_text(&uri));
     buf_free(&uri);
     return copy;
 }
@@ -261,7 +261,7 @@ static struct json_subschema follow_pointer(const struct json_schema *schema, st
     struct buf token = {0};
     while (at.doc && pointer.size > 0) {
         take_token(&pointer, &token);
-        at = json_schema_enter(schema, at, find_child(at.doc, json_text_of(&token)));
+        at = json_schema_enter(schema, at, find_child(at.doc, buf_text(&token)));
     }
 
     buf_free(&token);
@@ -330,11 +330,11 @@ const struct json_subschema *json_schema_resolve(struct json_loader *loader, con
 
     struct buf fragment = {0};
     put_percent_decoded(json_uri_fragment(ref), &fragment);
-    struct json_subschema found = find_fragment(loader->schema, resource, json_text_of(&fragment));
+    struct json_subschema found = find_fragment(loader->schema, resource, buf_text(&fragment));
 
     /* Up to draft 7 Confluent starts at the document's root, even inside a subschema with an $id. */
     if (!found.doc && !written.size && from->draft <= DRAFT_7)
-        found = find_fragment(loader->schema, from->document, json_text_of(&fragment));
+        found = find_fragment(loader->schema, from->document, buf_text(&fragment));
 
     buf_free(&fragment);
     return found.doc ? keep(loader, found) : NULL;

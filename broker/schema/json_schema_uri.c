@@ -47,11 +47,6 @@ static struct uri split(struct str text)
     return uri;
 }
 
-static void put(struct buf *out, struct str text)
-{
-    buf_put(out, text.data, (size_t)text.size);
-}
-
 /* Removes the last segment of the path that begins at `start`, but not the slash before it. */
 static void drop_segment(struct buf *out, size_t start)
 {
@@ -71,7 +66,7 @@ static void put_segments(struct buf *out, size_t start, struct str path)
             out->size--;
             drop_segment(out, start);
         } else if (!str_is(name, "..") && !str_is(name, ".")) {
-            put(out, segment);
+            buf_put_str(out, segment);
         }
     }
 }
@@ -80,20 +75,20 @@ void json_uri_resolve(struct str base, struct str reference, struct buf *out)
 {
     struct uri from = split(base), to = split(reference);
     bool has_own_host = to.scheme.size || to.authority.size;
-    put(out, to.scheme.size ? to.scheme : from.scheme);
-    put(out, has_own_host ? to.authority : from.authority);
+    buf_put_str(out, to.scheme.size ? to.scheme : from.scheme);
+    buf_put_str(out, has_own_host ? to.authority : from.authority);
 
     size_t start = out->size;
     if (!has_own_host && !to.path.size) {
-        put(out, from.path);
-        put(out, to.query.size ? to.query : from.query);
+        buf_put_str(out, from.path);
+        buf_put_str(out, to.query.size ? to.query : from.query);
         return;
     }
 
     if (!has_own_host && to.path.data[0] != '/') {
-        put(out, from.authority.size && !from.path.size ? STR("/") : from.path);
+        buf_put_str(out, from.authority.size && !from.path.size ? STR("/") : from.path);
         drop_segment(out, start);
     }
     put_segments(out, start, to.path);
-    put(out, to.query);
+    buf_put_str(out, to.query);
 }

@@ -519,7 +519,7 @@ static void explain_failure(const struct failure *failure, const struct doc *rec
     } else {
         doc_print(keyword, DOC_AS_WRITTEN, &text);
         buf_printf(why, " violates \"%.*s\": ", STR_ARG(keyword->name));
-        json_put_excerpt(json_text_of(&text), why);
+        json_put_excerpt(buf_text(&text), why);
     }
 
     buf_printf(why, " (schema ");

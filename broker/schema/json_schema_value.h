@@ -44,9 +44,4 @@ void json_value_put_pointer(const struct doc *root, const struct doc *value, str
 /* Appends the beginning of a user's text, with escapes for what is not printable. */
 void json_put_excerpt(struct str text, struct buf *out);
 
-static inline struct str json_text_of(const struct buf *buf)
-{
-    return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
 #endif

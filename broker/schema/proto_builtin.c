@@ -197,7 +197,7 @@ bool proto_builtin_text(struct str path, struct buf *out)
 
         if (!is_found)
             buf_printf(out, "syntax='proto%d'; package %s;", is_proto2 ? 2 : 3, BUILTINS[i].package);
-        proto_put_text(out, str_of(BUILTINS[i].text));
+        buf_put_str(out, str_of(BUILTINS[i].text));
         is_found = true;
     }
     return is_found;

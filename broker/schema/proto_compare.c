@@ -73,8 +73,7 @@ static struct buf *describe(struct comparer *comparer, const struct proto_messag
 static void report(struct comparer *comparer, const char *rule)
 {
     comparer->found++;
-    schema_add_difference(comparer->comparison,
-                          (struct schema_difference){rule, proto_text_of(&comparer->text)});
+    schema_add_difference(comparer->comparison, (struct schema_difference){rule, buf_text(&comparer->text)});
 }
 
 static struct str type_name(const struct proto_field *field)

@@ -188,9 +188,9 @@ static struct parts open_entry(struct decoder *decoder, const struct proto_messa
 
     decoder->text.size = 0;
     if (key->type == PROTO_STRING)
-        proto_put_text(&decoder->text, wire.bytes);
+        buf_put_str(&decoder->text, wire.bytes);
     else if (key->type == PROTO_BOOL)
-        proto_put_text(&decoder->text, wire.bits ? STR("true") : STR("false"));
+        buf_put_str(&decoder->text, wire.bits ? STR("true") : STR("false"));
     else
         proto_put_integer(&decoder->text, proto_integer_of_bits(key->type, wire.bits));
 
@@ -211,7 +211,7 @@ static void put_map(struct decoder *decoder, const struct proto_message *entry, 
         open_entry(decoder, entry, i, &all, path);
         proto_scan_close(&decoder->scan, all);
         *index = i;
-        map_put_str(&last, proto_text_of(&decoder->text), index);
+        map_put_str(&last, buf_text(&decoder->text), index);
     }
 
     struct str key;
@@ -345,7 +345,7 @@ static bool put_text(struct decoder *decoder, enum proto_known known, const stru
     bool has_text = known == PROTO_KNOWN_FIELD_MASK ? put_mask(decoder, parts->of[0])
                                                     : proto_text_put(known, wires, &decoder->text);
     if (has_text)
-        emit_string(decoder, proto_text_of(&decoder->text), path);
+        emit_string(decoder, buf_text(&decoder->text), path);
     return has_text;
 }
 

@@ -103,7 +103,7 @@ static void read_default(struct proto_build *build, struct proto_field *field, s
     if (field->type == PROTO_BYTES) {
         struct buf bytes = {0};
         proto_unescape(text, &bytes);
-        value->text = arena_str(build->arena, proto_text_of(&bytes));
+        value->text = arena_str(build->arena, buf_text(&bytes));
         buf_free(&bytes);
         return;
     }

@@ -33,7 +33,7 @@ static void put_full_name(const struct writer *writer, int32_t number, struct st
 {
     struct proto_wire_block block = begin(writer, number);
     buf_put_u8(writer->out, '.');
-    proto_put_text(writer->out, name);
+    buf_put_str(writer->out, name);
     proto_wire_end(writer->out, block);
 }
 
@@ -86,7 +86,7 @@ static void put_default(struct writer *writer, const struct proto_field *field)
     if (field->type == PROTO_BYTES)
         put_escaped(writer->out, value->text);
     else
-        proto_put_text(writer->out, value->text);
+        buf_put_str(writer->out, value->text);
     proto_wire_end(writer->out, block);
 }
 

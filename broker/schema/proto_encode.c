@@ -87,7 +87,7 @@ static bool read_base64(struct encoder *encoder, const struct doc *value, struct
 {
     encoder->bytes.size = 0;
     bool is_read = value->kind == DOC_STRING && proto_read_base64(value->text, &encoder->bytes);
-    *bytes = proto_text_of(&encoder->bytes);
+    *bytes = buf_text(&encoder->bytes);
     return is_read;
 }
 

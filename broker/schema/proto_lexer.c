@@ -241,12 +241,12 @@ struct str proto_take_name(struct proto_lexer *lexer, const char *what)
         }
 
         buf_put(name, ".", has_dot);
-        proto_put_text(name, lexer->text);
+        buf_put_str(name, lexer->text);
         if (name->size > PROTO_NAME_MAX + (size_t)(name->data[0] == '.'))
             proto_fail_limit(lexer->build, lexer->line, "a name has more than %d bytes", PROTO_NAME_MAX);
         proto_advance(lexer);
     }
-    return arena_str(lexer->build->arena, proto_text_of(name));
+    return arena_str(lexer->build->arena, buf_text(name));
 }
 
 struct str proto_take_string(struct proto_lexer *lexer)
@@ -257,7 +257,7 @@ struct str proto_take_string(struct proto_lexer *lexer)
     lexer->scratch.size = 0;
     for (; lexer->token == PROTO_TOKEN_STRING; proto_advance(lexer))
         proto_unescape((struct str){lexer->text.data + 1, lexer->text.size - 2}, &lexer->scratch);
-    return arena_str(lexer->build->arena, proto_text_of(&lexer->scratch));
+    return arena_str(lexer->build->arena, buf_text(&lexer->scratch));
 }
 
 int32_t proto_take_int32(struct proto_lexer *lexer, const char *what)

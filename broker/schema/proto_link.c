@@ -84,16 +84,16 @@ static bool try_name(struct linker *linker, struct str scope, struct str name, e
                      struct symbol *symbol)
 {
     linker->name.size = 0;
-    proto_put_text(&linker->name, scope);
+    buf_put_str(&linker->name, scope);
     buf_put(&linker->name, ".", scope.size > 0);
-    proto_put_text(&linker->name, name);
+    buf_put_str(&linker->name, name);
 
     linker->searched += linker->name.size;
     if (linker->searched > SEARCHED_MAX)
         proto_fail_limit(linker->build, 0, "it has too many long names in too many nested scopes");
 
     const struct proto_schema *schema = linker->build->schema;
-    struct str full = proto_text_of(&linker->name);
+    struct str full = buf_text(&linker->name);
     if (wanted == WANTS_EXTENSION)
         symbol->extension = map_get_str(&schema->extensions, full);
     else
@@ -156,7 +156,7 @@ static struct symbol resolve(struct linker *linker, const struct proto_message *
 
     /* A relative name from a descriptor could be a keyword in the stored text. */
     if (is_found && build->file->is_descriptor && name->data[0] != '.')
-        *name = arena_printf(build->arena, ".%.*s", STR_ARG(proto_text_of(&linker->name)));
+        *name = arena_printf(build->arena, ".%.*s", STR_ARG(buf_text(&linker->name)));
     return symbol;
 }
 

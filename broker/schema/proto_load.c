@@ -33,7 +33,7 @@ static void read_file(struct proto_build *build, struct str path, struct str tex
 
     struct buf bytes = {0};
     if (read_base64(text, &bytes))
-        proto_read_descriptor(build, proto_text_of(&bytes));
+        proto_read_descriptor(build, buf_text(&bytes));
     else
         proto_parse_text(build, text);
     buf_free(&bytes);
@@ -81,7 +81,7 @@ static void read_builtin(struct proto_build *build, struct str path)
 {
     struct buf text = {0};
     if (!build->err && !map_get_str(&build->paths, path) && proto_builtin_text(path, &text)) {
-        read_file(build, path, proto_text_of(&text));
+        read_file(build, path, buf_text(&text));
         map_put_str(&build->paths, path, last_file(build));
     }
     buf_free(&text);

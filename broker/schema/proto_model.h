@@ -338,14 +338,4 @@ static inline struct str proto_extension_name(const struct proto_field *extensio
     return (struct str){extension->key.data + 1, extension->key.size - 2};
 }
 
-static inline struct str proto_text_of(const struct buf *buf)
-{
-    return (struct str){buf->data ? (const char *)buf->data : "", (int32_t)buf->size};
-}
-
-static inline void proto_put_text(struct buf *out, struct str text)
-{
-    buf_put(out, text.data, text.size > 0 ? (size_t)text.size : 0);
-}
-
 #endif

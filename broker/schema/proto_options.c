@@ -392,7 +392,7 @@ struct proto_values proto_options_normalize(struct proto_codec *codec, const str
 {
     struct buf encoded = {0};
     struct proto_values others = encode_known(codec, options, arena, &encoded);
-    struct decoder decoder = {.scan = {.in = proto_text_of(&encoded)}, .arena = arena};
+    struct decoder decoder = {.scan = {.in = buf_text(&encoded)}, .arena = arena};
     struct proto_values values = decode_all(codec, options, &decoder);
     buf_free(&encoded);
 

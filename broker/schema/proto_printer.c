@@ -14,7 +14,7 @@ void proto_say_text(struct proto_printer *printer, struct str text)
 
     for (int i = 0; !printer->is_in_line && i < printer->depth; i++)
         buf_put(printer->out, "  ", 2);
-    proto_put_text(printer->out, text);
+    buf_put_str(printer->out, text);
     printer->is_in_line = text.data[text.size - 1] != '\n';
 }
 

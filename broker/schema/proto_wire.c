@@ -98,9 +98,9 @@ void proto_wire_put(struct buf *out, const struct proto_wire *wire)
     proto_wire_put_tag(out, wire->number, wire->type);
     if (wire->type == PROTO_WIRE_BYTES) {
         buf_put_uvarint(out, (uint64_t)wire->bytes.size);
-        proto_put_text(out, wire->bytes);
+        buf_put_str(out, wire->bytes);
     } else if (wire->type == PROTO_WIRE_GROUP) {
-        proto_put_text(out, wire->bytes);
+        buf_put_str(out, wire->bytes);
         proto_wire_put_tag(out, wire->number, PROTO_WIRE_GROUP_END);
     } else {
         proto_wire_put_bits(out, wire->type, wire->bits);

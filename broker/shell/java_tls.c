@@ -115,11 +115,6 @@ static enum err check_security_property(void *context, struct str name, struct s
     return review->refused.size ? ERR_INVALID : OK;
 }
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 static enum err check_security_file(struct tls *tls, struct buf *why)
 {
     const char *path = java_property(SECURITY_FILE);
@@ -138,13 +133,13 @@ static enum err check_security_file(struct tls *tls, struct buf *why)
     enum err err = is_needed ? ERR_INVALID : OK;
 
     struct buf *problem = is_needed ? &review.refused : &review.unapplied;
-    if (lookup_world.read(path, &text, problem) && !properties_check(text_of(&text), problem))
-        err = properties_parse(text_of(&text), check_security_property, &review);
+    if (lookup_world.read(path, &text, problem) && !properties_check(buf_text(&text), problem))
+        err = properties_parse(buf_text(&text), check_security_property, &review);
     if (err)
         buf_printf(why, "the JVM option -D" SECURITY_FILE "=%s: %.*s; " USE_CONFIGS, path,
-                   STR_ARG(text_of(&review.refused)));
+                   STR_ARG(buf_text(&review.refused)));
     else if (review.unapplied.size)
-        warn_unapplied(tls, SECURITY_FILE, text_of(&review.unapplied));
+        warn_unapplied(tls, SECURITY_FILE, buf_text(&review.unapplied));
 
     buf_free(&text);
     buf_free(&review.refused);

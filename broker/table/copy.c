@@ -18,11 +18,6 @@ struct bound_schema { /* One of the two is set. */
     struct str error;
 };
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 /* ---- files ---- */
 
 void copy_end_file(struct table_copy *copy)
@@ -94,7 +89,7 @@ static struct bound_schema bind_schema(struct table_copy *copy, const struct row
     if (shape && !evolve(copy, shape))
         buf_printf(&copy->why, "With this schema the table would have more than %d columns.", COLUMNS_MAX);
     if (copy->why.size) {
-        bound.error = arena_str(&copy->binding_arena, text_of(&copy->why));
+        bound.error = arena_str(&copy->binding_arena, buf_text(&copy->why));
         return bound;
     }
 
@@ -118,7 +113,7 @@ static const struct bound_schema *find_binding(struct table_copy *copy, const st
     buf_put(&copy->key, copy->last_id.guid, copy->last_id.is_guid ? SCHEMA_GUID_SIZE : 0);
     buf_put(&copy->key, message.data, (size_t)message.size);
 
-    struct bound_schema *bound = map_get_str(&copy->bindings, text_of(&copy->key));
+    struct bound_schema *bound = map_get_str(&copy->bindings, buf_text(&copy->key));
     if (bound)
         return bound;
 
@@ -126,7 +121,7 @@ static const struct bound_schema *find_binding(struct table_copy *copy, const st
         forget_bindings(copy);
     bound = arena_alloc(&copy->binding_arena, sizeof *bound);
     *bound = bind_schema(copy, row);
-    map_put_str(&copy->bindings, text_of(&copy->key), bound);
+    map_put_str(&copy->bindings, buf_text(&copy->key), bound);
     return bound;
 }
 
@@ -169,7 +164,7 @@ static bool prepare_row(struct table_copy *copy, struct row *row)
         copy->last_bound = NULL;
         enum schema_outcome outcome = schema_cache_find(copy->cache, &field, &copy->last_schema, &copy->why);
         if (outcome != SCHEMA_DONE) {
-            row->error = text_of(&copy->why);
+            row->error = buf_text(&copy->why);
             return outcome != SCHEMA_WANTED;
         }
     }

@@ -17,7 +17,7 @@ static void check_result(enum err err, struct buf *why)
 {
     verify(err == OK || err == ERR_INVALID || err == ERR_LIMIT);
     verify((err != OK) == (why->size > 0));
-    for (struct str rest = json_text_of(why); rest.size > 0;) {
+    for (struct str rest = buf_text(why); rest.size > 0;) {
         int32_t size = printable_size(rest);
         verify(size > 0);
         rest = (struct str){rest.data + size, rest.size - size};
@@ -54,11 +54,11 @@ static void check_printing(const struct schema *schema, struct str referred)
 {
     struct buf first = {0}, second = {0};
     schema_print(schema, SCHEMA_FORM_STORED, &first);
-    struct schema *copy = parse(json_text_of(&first), referred, SCHEMA_NEW);
+    struct schema *copy = parse(buf_text(&first), referred, SCHEMA_NEW);
     verify(copy);
 
     schema_print(copy, SCHEMA_FORM_STORED, &second);
-    verify(str_eq(json_text_of(&first), json_text_of(&second)));
+    verify(str_eq(buf_text(&first), buf_text(&second)));
     verify(compare(schema, copy, false) <= 0);
 
     schema_free(copy);
@@ -96,7 +96,7 @@ void fuzz_json_record(const uint8_t *data, size_t size)
     enum err err = schema_encode(schema, &(struct schema_input){.json = record}, &encoded, &why);
     check_result(err, &why);
     check_result(schema_decode(schema, record, &decoded, &why), &why);
-    verify(err || str_eq(json_text_of(&encoded), json_text_of(&decoded)));
+    verify(err || str_eq(buf_text(&encoded), buf_text(&decoded)));
 
     buf_free(&encoded);
     buf_free(&decoded);

@@ -21,7 +21,7 @@ static void run_call(struct registry_driver *driver, struct str line, struct str
 
     enum err err = OK;
     struct buf why = {0};
-    doc_parse(text_of_buf(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
+    doc_parse(buf_text(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
     verify(err != ERR_INVALID);
     buf_free(&why);
 }

@@ -73,7 +73,7 @@ void registry_http_reply(struct http_conn *conn, int status, struct buf *body)
     if (conn->socket)
         http_headers_put(conn->parser, "Accept", &accept);
 
-    const char *type = choose_type(text_of_buf(&accept));
+    const char *type = choose_type(buf_text(&accept));
     buf_free(&accept);
 
     http_add_header(conn, "Vary", STR("Accept"));

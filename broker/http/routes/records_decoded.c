@@ -14,11 +14,6 @@ struct decoding {
     struct buf error; /* It stays empty if the record decodes. */
 };
 
-static struct str text_of(const struct buf *text)
-{
-    return (struct str){(const char *)text->data, (int32_t)text->size};
-}
-
 static void decode_value(struct decoding *decoding, const struct search_records_response_record *record)
 {
     if (record->value.size < record->value_size) {
@@ -66,11 +61,11 @@ void records_decoded_put(struct json_out *out, const struct search_records_respo
     if (decoding.type && decoding.error.size == 0) {
         json_out_object(out, "decoded");
         json_out_text(out, "type", decoding.type->name);
-        json_out_str(out, "key", text_of(&decoding.key));
-        json_out_str(out, "value", record->value.size < 0 ? STR_NULL : text_of(&decoding.value));
+        json_out_str(out, "key", buf_text(&decoding.key));
+        json_out_str(out, "value", record->value.size < 0 ? STR_NULL : buf_text(&decoding.value));
         json_out_end(out);
     } else {
-        json_out_str(out, "decodeError", text_of(&decoding.error));
+        json_out_str(out, "decodeError", buf_text(&decoding.error));
     }
 
     buf_free(&decoding.key);

@@ -17,11 +17,6 @@ static struct str text_of(struct bytes bytes)
     return (struct str){(const char *)bytes.data, bytes.size};
 }
 
-static struct str text_in(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 static int32_t greatest(int32_t a, int32_t b)
 {
     return a > b ? a : b;
@@ -123,7 +118,7 @@ static bool has_part(struct str text, struct bytes part)
 static bool key_matches(const struct records_decoder *decoder,
                         const struct search_records_response_record *record)
 {
-    struct str wanted = text_of(decoder->key), json = text_in(&decoder->fields[KEY].result.data);
+    struct str wanted = text_of(decoder->key), json = buf_text(&decoder->fields[KEY].result.data);
     if (wanted.size < 0 || (record->key_size == wanted.size && str_eq(text_of(record->key), wanted)))
         return true;
     if (decoder->fields[KEY].outcome != SCHEMA_DONE)
@@ -142,7 +137,7 @@ static bool text_matches(const struct records_decoder *decoder,
     for (int which = KEY; which <= VALUE; which++) {
         const struct decoded_field *decoded = &decoder->fields[which];
         struct str stored = text_of(which == KEY ? record->key : record->value);
-        if (has_part(decoded->outcome == SCHEMA_DONE ? text_in(&decoded->result.data) : stored,
+        if (has_part(decoded->outcome == SCHEMA_DONE ? buf_text(&decoded->result.data) : stored,
                      decoder->contains))
             return true;
     }
@@ -189,17 +184,17 @@ static void put_field(struct json_out *out, const char *name, const struct decod
     json_out_object(out, name);
     json_out_count(out, "schemaId", result->id);
     if (decoded->outcome == SCHEMA_DONE) {
-        struct str whole = text_in(&result->data), shown = utf8_front(whole, max_bytes);
+        struct str whole = buf_text(&result->data), shown = utf8_front(whole, max_bytes);
         json_out_text(out, "schemaType", schema_type_name(result->type));
         if (result->message.size)
-            json_out_str(out, "message", text_in(&result->message));
+            json_out_str(out, "message", buf_text(&result->message));
         if (result->context_subject.size)
-            json_out_str(out, "contextSubject", text_in(&result->context_subject));
+            json_out_str(out, "contextSubject", buf_text(&result->context_subject));
         json_out_str(out, "json", shown);
         if (shown.size < whole.size)
             json_out_int(out, "jsonSize", whole.size);
     } else {
-        json_out_str(out, "error", text_in(&result->why));
+        json_out_str(out, "error", buf_text(&result->why));
     }
     json_out_end(out);
 }

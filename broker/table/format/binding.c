@@ -23,11 +23,6 @@ static void bind(struct binder *binder, struct binding *binding, struct column *
 
 /* ---- names ---- */
 
-static struct str text_of(const struct buf *buf)
-{
-    return (struct str){(const char *)buf->data, (int32_t)buf->size};
-}
-
 /* Readers take a dot for a path, and some of them fail on other punctuation. */
 static void put_safe_name(struct buf *out, struct str name)
 {
@@ -54,7 +49,7 @@ static void fold_case(struct buf *folded, struct str name)
     (void)letter_case_put_lower(&lower, name);
 
     folded->size = 0;
-    letter_case_put_upper(folded, text_of(&lower));
+    letter_case_put_upper(folded, buf_text(&lower));
     buf_free(&lower);
 }
 
@@ -72,19 +67,19 @@ static struct str unique_name(struct binder *binder, const struct column *parent
     for (const struct column *other = parent->first_child; other; other = other->next) {
         fold_case(&folded, other->name);
         if (other != renamed)
-            map_put_str(&taken, text_of(&folded), &taken);
+            map_put_str(&taken, buf_text(&folded), &taken);
     }
 
     put_safe_name(&name, wanted);
     size_t stem_size = name.size;
-    fold_case(&folded, text_of(&name));
-    for (int suffix = 2; map_get_str(&taken, text_of(&folded)); suffix++) {
+    fold_case(&folded, buf_text(&name));
+    for (int suffix = 2; map_get_str(&taken, buf_text(&folded)); suffix++) {
         name.size = stem_size;
         buf_printf(&name, "_%d", suffix);
-        fold_case(&folded, text_of(&name));
+        fold_case(&folded, buf_text(&name));
     }
 
-    struct str unique = arena_str(&binder->columns->arena, text_of(&name));
+    struct str unique = arena_str(&binder->columns->arena, buf_text(&name));
     map_free(&taken);
     buf_free(&name);
     buf_free(&folded);

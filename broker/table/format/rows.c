@@ -248,7 +248,7 @@ void rows_add(struct rows *rows, const struct row *row)
     if (row->schema_id >= 0)
         put(rows, COLUMN_SCHEMA_ID, (struct schema_value){.kind = VALUE_INTEGER, .integer = row->schema_id});
     if (rows->why.size)
-        put(rows, COLUMN_ERROR, text_value(VALUE_STRING, as_utf8(rows, proto_text_of(&rows->why))));
+        put(rows, COLUMN_ERROR, text_value(VALUE_STRING, as_utf8(rows, buf_text(&rows->why))));
     shredder_end_row(&rows->shredder);
 
     rows->size.count++;

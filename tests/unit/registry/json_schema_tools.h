@@ -21,7 +21,7 @@ static inline void free_texts(void)
 /* It frees `buf`. */
 static inline const char *text_take(struct buf *buf)
 {
-    const char *text = arena_str(&texts, json_text_of(buf)).data;
+    const char *text = arena_str(&texts, buf_text(buf)).data;
     buf_free(buf);
     return text;
 }

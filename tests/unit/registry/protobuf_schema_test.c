@@ -258,7 +258,7 @@ Test(protobuf_schema, refuses_descriptors_that_no_text_stands_for)
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct buf bytes = {0};
-        proto_put_text(&bytes, cases[i].bytes);
+        buf_put_str(&bytes, cases[i].bytes);
         expect_refusal(base64_take(&bytes), ERR_INVALID, cases[i].reason);
     }
 }

@@ -194,7 +194,7 @@ int driver_run(struct registry_driver *driver, const char *format, ...)
     int64_t code = 0;
     enum err err = OK;
     struct buf why = {0};
-    const struct doc *error = doc_parse(text_of_buf(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
+    const struct doc *error = doc_parse(buf_text(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
     verify(doc_int64(doc_get(error, "error_code"), &code) && doc_is(doc_get(error, "message"), DOC_STRING));
     verify(code == driver->status || code / 100 == driver->status);
     return (int)code;
@@ -202,9 +202,9 @@ int driver_run(struct registry_driver *driver, const char *format, ...)
 
 static void put_record(void *out, const struct registry_record *record)
 {
-    text_put_str(out, record->key);
+    buf_put_str(out, record->key);
     text_put(out, " ");
-    text_put_str(out, record->value);
+    buf_put_str(out, record->value);
     text_put(out, "\n");
 }
 
@@ -239,11 +239,11 @@ static void check_equal(const struct registry_state *state, struct registry_stat
 {
     struct buf expected = driver_export(state), actual = driver_export(copy);
     struct registry_counts a = registry_state_counts(state), b = registry_state_counts(copy);
-    if (!str_eq(text_of_buf(&expected), text_of_buf(&actual)))
-        fprintf(stderr, "expected:\n%.*s\nactual:\n%.*s\n", STR_ARG(text_of_buf(&expected)),
-                STR_ARG(text_of_buf(&actual)));
+    if (!str_eq(buf_text(&expected), buf_text(&actual)))
+        fprintf(stderr, "expected:\n%.*s\nactual:\n%.*s\n", STR_ARG(buf_text(&expected)),
+                STR_ARG(buf_text(&actual)));
 
-    verify(str_eq(text_of_buf(&expected), text_of_buf(&actual)));
+    verify(str_eq(buf_text(&expected), buf_text(&actual)));
     if (state->contested.count == copy->contested.count)
         verify(a.subjects == b.subjects && !memcmp(a.schemas, b.schemas, sizeof a.schemas));
     else

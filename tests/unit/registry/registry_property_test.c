@@ -65,7 +65,7 @@ static void check_registered(struct world *world, const char *subject)
     enum err err = OK;
     struct buf why = {0};
     int64_t id = 0, version = 0;
-    const struct doc *body = doc_parse(text_of_buf(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
+    const struct doc *body = doc_parse(buf_text(&driver->body), DOC_STRICT, &driver->arena, &err, &why);
     cr_assert(doc_int64(doc_get(body, "id"), &id) && doc_int64(doc_get(body, "version"), &version));
 
     const struct doc *guid = doc_get(body, "guid");

@@ -203,7 +203,7 @@ static size_t count_entries(void)
 {
     enum err err = OK;
     struct buf why = {0};
-    const struct doc *list = doc_parse(text_of_buf(&driver.body), DOC_STRICT, &driver.arena, &err, &why);
+    const struct doc *list = doc_parse(buf_text(&driver.body), DOC_STRICT, &driver.arena, &err, &why);
     cr_assert(doc_is(list, DOC_ARRAY));
     return list->count;
 }
