@@ -2,6 +2,7 @@
 #include "storage/tier_committed.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "storage/tier_batches.h"
 
 /* A timestamp that is further ahead of its segment's upload is not the time of writing. */
@@ -31,11 +32,6 @@ struct reading {
     bool only_finds_end;
 };
 
-static int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* ---- batches ---- */
 
 /* Returns the first run that has batches from *offset on, and moves that into it. NULL: there is none. */
@@ -43,7 +39,7 @@ static const struct tier_state *find_run(const tier_runs *runs, int64_t *offset)
 {
     for (size_t i = 0; i < runs->count; i++) {
         const struct tier_state *run = &runs->items[i];
-        int64_t first = greater(*offset, greater(run->start, run->first_base));
+        int64_t first = max_i64(*offset, max_i64(run->start, run->first_base));
         if (tier_segment_count(run) > 0 && first < run->head.end) {
             *offset = first;
             return run;
@@ -58,7 +54,7 @@ static enum err load_chunks(struct reading *self, struct batch_cursor *cursor)
     struct tier_access *access = &cursor->access;
     const struct tier_index *index = NULL;
     cursor->bytes.size = cursor->pos = 0;
-    cursor->offset = greater(cursor->offset, cursor->loaded_end);
+    cursor->offset = max_i64(cursor->offset, cursor->loaded_end);
 
     const struct tier_state *run = find_run(&self->range->runs, &cursor->offset);
     if (!run)
@@ -148,7 +144,7 @@ static bool commits_in_time(const struct reading *self, const struct record_batc
 /* Reads ahead to the producer's next marker, unless that is known. */
 static enum err find_outcome(struct reading *self, int64_t producer_id, bool *counts)
 {
-    self->ahead.offset = greater(self->ahead.offset, self->main.offset);
+    self->ahead.offset = max_i64(self->ahead.offset, self->main.offset);
 
     while (!map_get_int(&self->outcomes, producer_id)) {
         struct record_batch batch;
@@ -263,7 +259,7 @@ static enum err skip_earlier(struct reading *self)
 {
     const struct tier_range *range = self->range;
     struct tier_access *access = &self->main.access;
-    int64_t known_end = greater(range->start, range->earlier_end);
+    int64_t known_end = max_i64(range->start, range->earlier_end);
     int64_t offset = range->end;
 
     for (size_t i = range->runs.count; i-- > 0;) {
@@ -272,7 +268,7 @@ static enum err skip_earlier(struct reading *self)
             continue;
 
         offset = access->state.head.end < offset ? access->state.head.end : offset;
-        while (offset > greater(known_end, greater(access->state.start, access->state.first_base))) {
+        while (offset > max_i64(known_end, max_i64(access->state.start, access->state.first_base))) {
             struct remote_segment segment = {0};
             enum err err = tier_find_offset(&access->walk, offset - 1, &segment);
             if (err || segment.uploaded_ms < range->at_ms) {

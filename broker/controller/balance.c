@@ -1,5 +1,6 @@
 /* balance.c - see balance.h. */
 #include "broker/controller/balance_work.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -211,16 +212,6 @@ void balance_settle(struct balance_work *work)
 
 /* ---- what may move ---- */
 
-static int64_t least(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t most(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* The next of a broker's replicas for a search that has seen so many; -1: the search ends. */
 static int32_t next_candidate(const struct balance_work *work, int32_t from, size_t seen, bool has_found)
 {
@@ -265,8 +256,8 @@ static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32
 {
     const struct band *band = &work->bytes;
     int64_t has = bytes_of(work, from), lacks = bytes_of(work, to);
-    int64_t limit = least(has - band->low, band->high - lacks);
-    int64_t wanted = least(limit, most(has - band->high, band->low - lacks));
+    int64_t limit = min_i64(has - band->low, band->high - lacks);
+    int64_t wanted = min_i64(limit, max_i64(has - band->high, band->low - lacks));
     struct choice best = {.index = -1};
     int32_t index;
     for (size_t i = 0; limit > 0 && (index = next_candidate(work, from, i, best.index >= 0)) >= 0; i++) {
@@ -308,7 +299,7 @@ static int32_t pick_by_cost(const struct balance_work *work, int32_t from, int32
 /* How much can go from one to the other before they are further apart than they were, or than they may be? */
 static int64_t leeway(const struct band *band, int64_t from, int64_t to)
 {
-    return least(most(band->high, from) - to, from - least(band->low, to));
+    return min_i64(max_i64(band->high, from) - to, from - min_i64(band->low, to));
 }
 
 /* -1: none can move. */
@@ -425,8 +416,8 @@ void balance_even_load(struct balance_work *work)
 static struct band band_of(int64_t total, int32_t brokers, int32_t percent, int64_t slack)
 {
     int64_t mean = total / brokers, up = total % brokers ? 1 : 0;
-    slack = most(slack, total / brokers * percent / 100);
-    return (struct band){mean - slack, most(mean + up, mean + slack)};
+    slack = max_i64(slack, total / brokers * percent / 100);
+    return (struct band){mean - slack, max_i64(mean + up, mean + slack)};
 }
 
 static void set_biases(struct balance_work *work)

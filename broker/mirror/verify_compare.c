@@ -2,6 +2,7 @@
 #include "broker/mirror/verify_compare.h"
 
 #include "broker/replica/mirrored.h"
+#include "common/minmax.h"
 #include "common/siphash.h"
 #include "protocol/record_iter.h"
 #include "protocol/verify_keys.h"
@@ -21,11 +22,6 @@ struct reader {              /* Of the records of one batch within a span of off
     struct record record;
     bool has_record, bad;
 };
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Moves to the first batch that has offsets from `next` on. */
 static void advance(struct comparison *self, struct side *side)
@@ -107,8 +103,8 @@ static void list_key(struct comparison *self, const struct reader *reader, enum 
 /* Takes the lowest record that is left. */
 static void compare_record(struct comparison *self, struct reader *ours, struct reader *theirs, int64_t to)
 {
-    int64_t offset = lower(ours->has_record ? ours->record.offset : INT64_MAX,
-                           theirs->has_record ? theirs->record.offset : INT64_MAX);
+    int64_t offset = min_i64(ours->has_record ? ours->record.offset : INT64_MAX,
+                             theirs->has_record ? theirs->record.offset : INT64_MAX);
     bool here = ours->has_record && ours->record.offset == offset;
     bool there = theirs->has_record && theirs->record.offset == offset;
     self->next = offset;
@@ -168,7 +164,7 @@ static int64_t boundary(const struct comparison *self, const struct side *side)
 
 static size_t step(struct comparison *self, const struct side *ours, const struct side *theirs)
 {
-    int64_t from = self->next, to = lower(self->to, lower(boundary(self, ours), boundary(self, theirs)));
+    int64_t from = self->next, to = min_i64(self->to, min_i64(boundary(self, ours), boundary(self, theirs)));
     bool here = ours->has_batch && ours->batch.base_offset <= from;
     bool there = theirs->has_batch && theirs->batch.base_offset <= from;
     bool identical = here && there && is_identical(&ours->batch, &theirs->batch);

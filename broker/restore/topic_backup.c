@@ -3,6 +3,7 @@
 
 #include "broker/metadata/levels.h"
 #include "broker/metadata/remote_deletions.h"
+#include "common/minmax.h"
 #include "storage/tier_removed.h"
 
 struct planning {
@@ -12,16 +13,6 @@ struct planning {
     int32_t index;
     struct tier_range *range;
 };
-
-static int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static bool has_time(const struct planning *self)
 {
@@ -105,7 +96,7 @@ static void take_backup(const struct planning *self, const struct backup_state *
                         const struct backup_base *base)
 {
     struct tier_state log = state->log;
-    log.start = greater(log.start, base->end);
+    log.start = max_i64(log.start, base->end);
 
     vec_push(&self->range->runs, base->segments);
     vec_push(&self->range->runs, log);
@@ -154,9 +145,9 @@ static void limit_by_time(const struct planning *self, const struct backup_state
         const struct backup_entry *entry = &self->known->entries.items[i];
         const struct backup_state *state = entry->state;
         if (state->start_ms + cut_margin(self->cut) < range->at_ms && state->start <= chosen->start)
-            range->start = greater(range->start, state->start);
+            range->start = max_i64(range->start, state->start);
         if (covers(self, entry->covered_ms) && fitting_base(self, state))
-            range->end = smaller(range->end, backup_end(state));
+            range->end = min_i64(range->end, backup_end(state));
     }
 }
 
@@ -190,7 +181,7 @@ static bool refuse_without_base(const struct planning *self)
 
     for (size_t i = 0; i < self->known->entries.count; i++)
         if (fitting_base(self, self->known->entries.items[i].state))
-            last_ms = greater(last_ms, self->known->entries.items[i].covered_ms - cut_margin(self->cut));
+            last_ms = max_i64(last_ms, self->known->entries.items[i].covered_ms - cut_margin(self->cut));
 
     if (has_time(self) && last_ms >= topic_backup_window_start_ms(backup))
         findings_refuse(backup->restore->findings,
@@ -239,7 +230,7 @@ struct tiered_past {
 
 static int64_t tiered_end(const struct tier_state *state)
 {
-    return greater(state->head.end, state->start);
+    return max_i64(state->head.end, state->start);
 }
 
 /* With a time, it lowers the range's end. */
@@ -256,11 +247,11 @@ static struct tiered_past limit_tiered(const struct planning *self, int64_t star
                 continue;
 
             if (checkpoint->stamp.written_ms + cut_margin(self->cut) <= start_ms)
-                past.start = greater(past.start, entry->state.start);
+                past.start = max_i64(past.start, entry->state.start);
             if (!covers(self, checkpoint_covered_ms(checkpoint, entry->covered_ms)))
                 continue;
 
-            self->range->end = smaller(self->range->end, entry->state.head.end);
+            self->range->end = min_i64(self->range->end, entry->state.head.end);
             if (tiered_end(&entry->state) < tiered_end(past.state))
                 past.state = &entry->state;
         }
@@ -333,7 +324,7 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         past = limit_tiered(self, has_time(self) ? backup->at_ms : topic_backup_window_start_ms(backup));
 
     struct tier_state run = *past.state;
-    if (has_time(self) && run.start > greater(run.head.end, past.start))
+    if (has_time(self) && run.start > max_i64(run.head.end, past.start))
         return refuse_removed(self, run.start);
 
     self->range->start = past.start;
@@ -341,7 +332,7 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         return false;
 
     *checked = self->range->runs.count;
-    run.start = greater(self->range->start, run.first_base);
+    run.start = max_i64(self->range->start, run.first_base);
     vec_push(&self->range->runs, run);
     return true;
 }
@@ -352,7 +343,7 @@ static int64_t end_of_runs(const struct tier_range *range)
 {
     int64_t end = range->start;
     for (size_t i = 0; i < range->runs.count; i++)
-        end = greater(end, range->runs.items[i].head.end);
+        end = max_i64(end, range->runs.items[i].head.end);
     return end;
 }
 
@@ -371,7 +362,7 @@ static bool add_tail(const struct planning *self)
     } else if (!has_time(self) && range->end == INT64_MAX) {
         range->runs.count = 0;
         vec_push(&range->runs, tail->segments);
-        range->start = greater(tail->start, tail->segments.start);
+        range->start = max_i64(tail->start, tail->segments.start);
         return true;
     }
     return false;
@@ -388,7 +379,7 @@ static bool check_run(const struct planning *self, struct tier_state *run, bool 
                                      brokers_support_level(self->cut->settings.image, CAIRN_BACKUP)};
     struct tier_access access;
 
-    run->start = greater(run->start, self->range->start);
+    run->start = max_i64(run->start, self->range->start);
     tier_access_init(&access, restore->store, &place, run);
     enum err err = tier_survey(&access, &survey);
     bool good = !err || restore_store_failed(restore, err, &access.why);

@@ -3,6 +3,7 @@
 
 #include "broker/sasl/oauth_message.h"
 #include "common/logger.h"
+#include "common/minmax.h"
 
 enum { DELAY_MS_MIN = 10, WARNING_INTERVAL_MS = 60000 };
 
@@ -39,16 +40,6 @@ struct oauth_cache {
     bool is_hopeless;   /* Nobody waits for the next fetch. */
     int64_t failing_since_ms, backoff_ms, next_warning_ms;
 };
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 void oauth_cache_check(const struct oauth_cache *cache)
 {
@@ -141,11 +132,11 @@ static int64_t note_failure(struct oauth_cache *cache, int64_t now_ms)
     buf_printf(&cache->problem, "%s (%s): %.*s", cache->url, settings->kind->url_config, (int)why->size,
                why->data ? (const char *)why->data : "");
     cache->backoff_ms =
-        larger(DELAY_MS_MIN, smaller(span_of(settings->backoff_max_ms),
-                                     larger(span_of(settings->backoff_ms), 2 * cache->backoff_ms)));
+        max_i64(DELAY_MS_MIN, min_i64(span_of(settings->backoff_max_ms),
+                                      max_i64(span_of(settings->backoff_ms), 2 * cache->backoff_ms)));
     if (!cache->value && settings->first_backoff_max_ms > 0)
-        cache->backoff_ms =
-            smaller(cache->backoff_ms, larger(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));
+        cache->backoff_ms = min_i64(cache->backoff_ms,
+                                    max_i64(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));
     cache->is_hopeless =
         cache->fetch.is_final || now_ms + cache->backoff_ms - cache->failing_since_ms > settings->retry_ms;
     if (cache->logger && now_ms >= cache->next_warning_ms) {
@@ -185,7 +176,7 @@ static void on_fetched(struct job *job)
     cache->fetch.value = NULL;
     buf_free(&cache->fetch.why);
     cache->is_fetching = false;
-    timer_set(cache->timers, &cache->timer, now_ms + larger(delay_ms, DELAY_MS_MIN));
+    timer_set(cache->timers, &cache->timer, now_ms + max_i64(delay_ms, DELAY_MS_MIN));
     if (!cache->fetch.err || cache->is_hopeless)
         resume_waiters(cache);
     oauth_cache_check(cache);
@@ -238,7 +229,7 @@ enum err oauth_cache_load(struct oauth_cache *cache, struct buf *why)
 
 void oauth_cache_demand(struct oauth_cache *cache)
 {
-    int64_t at_ms = larger(env_now(cache->env), cache->next_demand_ms);
+    int64_t at_ms = max_i64(env_now(cache->env), cache->next_demand_ms);
     if (!cache->is_started) {
         oauth_cache_start(cache);
     } else if (!cache->is_fetching && cache->problem.size == 0 && at_ms < cache->timer.at_ms) {

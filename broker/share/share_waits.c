@@ -3,17 +3,13 @@
 
 #include "common/bugs.h"
 #include "common/check.h"
+#include "common/minmax.h"
 
 /* The coordinator stores the number of finished records from the start offset on in 32 bits. */
 enum { SPAN_MAX = INT32_MAX - (1 << 24) };
 
 /* Finished runs stay until they are told, so a coordinator that hangs has to stop the intake. */
 enum { UNTOLD_MAX = 2 * SHARE_UNFINISHED_MAX };
-
-static int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- from runs to waiting, and back ---- */
 
@@ -136,12 +132,12 @@ static void take_in_batch(struct intake *intake, int64_t last)
             intake->delayed++;
 
         int64_t next_delayed = intake->delayed_count > 0 ? intake->delayed->first : INT64_MAX;
-        int64_t count = lesser(last + 1 - intake->at, intake->room.all);
+        int64_t count = min_i64(last + 1 - intake->at, intake->room.all);
         if (next_delayed > intake->at) {
-            count = lesser(count, next_delayed - intake->at);
+            count = min_i64(count, next_delayed - intake->at);
             intake->room.in_flight -= count;
         } else {
-            count = lesser(lesser(count, intake->delayed->last + 1 - intake->at), intake->room.waiting);
+            count = min_i64(min_i64(count, intake->delayed->last + 1 - intake->at), intake->room.waiting);
             intake->room.waiting -= count;
         }
 
@@ -201,7 +197,7 @@ struct share_figures share_figures(const struct share *share)
     for (size_t i = 0; i < share->runs.count && figures.due_since_ms < 0; i++) {
         const struct share_run *run = &share->runs.items[i];
         if (!share_is_finished(&run->batch))
-            figures.lag_offset = lesser(figures.lag_offset, run->batch.first);
+            figures.lag_offset = min_i64(figures.lag_offset, run->batch.first);
         if (run->has_waited)
             figures.due_since_ms = run->until_ms + wall_offset_ms;
     }

@@ -7,6 +7,7 @@
 #include "broker/replica/replicas.h"
 #include "common/crc32c.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "storage/tier.h"
 
 #include <stdio.h>
@@ -111,11 +112,6 @@ static bool has_new_broker(const struct tables *tables)
     return false;
 }
 
-static int64_t earlier_of(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static int64_t next_renewal_ms(const struct tables *tables)
 {
     const struct claimer *self = &tables->claimer;
@@ -134,7 +130,7 @@ static int64_t next_renewal_ms(const struct tables *tables)
     int64_t next_ms =
         (is_visited ? self->visit.begun_ms : self->claim_ms) + claim->period_ms * (is_first ? 2 : 3) / 2;
     int64_t waited_ms = self->seen_ms + PERIODS_WAITED * claim->period_ms;
-    return self->seen_ms >= 0 && waited_ms > self->visit.begun_ms ? earlier_of(next_ms, waited_ms) : next_ms;
+    return self->seen_ms >= 0 && waited_ms > self->visit.begun_ms ? min_i64(next_ms, waited_ms) : next_ms;
 }
 
 static void schedule(struct tables *tables)
@@ -146,7 +142,7 @@ static void schedule(struct tables *tables)
     if (is_urgent && !self->trouble)
         next_ms = now_of(tables);
     else if (self->lost.number || self->watch.is_on)
-        next_ms = earlier_of(next_ms, self->visit.begun_ms + claim_period_ms(tables));
+        next_ms = min_i64(next_ms, self->visit.begun_ms + claim_period_ms(tables));
 
     self->is_busy = false;
     if (next_ms == INT64_MAX)

@@ -5,6 +5,7 @@
 #include "broker/cli/cli.h"
 #include "broker/client/when.h"
 #include "broker/shell/store/store.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 #include <signal.h>
@@ -29,11 +30,6 @@ int64_t verify_now_ms(void)
 int64_t restore_wall_ms(void)
 {
     return clock_ms(CLOCK_REALTIME);
-}
-
-static int64_t at_least(int64_t ms, int64_t least)
-{
-    return ms > least ? ms : least;
 }
 
 /* ---- one plan ---- */
@@ -74,7 +70,7 @@ static int64_t interval_of(const struct verification *self)
 static bool may_be_running(const struct verification *self)
 {
     return self->restore.core.now_ms - self->source.set.newest_ms <
-           at_least(CUT_INTERVALS_RECENT * interval_of(self), RUNNING_MS_MIN);
+           max_i64(CUT_INTERVALS_RECENT * interval_of(self), RUNNING_MS_MIN);
 }
 
 /* 0: the store has failed. */
@@ -86,7 +82,7 @@ static int64_t newest_checkpoint_ms(struct verification *self)
     checkpoint_prefix(self->source.cluster, self->source.generation, prefix);
 
     enum err err = checkpoint_set_load(&set, self->restore.core.store, prefix, LOAD_NEWEST_STATES, &why);
-    int64_t ms = err ? 0 : at_least(set.newest_ms, 1);
+    int64_t ms = err ? 0 : max_i64(set.newest_ms, 1);
     if (err)
         findings_skip(&self->findings, "whether the cluster has deleted the absent objects itself: %.*s",
                       BUF_ARG(why));
@@ -99,8 +95,8 @@ static int64_t newest_checkpoint_ms(struct verification *self)
 /* Returns whether the brokers have written checkpoints for an interval, which has several rounds of each. */
 static bool await_checkpoints(struct verification *self)
 {
-    int64_t silence_ms = at_least(interval_of(self), SILENCE_MS_MIN);
-    int64_t poll_ms = at_least(interval_of(self) / POLLS_IN_INTERVAL, POLL_MS_MIN);
+    int64_t silence_ms = max_i64(interval_of(self), SILENCE_MS_MIN);
+    int64_t poll_ms = max_i64(interval_of(self) / POLLS_IN_INTERVAL, POLL_MS_MIN);
     int64_t first_ms = newest_checkpoint_ms(self);
     int64_t last_ms = first_ms;
     int64_t until_ms = verify_now_ms() + silence_ms;
