@@ -18,14 +18,6 @@ static int parse_v4(const char *text, const char *end, uint8_t bytes[4])
     return count == 4 ? 4 : 0;
 }
 
-static int hex_digit(char c)
-{
-    return c >= '0' && c <= '9'   ? c - '0'
-           : c >= 'a' && c <= 'f' ? c - 'a' + 10
-           : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                  : -1;
-}
-
 /* Groups of four digits, of which one run of zeros may be left out as "::". */
 static int parse_v6(const char *text, const char *end, uint8_t bytes[16])
 {
@@ -40,8 +32,8 @@ static int parse_v6(const char *text, const char *end, uint8_t bytes[16])
         if (count > 0 && gap != count && *at++ != ':')
             return 0;
         int value = 0, digits = 0;
-        for (; at < end && hex_digit(*at) >= 0 && digits < 4; at++, digits++)
-            value = value * 16 + hex_digit(*at);
+        for (; at < end && hex_digit_value(*at) >= 0 && digits < 4; at++, digits++)
+            value = value * 16 + hex_digit_value(*at);
         if (digits == 0)
             return 0;
         bytes[count++] = (uint8_t)(value >> 8);

@@ -102,6 +102,14 @@ bool list_next(const char **at, struct str *item)
     return true;
 }
 
+bool list_has(const char *list, struct str wanted)
+{
+    for (struct str item; list_next(&list, &item);)
+        if (str_eq(item, wanted))
+            return true;
+    return false;
+}
+
 bool item_number(struct str item, int32_t *number)
 {
     int64_t sum = 0;
@@ -265,11 +273,6 @@ bool option_check(const struct option *option, struct str value, struct buf *why
     return good;
 }
 
-static bool has_prefix(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
-
 static int64_t number_of(const char *value)
 {
     return value ? strtoll(value, NULL, 10) : 0;
@@ -316,8 +319,8 @@ enum err config_set(struct config *config, struct str name, struct str value, st
     if (!option) {
         /* Options of one listener, and those that plug-ins of the JVM would read, have no row. */
         char *text = copy_text(name);
-        bool known = has_prefix(text, LISTENER_PREFIX) || has_prefix(text, "confluent.") ||
-                     has_prefix(text, "rsm.config.") || has_prefix(text, "rlmm.config.");
+        bool known = text_starts_with(text, LISTENER_PREFIX) || text_starts_with(text, "confluent.") ||
+                     text_starts_with(text, "rsm.config.") || text_starts_with(text, "rlmm.config.");
         if (!known) {
             buf_printf(why, "%s: ", text);
             option_explain_unknown(text, why);
@@ -345,7 +348,7 @@ enum err config_accept(struct config *config, struct str name, struct str value,
     size_t before = why->size;
     name = stored_name(name);
     char *text = copy_text(name);
-    bool known = broker_option(name) || has_prefix(text, LISTENER_PREFIX);
+    bool known = broker_option(name) || text_starts_with(text, LISTENER_PREFIX);
     enum err err = known ? config_set(config, name, value, why) : OK;
     if (!known || (err && option_is_retired(text))) { /* Kafka does not check what it does not read. */
         struct buf normal = {0};
@@ -409,12 +412,12 @@ static bool is_service_link(const char *variable)
     static const char *const ways[][2] = {
         {"_PORT=tcp://", "_TCP"}, {"_PORT=udp://", "_UDP"}, {"_PORT=sctp://", "_SCTP"}};
     for (const char *at = variable; *at && *at != '='; at++) {
-        if (has_prefix(at, "_SERVICE_HOST=") || has_prefix(at, "_SERVICE_PORT=") ||
-            has_prefix(at, "_SERVICE_PORT_"))
+        if (text_starts_with(at, "_SERVICE_HOST=") || text_starts_with(at, "_SERVICE_PORT=") ||
+            text_starts_with(at, "_SERVICE_PORT_"))
             return true;
-        size_t digits = has_prefix(at, "_PORT_") ? strspn(at + 6, "0123456789") : 0;
+        size_t digits = text_starts_with(at, "_PORT_") ? strspn(at + 6, "0123456789") : 0;
         for (size_t i = 0; i < countof(ways); i++)
-            if (has_prefix(at, ways[i][0]) || (digits && has_prefix(at + 6 + digits, ways[i][1])))
+            if (text_starts_with(at, ways[i][0]) || (digits && text_starts_with(at + 6 + digits, ways[i][1])))
                 return true;
     }
     return false;
@@ -438,15 +441,15 @@ bool config_env_name(const char *variable, char *name, size_t size)
                                           "KAFKA_SKIP_KRAFT_STORAGE_INIT",
                                           "KAFKA_BOOTSTRAP_SERVER",
                                           "KAFKA_BROKERS"};
-    if (has_prefix(variable, "KAFKA_CFG_"))
+    if (text_starts_with(variable, "KAFKA_CFG_"))
         variable += 10;
-    else if (has_prefix(variable, "KAFKA_KRAFT_CLUSTER_ID="))
+    else if (text_starts_with(variable, "KAFKA_KRAFT_CLUSTER_ID="))
         variable += 12;
-    else if (!has_prefix(variable, "KAFKA_") || is_service_link(variable))
+    else if (!text_starts_with(variable, "KAFKA_") || is_service_link(variable))
         return false;
     else {
         for (size_t i = 0; i < countof(ignored); i++)
-            if (has_prefix(variable, ignored[i]))
+            if (text_starts_with(variable, ignored[i]))
                 return false;
         variable += 6;
     }

@@ -170,6 +170,7 @@ bool retention_check(struct str ms, struct buf *why);
 
 /* Steps through a list: "a, b" */
 bool list_next(const char **at, struct str *item);
+bool list_has(const char *list, struct str wanted);
 /* "NAME:NUMBER", cut at the last colon. false: it is something else. */
 bool item_split(struct str item, struct str *name, int32_t *number);
 bool item_number(struct str item, int32_t *number); /* Digits alone. */

@@ -14,10 +14,7 @@
 /* Java's String.trim(). */
 static struct str trim(struct str text)
 {
-    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
-        text = (struct str){text.data + 1, text.size - 1};
-    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
-        text.size--;
+    text = str_trim(text);
     return text.size > 0 ? text : STR("");
 }
 

@@ -7,11 +7,6 @@
 enum { BYTE_ORDER_MARK = 0xfeff, CODE_MAX = 0x10ffff };
 enum { HIGH_SURROGATES = 0xd800, LOW_SURROGATES = 0xdc00, SURROGATES_END = 0xe000 };
 
-static struct str after(struct str text, int32_t size)
-{
-    return (struct str){text.data + size, text.size - size};
-}
-
 uint32_t encoding_unit(const char *at, struct encoding encoding)
 {
     uint32_t unit = 0;
@@ -40,7 +35,7 @@ uint32_t encoding_join_surrogates(uint32_t high, uint32_t low)
 
 struct str encoding_skip_mark(struct str utf8)
 {
-    return utf8.size >= 3 && memcmp(utf8.data, "\xef\xbb\xbf", 3) == 0 ? after(utf8, 3) : utf8;
+    return utf8.size >= 3 && memcmp(utf8.data, "\xef\xbb\xbf", 3) == 0 ? str_after(utf8, 3) : utf8;
 }
 
 struct encoding encoding_detect(struct str bytes, enum encoding_evidence evidence)
@@ -86,12 +81,12 @@ void encoding_decode(struct str bytes, struct encoding encoding, struct buf *out
     }
 
     if (unit_at(bytes, 0, encoding) == BYTE_ORDER_MARK)
-        bytes = after(bytes, encoding.unit_size);
+        bytes = str_after(bytes, encoding.unit_size);
 
     while (bytes.size >= encoding.unit_size) {
         int32_t size = encoding_decode_valid(bytes, encoding, out);
         if (size == 0)
             utf8_put(out, ENCODING_REPLACEMENT);
-        bytes = after(bytes, size ? size : encoding.unit_size);
+        bytes = str_after(bytes, size ? size : encoding.unit_size);
     }
 }

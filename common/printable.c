@@ -71,22 +71,17 @@ static int32_t kept_size(struct str text, enum style style)
     return printable_size(text);
 }
 
-static struct str after(struct str text, int32_t size)
-{
-    return (struct str){text.data + size, text.size - size};
-}
-
 static void put(struct buf *out, struct str text, enum style style)
 {
     while (text.size > 0) {
         int32_t kept = 0;
-        for (int32_t size; kept < text.size && (size = kept_size(after(text, kept), style)) > 0;)
+        for (int32_t size; kept < text.size && (size = kept_size(str_after(text, kept), style)) > 0;)
             kept += size;
         if (kept > 0)
             buf_put(out, text.data, (size_t)kept);
         else
             kept = style == STYLE_JSON ? put_json_escape(out, text) : printable_put_escape(out, text);
-        text = after(text, kept);
+        text = str_after(text, kept);
     }
 }
 

@@ -48,11 +48,6 @@ static const struct alias {
     AZURE_ALIASES(STORE_AZURE "connection.string", "connection.string"),
 };
 
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 const char *store_config_key(const struct config *config, const char *name)
 {
     for (size_t i = 0; i < countof(aliases) && !config_given(config, name); i++)
@@ -93,7 +88,7 @@ static enum err take_prefix(const char *key, const char *text, char prefix[STORE
         return invalid(key, "the prefix must be printable text of at most 398 bytes", why);
     text_join(prefix, STORE_PREFIX_MAX, (struct str){text, (int32_t)size}, size ? "/" : "");
     for (const char *part = prefix; *part; part = strchr(part, '/') + 1)
-        if (begins(part, "/") || begins(part, "./") || begins(part, "../"))
+        if (text_starts_with(part, "/") || text_starts_with(part, "./") || text_starts_with(part, "../"))
             return invalid(key, "no part of the prefix may be empty, . or ..", why);
     return OK;
 }
@@ -187,24 +182,21 @@ static enum err take_dir(const char *key, const char *path, struct store_locatio
     return OK;
 }
 
-static int hex_value(char digit)
-{
-    return isdigit((uint8_t)digit) ? digit - '0' : tolower((uint8_t)digit) - 'a' + 10;
-}
-
 /* File managers and Java write a space as %20. Another '%' stands for itself. */
 static enum err take_file_url(const char *key, const char *rest, struct store_location *location,
                               struct buf *why)
 {
     char path[STORE_DIR_MAX + 1];
     size_t size = 0;
-    rest += begins(rest, "//localhost/") ? strlen("//localhost") : begins(rest, "//") ? 2 : 0;
+    rest += text_starts_with(rest, "//localhost/") ? strlen("//localhost")
+            : text_starts_with(rest, "//")         ? 2
+                                                   : 0;
     if (*rest != '/')
         return invalid(key, "write a directory as file:///DIR, with three slashes and an absolute path", why);
     for (; *rest && size < STORE_DIR_MAX; size++) {
-        bool escaped =
-            *rest == '%' && isxdigit((uint8_t)rest[1]) && isxdigit((uint8_t)rest[2]) && !begins(rest, "%00");
-        path[size] = (char)(escaped ? hex_value(rest[1]) * 16 + hex_value(rest[2]) : *rest);
+        bool escaped = *rest == '%' && isxdigit((uint8_t)rest[1]) && isxdigit((uint8_t)rest[2]) &&
+                       !text_starts_with(rest, "%00");
+        path[size] = (char)(escaped ? hex_digit_value(rest[1]) * 16 + hex_digit_value(rest[2]) : *rest);
         rest += escaped ? 3 : 1;
     }
     path[size] = '\0';
@@ -405,21 +397,22 @@ bool store_config_is_inert(const char *name)
                                          "storage.overwrite.enabled",
                                          "storage.s3.legacy.md5.plugin.enabled",
                                          "storage.s3.multipart."};
-    for (size_t i = 0; i < countof(tuning) && begins(name, STORE_AIVEN); i++)
-        if (begins(name + strlen(STORE_AIVEN), tuning[i]))
+    for (size_t i = 0; i < countof(tuning) && text_starts_with(name, STORE_AIVEN); i++)
+        if (text_starts_with(name + strlen(STORE_AIVEN), tuning[i]))
             return true;
-    return begins(name, "rlmm.config.");
+    return text_starts_with(name, "rlmm.config.");
 }
 
 static bool is_for_s3(const char *name)
 {
-    return begins(name, STORE_S3) || begins(name, STORE_AIVEN "storage.s3.") ||
-           begins(name, STORE_AIVEN "storage.aws.");
+    return text_starts_with(name, STORE_S3) || text_starts_with(name, STORE_AIVEN "storage.s3.") ||
+           text_starts_with(name, STORE_AIVEN "storage.aws.");
 }
 
 static bool is_for_azure(const char *name)
 {
-    return begins(name, STORE_AZURE) || begins(name, STORE_AIVEN_AZURE) || begins(name, SHORT_AZURE);
+    return text_starts_with(name, STORE_AZURE) || text_starts_with(name, STORE_AIVEN_AZURE) ||
+           text_starts_with(name, SHORT_AZURE);
 }
 
 static bool is_for_other_store(const struct config *config, const char *name)
@@ -445,7 +438,7 @@ static bool is_for_table_store(const struct config *config, const char *name)
     bool is_bucket = !store_config_locate_tables(config, &location, &why) && !*location.dir;
 
     buf_free(&why);
-    return is_bucket && begins(name, location.is_azure ? STORE_AZURE : STORE_S3);
+    return is_bucket && text_starts_with(name, location.is_azure ? STORE_AZURE : STORE_S3);
 }
 
 bool store_config_ignores(const struct config *config, const char *name, struct buf *reason)
@@ -453,10 +446,10 @@ bool store_config_ignores(const struct config *config, const char *name, struct 
     size_t before = reason->size;
     if (is_for_table_store(config, name))
         return false;
-    for (size_t i = 0; i < countof(unused_keys) && begins(name, STORE_AIVEN); i++)
+    for (size_t i = 0; i < countof(unused_keys) && text_starts_with(name, STORE_AIVEN); i++)
         if (strcmp(name + strlen(STORE_AIVEN), unused_keys[i].name) == 0)
             buf_printf(reason, "%s", unused_keys[i].reason);
-    if (!begins(name, STORE_AIVEN) && !begins(name, STORE_S3) && !is_for_azure(name) &&
+    if (!text_starts_with(name, STORE_AIVEN) && !text_starts_with(name, STORE_S3) && !is_for_azure(name) &&
         strcmp(name, STORE_URL) != 0)
         return false;
     if (!broker_option(str_of(name)) || !config_given(config, name))

@@ -85,4 +85,77 @@ static inline bool str_has_nul(struct str a)
     return a.size > 0 && memchr(a.data, '\0', (size_t)a.size);
 }
 
+static inline struct str str_of_bytes(struct bytes bytes)
+{
+    return (struct str){(const char *)bytes.data, bytes.size};
+}
+
+static inline bool text_starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* What follows the first `size` bytes, which the text must have. */
+static inline struct str str_after(struct str text, int32_t size)
+{
+    return (struct str){text.data + size, text.size - size};
+}
+
+/* Removes `prefix` from the front of `text`, if it is there. */
+static inline bool str_take_prefix(struct str *text, const char *prefix)
+{
+    int32_t size = (int32_t)strlen(prefix);
+    if (text->size < size || memcmp(text->data, prefix, (size_t)size) != 0)
+        return false;
+
+    *text = str_after(*text, size);
+    return true;
+}
+
+/* Without control characters and spaces at either end, as by Java's String.trim(). */
+static inline struct str str_trim(struct str text)
+{
+    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
+        text = str_after(text, 1);
+    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
+        text.size--;
+    return text;
+}
+
+/* Where `part` first begins; -1: nowhere. */
+static inline int32_t str_find(struct str text, const char *part)
+{
+    int32_t size = (int32_t)strlen(part);
+    for (int32_t at = 0; at + size <= text.size; at++)
+        if (memcmp(text.data + at, part, (size_t)size) == 0)
+            return at;
+    return -1;
+}
+
+static inline bool str_contains_any_case(struct str text, struct str part)
+{
+    for (int32_t at = 0; part.size > 0 && at + part.size <= text.size; at++)
+        if (strncasecmp(text.data + at, part.data, (size_t)part.size) == 0)
+            return true;
+    return str_empty(part);
+}
+
+/* `names` ends with NULL. */
+static inline bool str_is_among(struct str name, const char *const *names)
+{
+    while (*names && !str_is(name, *names))
+        names++;
+    return *names != NULL;
+}
+
+/* -1: it is no hex digit. */
+static inline int hex_digit_value(char c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    if ((c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'))
+        return (c | ' ') - 'a' + 10;
+    return -1;
+}
+
 #endif

@@ -61,17 +61,12 @@ static int32_t next_nul(struct str text)
     return text.size;
 }
 
-static struct str behind(struct str text, int32_t size)
-{
-    return (struct str){text.data + size, text.size - size};
-}
-
 int32_t wire_text_size(struct str text)
 {
     int32_t size = text.size, before;
     while (text.size > 0 && (before = next_nul(text)) < text.size) {
         size--;
-        text = behind(text, before + 2);
+        text = str_after(text, before + 2);
     }
     return size;
 }
@@ -84,6 +79,6 @@ void wire_put_text(struct buf *out, struct str text)
         if (before == text.size)
             return;
         buf_put_u8(out, 0);
-        text = behind(text, before + 2);
+        text = str_after(text, before + 2);
     }
 }

@@ -15,22 +15,12 @@ const struct encrypted_format encrypted_plan = {PLAN_ENCRYPTED_VERSION, VERSION_
 
 /* ---- the config ---- */
 
-/* Without the blanks around it, as in the list of old keys. A file often ends with a line break. */
-static struct str trimmed(struct str key)
-{
-    while (key.size > 0 && (uint8_t)key.data[0] <= ' ')
-        key = (struct str){key.data + 1, key.size - 1};
-    while (key.size > 0 && (uint8_t)key.data[key.size - 1] <= ' ')
-        key.size--;
-    return key;
-}
-
 enum encryption_choice encryption_choice_of(const struct config *config)
 {
     const char *key = config_given(config, ENCRYPTION_KEY);
     if (!key)
         return ENCRYPTION_NO_KEY;
-    return str_is(trimmed(str_of(key)), "none") ? ENCRYPTION_OFF : ENCRYPTION_HAS_KEY;
+    return str_is(str_trim(str_of(key)), "none") ? ENCRYPTION_OFF : ENCRYPTION_HAS_KEY;
 }
 
 const char *encryption_key_of(const struct config *config)
@@ -61,9 +51,9 @@ enum err encryption_check_config(const struct config *config, struct buf *why)
         return ERR_INVALID;
 
     for (const char *at = config_given(config, ENCRYPTION_OLD_KEYS); at && list_next(&at, &old);)
-        if (trimmed(old).size < KEY_SIZE_MIN)
+        if (str_trim(old).size < KEY_SIZE_MIN)
             faulty = ENCRYPTION_OLD_KEYS;
-    if (key && (trimmed(str_of(key)).size < KEY_SIZE_MIN || strchr(key, ',')))
+    if (key && (str_trim(str_of(key)).size < KEY_SIZE_MIN || strchr(key, ',')))
         faulty = ENCRYPTION_KEY;
 
     /* An empty value may be a secret that has not arrived. */
@@ -84,7 +74,7 @@ static void derive(struct str key, const char *purpose, const void *data, size_t
                    uint8_t out[DIGEST_MAX])
 {
     uint8_t subkey[DIGEST_MAX];
-    key = trimmed(key);
+    key = str_trim(key);
 
     digest_with(DIGEST_SHA256, key.data, (size_t)key.size, purpose, strlen(purpose), subkey);
     digest_with(DIGEST_SHA256, subkey, digest_size(DIGEST_SHA256), data, size, out);

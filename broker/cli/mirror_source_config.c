@@ -52,20 +52,15 @@ static _Noreturn void fail(const struct source_file *file)
     exit(1);
 }
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_security_key(const char *name)
 {
-    return begins_with(name, "ssl.") || begins_with(name, "sasl.") || begins_with(name, "security.") ||
-           librdkafka_knows(name);
+    return text_starts_with(name, "ssl.") || text_starts_with(name, "sasl.") ||
+           text_starts_with(name, "security.") || librdkafka_knows(name);
 }
 
 static bool is_store_key(const char *name)
 {
-    return (begins_with(name, "ssl.keystore.") || begins_with(name, "ssl.truststore.") ||
+    return (text_starts_with(name, "ssl.keystore.") || text_starts_with(name, "ssl.truststore.") ||
             strcmp(name, "ssl.key.password") == 0) &&
            secure_knows(name);
 }
@@ -94,7 +89,8 @@ static bool is_harmless(const char *name, struct str value)
         if (strcmp(name, defaults[i].name) == 0 && str_is_any_case(value, defaults[i].value))
             return true;
     /* These matter only to mechanisms that are refused. */
-    return value.size == 0 || begins_with(name, "sasl.kerberos.") || begins_with(name, "sasl.login.refresh.");
+    return value.size == 0 || text_starts_with(name, "sasl.kerberos.") ||
+           text_starts_with(name, "sasl.login.refresh.");
 }
 
 static void pass_over(struct source_file *file, const struct draft_line *line)

@@ -20,11 +20,6 @@ struct listener_key {
     const char *name; /* After the mechanism. */
 };
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- the parts of a key ---- */
 
 /* In lower case, and with dots for the underscores and dashes that a variable's name loses. */
@@ -126,9 +121,9 @@ static bool has_provider(const struct listener_key *key)
 
 static bool is_plugin_or_client_key(const char *name)
 {
-    return starts_with(name, "confluent.") || starts_with(name, "oauth.") || starts_with(name, "strimzi.") ||
-           strcmp(name, "sasl.mechanism") == 0 || strcmp(name, "security.protocol") == 0 ||
-           option_is_retired(name);
+    return text_starts_with(name, "confluent.") || text_starts_with(name, "oauth.") ||
+           text_starts_with(name, "strimzi.") || strcmp(name, "sasl.mechanism") == 0 ||
+           strcmp(name, "security.protocol") == 0 || option_is_retired(name);
 }
 
 /* Suggests the spelling of `key` that has an effect, if there is one. */
@@ -174,7 +169,7 @@ static bool is_lost(const struct config *config, const struct listener_key *key,
 static bool needs_java(const struct config *config, const struct listener_key *key, const char *value,
                        struct buf *reason)
 {
-    if (has_provider(key) && starts_with(value, "org.apache.kafka."))
+    if (has_provider(key) && text_starts_with(value, "org.apache.kafka."))
         return false;
 
     size_t start = reason->size;

@@ -16,19 +16,11 @@ bool page_exists(struct str path)
     return console_find_file(path) != NULL;
 }
 
-static bool contains(struct str text, const char *part)
-{
-    int32_t size = (int32_t)strlen(part);
-    for (int32_t at = 0; at + size <= text.size; at++)
-        if (memcmp(text.data + at, part, (size_t)size) == 0)
-            return true;
-    return false;
-}
-
 /* A client that gives gzip a weight gets the plain bytes, which every client reads. */
 static bool takes_gzip(struct str encodings)
 {
-    return contains(encodings, "gzip") && !contains(encodings, "gzip;") && !contains(encodings, "gzip ;");
+    return str_find(encodings, "gzip") >= 0 && str_find(encodings, "gzip;") < 0 &&
+           str_find(encodings, "gzip ;") < 0;
 }
 
 static void put_inflated(const struct console_file *file, struct buf *out)
@@ -53,7 +45,7 @@ void page_answer(struct http_conn *conn)
 {
     const struct http_request *request = &conn->request;
     const struct console_file *file = console_find_file(request->path);
-    bool is_html = contains(str_of(file->type), "html");
+    bool is_html = str_find(str_of(file->type), "html") >= 0;
     struct buf body = {0};
     conn->is_page = true;
     buf_printf(&conn->headers, "Content-Security-Policy: " POLICY);
@@ -62,7 +54,7 @@ void page_answer(struct http_conn *conn)
     buf_printf(&conn->headers, "\r\nVary: Accept-Encoding\r\n");
     http_add_header(conn, "Cache-Control", is_html ? STR("no-store") : STR("no-cache"));
     buf_printf(&conn->headers, "ETag: W/%s\r\n", file->etag);
-    if (!is_html && contains(request->if_none_match, file->etag)) {
+    if (!is_html && str_find(request->if_none_match, file->etag) >= 0) {
         http_reply(conn, 304, file->type, &body);
         return;
     }

@@ -8,13 +8,6 @@
 
 #define INVALID(call, ...) rest_fail(call, 400, "INVALID_REQUEST", __VA_ARGS__)
 
-static int hex_digit(char c)
-{
-    static const char digits[] = "0123456789abcdef0123456789ABCDEF";
-    const char *found = c ? strchr(digits, c) : NULL;
-    return found ? (int)(found - digits) % 16 : -1;
-}
-
 bool rest_decode(struct arena *arena, struct str text, bool is_query, struct str *decoded)
 {
     char *bytes = arena_alloc(arena, (size_t)(text.size > 0 ? text.size : 0) + 1);
@@ -24,9 +17,10 @@ bool rest_decode(struct arena *arena, struct str text, bool is_query, struct str
             bytes[size++] = (char)(is_query && text.data[i] == '+' ? ' ' : text.data[i]);
             continue;
         }
-        if (text.size - i < 3 || hex_digit(text.data[i + 1]) < 0 || hex_digit(text.data[i + 2]) < 0)
+        if (text.size - i < 3 || hex_digit_value(text.data[i + 1]) < 0 ||
+            hex_digit_value(text.data[i + 2]) < 0)
             return false;
-        bytes[size++] = (char)(hex_digit(text.data[i + 1]) * 16 + hex_digit(text.data[i + 2]));
+        bytes[size++] = (char)(hex_digit_value(text.data[i + 1]) * 16 + hex_digit_value(text.data[i + 2]));
         i += 2;
     }
     bytes[size] = '\0';
@@ -66,14 +60,6 @@ static int64_t within(struct rest_call *call, const int64_t *number, const char 
     return range.fallback;
 }
 
-static bool is_listed(const char *names, struct str wanted)
-{
-    for (struct str name; list_next(&names, &name);)
-        if (str_eq(name, wanted))
-            return true;
-    return false;
-}
-
 /* ---- the query ---- */
 
 int rest_allow_parameters(struct rest_call *call, const char *names)
@@ -84,7 +70,7 @@ int rest_allow_parameters(struct rest_call *call, const char *names)
         struct str name = {query + at, 0};
         for (; at < call->query.size && query[at] != '&' && query[at] != '='; at++)
             name.size++;
-        if (is_listed(names, name))
+        if (list_has(names, name))
             count++;
         else if (name.size > 0)
             INVALID(call, "unknown parameter \"%.*s\"; %s%s", name.size < 100 ? name.size : 100, name.data,
@@ -207,7 +193,7 @@ void rest_allow_members(struct rest_call *call, json_t *object, const char *name
         INVALID(call, "expected a JSON object with these members: %s", names);
     for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
         const char *key = json_object_iter_key(at);
-        if (!is_listed(names, str_of(key)))
+        if (!list_has(names, str_of(key)))
             INVALID(call, "unknown member \"%.100s\"; the members are: %s", key, names);
     }
 }

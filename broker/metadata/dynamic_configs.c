@@ -78,13 +78,6 @@ const char *const dynamic_marked_keys[] = {"listeners",
                                            "ssl.enabled.protocols",
                                            NULL};
 
-static bool is_among(const char *const *names, struct str name)
-{
-    while (*names && !str_is(name, *names))
-        names++;
-    return *names != NULL;
-}
-
 /* Null: there is no dot. */
 static struct str after_dot(struct str text)
 {
@@ -116,13 +109,13 @@ struct dynamic_config dynamic_config_of(struct str key)
     const struct option *option = broker_option(key);
     struct str name = without_listener(key);
     if (name.size >= 0) {
-        struct str general = is_among(of_mechanism, after_dot(name)) ? after_dot(name) : name;
+        struct str general = str_is_among(after_dot(name), of_mechanism) ? after_dot(name) : name;
         return (struct dynamic_config){.effect = effect_of_stored(option),
                                        .option = option ? option : broker_option(general),
-                                       .per_broker = !is_among(cluster_wide_of_listener, name)};
+                                       .per_broker = !str_is_among(name, cluster_wide_of_listener)};
     }
-    bool of_one = is_among(per_broker, key);
-    bool read_only = option ? !option_is_dynamic(option) && !of_one && !is_among(cluster_wide, key)
+    bool of_one = str_is_among(key, per_broker);
+    bool read_only = option ? !option_is_dynamic(option) && !of_one && !str_is_among(key, cluster_wide)
                             : str_is(key, "broker.id");
     return (struct dynamic_config){.effect = read_only ? DYNAMIC_READ_ONLY : effect_of_stored(option),
                                    .option = option,
@@ -131,7 +124,7 @@ struct dynamic_config dynamic_config_of(struct str key)
 
 bool dynamic_needs_mark(struct str key)
 {
-    return is_among(dynamic_marked_keys, key);
+    return str_is_among(key, dynamic_marked_keys);
 }
 
 bool dynamic_is_mark(struct str key)

@@ -57,19 +57,10 @@ const struct cluster_rule *rule_named(struct str name)
 
 /* ---- lists ---- */
 
-static bool policy_has(const char *list, const char *wanted)
-{
-    struct str item;
-    while (list_next(&list, &item))
-        if (str_is(item, wanted))
-            return true;
-    return false;
-}
-
 static const char *common_policy(const char *a, const char *b)
 {
-    bool compacts = policy_has(a, "compact") && policy_has(b, "compact");
-    bool deletes = policy_has(a, "delete") && policy_has(b, "delete");
+    bool compacts = list_has(a, STR("compact")) && list_has(b, STR("compact"));
+    bool deletes = list_has(a, STR("delete")) && list_has(b, STR("delete"));
 
     if (compacts)
         return deletes ? "compact,delete" : "compact";

@@ -55,13 +55,6 @@ static bool is_controller_name(const struct config *config, const char *name)
     return false;
 }
 
-static struct str trim(struct str text)
-{
-    while (text.size > 0 && isspace((unsigned char)text.data[0]))
-        text = (struct str){text.data + 1, text.size - 1};
-    return properties_trim(text);
-}
-
 /* Does a listener have the name of a protocol other than PLAINTEXT? */
 static bool has_secure_name(const char *list)
 {
@@ -81,8 +74,8 @@ static int protocol_in(const struct config *config, const char *map, const char 
     for (const char *at = map; list_next(&at, &item);) {
         const char *colon = memchr(item.data, ':', (size_t)item.size);
         int32_t size = colon ? (int32_t)(colon - item.data) : 0;
-        if (colon && str_is_any_case(trim((struct str){item.data, size}), name))
-            mapped = trim((struct str){colon + 1, item.size - size - 1});
+        if (colon && str_is_any_case(str_trim((struct str){item.data, size}), name))
+            mapped = str_trim((struct str){colon + 1, item.size - size - 1});
     }
     int protocol = find_protocol(mapped.data ? mapped : str_of(name));
     if (protocol >= 0 || mapped.data)

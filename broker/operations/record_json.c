@@ -32,14 +32,6 @@ static json_t *member_of(const json_t *object, const char *name)
     return json_is_null(value) ? NULL : value;
 }
 
-static bool is_listed(const char *names, struct str wanted)
-{
-    for (struct str name; list_next(&names, &name);)
-        if (str_eq(name, wanted))
-            return true;
-    return false;
-}
-
 static void allow_members(struct record_json *reader, json_t *object, const char *names)
 {
     if (!json_is_object(object))
@@ -48,7 +40,7 @@ static void allow_members(struct record_json *reader, json_t *object, const char
     for (void *at = json_object_iter(object); at && !reader->error.size;
          at = json_object_iter_next(object, at)) {
         const char *key = json_object_iter_key(at);
-        reader->has_unknown_member = !is_listed(names, str_of(key));
+        reader->has_unknown_member = !list_has(names, str_of(key));
         if (reader->has_unknown_member)
             REJECT(reader, "unknown member \"%.100s\"; the members are: %s", key, names);
     }

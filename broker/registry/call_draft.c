@@ -51,14 +51,6 @@ static void parse_draft(struct registry_call *call)
     draft->is_descriptor = is_descriptor(&draft->source);
 }
 
-static bool is_blank(struct str text)
-{
-    int32_t at = 0;
-    while (at < text.size && (uint8_t)text.data[at] <= ' ')
-        at++;
-    return at >= text.size;
-}
-
 /* A registration without a text changes only the metadata or the rules of the latest version. */
 static bool take_latest(const struct registry_call *call, struct call_draft *draft)
 {
@@ -126,7 +118,7 @@ static struct call_draft *new_draft(const struct registry_call *call, enum schem
     draft->normalizes = normalizes;
     draft->schema = call->submission.schema;
 
-    bool is_resolved = (!is_blank(draft->schema.text) || take_latest(call, draft)) &&
+    bool is_resolved = (!str_empty(str_trim(draft->schema.text)) || take_latest(call, draft)) &&
                        resolve_references(call, draft) && collect_sources(call, draft);
     draft->schema.metadata = draft->schema.rule_set = STR_NULL;
 

@@ -239,7 +239,7 @@ bool call_parse_guid(struct str text, uint8_t guid[SCHEMA_GUID_SIZE])
         if (text.data[i] == '-')
             continue;
 
-        int value = text_hex_value(text.data[i]);
+        int value = hex_digit_value(text.data[i]);
         if (value < 0 || digits == 2 * SCHEMA_GUID_SIZE)
             return false;
         guid[digits / 2] = (uint8_t)(guid[digits / 2] << 4 | value);

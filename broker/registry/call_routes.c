@@ -85,8 +85,8 @@ static bool decode(struct registry_call *call, struct str text, bool is_query, s
     for (int32_t i = 0; i < text.size; i++) {
         char c = text.data[i];
         if (c == '%') {
-            int high = i + 2 < text.size ? text_hex_value(text.data[i + 1]) : -1;
-            int low = high < 0 ? -1 : text_hex_value(text.data[i + 2]);
+            int high = i + 2 < text.size ? hex_digit_value(text.data[i + 1]) : -1;
+            int low = high < 0 ? -1 : hex_digit_value(text.data[i + 2]);
             if (low < 0)
                 return call_fail(call, CALL_BAD_REQUEST,
                                  "A %% in the URL is not followed by two hex digits.");

@@ -45,10 +45,7 @@ static const struct member BODY[] = {{"id", WANTS_INTEGER, NULL},
 
 struct str lenient_trim(struct str text)
 {
-    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
-        text.size--;
-    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
-        text = text_skip(text, 1);
+    text = str_trim(text);
 
     bool has_plus = text.size > 1 && text.data[0] == '+' && text.data[1] >= '0' && text.data[1] <= '9';
     return has_plus ? text_skip(text, 1) : text;

@@ -22,11 +22,6 @@ static void skip(struct registry *registry, int64_t offset, struct str why)
                   "topic=" REGISTRY_TOPIC " offset=%lld reason=\"%.*s\"", (long long)offset, STR_ARG(why));
 }
 
-static struct str text_of(struct bytes bytes)
-{
-    return (struct str){(const char *)bytes.data, bytes.size};
-}
-
 /* Returns how many bytes it had to decompress. */
 static size_t apply_records(struct registry *registry, const struct record_batch *batch)
 {
@@ -37,7 +32,7 @@ static size_t apply_records(struct registry *registry, const struct record_batch
 
     enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && record_next(&iter, &record)) {
-        const struct registry_record texts = {text_of(record.key), text_of(record.value)};
+        const struct registry_record texts = {str_of_bytes(record.key), str_of_bytes(record.value)};
         why.size = 0;
         if (record.offset >= follower->next_offset &&
             !registry_state_apply(follower->state, record.offset, &texts, &why))

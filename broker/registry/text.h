@@ -31,16 +31,6 @@ static inline struct str text_take_until(struct str *rest, char end)
     return front;
 }
 
-/* -1: it is no hex digit. */
-static inline int text_hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if ((c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'))
-        return (c | ' ') - 'a' + 10;
-    return -1;
-}
-
 static inline void text_put(struct buf *out, const char *text)
 {
     buf_put_str(out, str_of(text));

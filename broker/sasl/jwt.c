@@ -57,15 +57,6 @@ void jwt_quote(struct buf *out, const char *text)
     buf_printf(out, "%s'", shown.size < whole.size ? "..." : "");
 }
 
-struct str jwt_trim(struct str text)
-{
-    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
-        text.size--;
-    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
-        text = (struct str){text.data + 1, text.size - 1};
-    return text;
-}
-
 static enum err reject(struct buf *why, const char *problem)
 {
     buf_printf(why, "%s", problem);
@@ -201,7 +192,7 @@ static enum err check_validity(int64_t from_ms, int64_t until_ms, const struct j
 static enum err read_principal(const json_t *claims, const char *name, bool trims,
                                struct jwt_identity *identity, struct buf *why)
 {
-    struct str whole = str_of(json_string_value(member(claims, name))), trimmed = jwt_trim(whole);
+    struct str whole = str_of(json_string_value(member(claims, name))), trimmed = str_trim(whole);
     if (str_empty(trimmed))
         return reject_claim(why, name, "must name the principal, and is missing, blank or not a string");
     if (whole.size > JWT_PRINCIPAL_SIZE_MAX)
@@ -280,7 +271,7 @@ static enum err check_scopes(const json_t *claims, const char *name, struct buf 
     if (!json_is_string(scopes) && !json_is_array(scopes))
         return OK;
     for (size_t i = 0; valid && i < value_count(scopes); i++) {
-        struct str scope = jwt_trim(str_of(string_at(scopes, i)));
+        struct str scope = str_trim(str_of(string_at(scopes, i)));
         valid = !str_empty(scope) && !map_put_str(&seen, scope, scopes);
     }
     map_free(&seen);
@@ -322,7 +313,7 @@ static enum err check_required_scope(const json_t *claims, const struct jwt_rule
         struct str required = {at, (int32_t)strcspn(at, " ")};
         bool found = false;
         for (size_t i = 0; i < value_count(scopes); i++)
-            found |= str_eq(jwt_trim(str_of(string_at(scopes, i))), required);
+            found |= str_eq(str_trim(str_of(string_at(scopes, i))), required);
         if (!found) {
             identity->lacks_scope = true;
             buf_printf(why, "the token lacks the required scope '%.*s'", STR_ARG(required));

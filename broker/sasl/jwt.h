@@ -59,7 +59,5 @@ bool jwt_decode(struct str text, struct buf *out);
 void jwt_encode(struct buf *out, const void *data, size_t size);
 /* Appends the start of somebody else's text, escaped and in quotes. */
 void jwt_quote(struct buf *out, const char *text);
-/* Without control characters and spaces at either end, as by Java's String.trim(). */
-struct str jwt_trim(struct str text);
 
 #endif

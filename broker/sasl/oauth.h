@@ -41,8 +41,6 @@ int64_t oauth_number(const struct sasl_provider_args *args, const char *name, in
 bool oauth_class_is(const char *class, const char *name);
 /* What to do about an OAuth callback handler that Cairn lacks. NULL: the config is about something else. */
 const char *oauth_class_advice(const char *key, const char *value);
-/* Removes `prefix` from the front of `name`, if it is there. */
-bool oauth_take_prefix(struct str *name, const char *prefix);
 bool oauth_option_is_read(struct str name); /* Does either provider read this JAAS option? */
 void oauth_warn_of_options(const struct sasl_provider_args *args); /* Logs the others. */
 

@@ -426,8 +426,7 @@ static enum err read_extensions(const struct sasl_provider_args *args, const cha
     struct str name;
     const char *value;
     for (size_t at = 0; args->jaas && map_next_key(&args->jaas->options, &at, &name, &value);)
-        if (oauth_take_prefix(&name, prefix) &&
-            !oauth_message_put_extension(extensions, name, str_of(value))) {
+        if (str_take_prefix(&name, prefix) && !oauth_message_put_extension(extensions, name, str_of(value))) {
             buf_printf(why,
                        "sasl.jaas.config: a SASL extension (%sNAME) needs a name of letters other than "
                        "\"auth\", and a value of printable ASCII",

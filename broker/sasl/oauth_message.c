@@ -38,20 +38,11 @@ static struct str take_while(struct str *rest, bool (*matches)(char c))
     return taken;
 }
 
-static bool take(struct str *rest, const char *prefix)
-{
-    int32_t size = (int32_t)strlen(prefix);
-    if (rest->size < size || memcmp(rest->data, prefix, (size_t)size) != 0)
-        return false;
-    *rest = (struct str){rest->data + size, rest->size - size};
-    return true;
-}
-
 bool oauth_message_is_token(struct str token)
 {
     if (str_empty(take_while(&token, is_token_char)))
         return false;
-    while (take(&token, "="))
+    while (str_take_prefix(&token, "="))
         continue;
     return token.size == 0;
 }
@@ -59,26 +50,27 @@ bool oauth_message_is_token(struct str token)
 /* Kafka compares the authorization id with the principal without undoing its escapes. */
 static bool take_header(struct str *rest, struct str *user)
 {
-    if (!take(rest, "n,"))
+    if (!str_take_prefix(rest, "n,"))
         return false;
-    if (take(rest, "a=")) {
+    if (str_take_prefix(rest, "a=")) {
         user->data = rest->data;
-        while (!str_empty(take_while(rest, is_user_char)) || take(rest, "=2C") || take(rest, "=3D"))
+        while (!str_empty(take_while(rest, is_user_char)) || str_take_prefix(rest, "=2C") ||
+               str_take_prefix(rest, "=3D"))
             user->size = (int32_t)(rest->data - user->data);
         if (user->size == 0)
             return false;
     }
-    return take(rest, "," SEPARATOR);
+    return str_take_prefix(rest, "," SEPARATOR);
 }
 
 static bool take_pairs(struct str *rest, struct str *auth)
 {
-    while (!take(rest, SEPARATOR)) {
+    while (!str_take_prefix(rest, SEPARATOR)) {
         struct str name = take_while(rest, is_letter);
-        if (str_empty(name) || !take(rest, "="))
+        if (str_empty(name) || !str_take_prefix(rest, "="))
             return false;
         struct str value = take_while(rest, is_value_char);
-        if (str_empty(value) || !take(rest, SEPARATOR))
+        if (str_empty(value) || !str_take_prefix(rest, SEPARATOR))
             return false;
         if (str_is(name, "auth"))
             *auth = value;
@@ -94,8 +86,8 @@ enum err oauth_message_parse(struct str text, struct oauth_message *message, str
         buf_printf(why, "the OAUTHBEARER message does not follow RFC 7628");
         return ERR_INVALID;
     }
-    bool is_bearer = str_is_any_case(take_while(&auth, is_letter), "bearer") && take(&auth, " ");
-    while (take(&auth, " "))
+    bool is_bearer = str_is_any_case(take_while(&auth, is_letter), "bearer") && str_take_prefix(&auth, " ");
+    while (str_take_prefix(&auth, " "))
         continue;
     if (!is_bearer || !oauth_message_is_token(auth)) {
         buf_printf(why, "the OAUTHBEARER message has no valid auth=Bearer TOKEN");
@@ -130,9 +122,9 @@ static json_t *parse_body(struct str body)
 enum err oauth_response_read_token(struct str body, struct buf *token, struct buf *why)
 {
     json_t *root = parse_body(body);
-    struct str found = jwt_trim(str_of(json_string_value(json_object_get(root, "access_token"))));
+    struct str found = str_trim(str_of(json_string_value(json_object_get(root, "access_token"))));
     if (str_empty(found))
-        found = jwt_trim(str_of(json_string_value(json_object_get(root, "id_token"))));
+        found = str_trim(str_of(json_string_value(json_object_get(root, "id_token"))));
     if (str_empty(found))
         buf_printf(why, "the response is not JSON with an access_token");
     else

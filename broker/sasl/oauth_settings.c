@@ -9,7 +9,7 @@
 
 static const char *copy_trimmed(const char *text, struct arena *arena)
 {
-    struct str trimmed = jwt_trim(str_of(text));
+    struct str trimmed = str_trim(str_of(text));
     return str_empty(trimmed) ? NULL : arena_printf(arena, "%.*s", STR_ARG(trimmed)).data;
 }
 
@@ -30,21 +30,12 @@ int64_t oauth_number(const struct sasl_provider_args *args, const char *name, in
     return number < 0 ? fallback : number;
 }
 
-bool oauth_take_prefix(struct str *name, const char *prefix)
-{
-    int32_t size = (int32_t)strlen(prefix);
-    if (name->size < size || memcmp(name->data, prefix, (size_t)size) != 0)
-        return false;
-    *name = (struct str){name->data + size, name->size - size};
-    return true;
-}
-
 bool oauth_class_is(const char *class, const char *name)
 {
     struct str rest = str_of(class);
-    if (!oauth_take_prefix(&rest, OAUTH_PACKAGE))
+    if (!str_take_prefix(&rest, OAUTH_PACKAGE))
         return false;
-    oauth_take_prefix(&rest, "secured.");
+    str_take_prefix(&rest, "secured.");
     return str_is(rest, name);
 }
 
@@ -68,8 +59,8 @@ const char *oauth_class_advice(const char *key, const char *value)
 bool oauth_option_is_read(struct str name)
 {
     return str_is(name, "clientId") || str_is(name, "clientSecret") || str_is(name, "scope") ||
-           oauth_option_is_store(name) || oauth_take_prefix(&name, "extension_") ||
-           oauth_take_prefix(&name, "unsecuredLogin") || oauth_take_prefix(&name, "unsecuredValidator");
+           oauth_option_is_store(name) || str_take_prefix(&name, "extension_") ||
+           str_take_prefix(&name, "unsecuredLogin") || str_take_prefix(&name, "unsecuredValidator");
 }
 
 void oauth_warn_of_options(const struct sasl_provider_args *args)
@@ -109,7 +100,7 @@ bool oauth_config_is_local(struct str key, struct str value, bool for_strimzi)
          (text_ends_with(name, ".url") || text_ends_with(name, ".file"))) ||
         (text_ends_with(name, "sasl.server.callback.handler.class") &&
          strstr(text, "OAuthBearerUnsecured")) ||
-        (text_ends_with(name, "sasl.jaas.config") && has_local_option(jwt_trim(str_of(text)), for_strimzi));
+        (text_ends_with(name, "sasl.jaas.config") && has_local_option(str_trim(str_of(text)), for_strimzi));
     mem_free(name);
     mem_free(text);
     return is_local;

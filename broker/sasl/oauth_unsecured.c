@@ -32,9 +32,9 @@ static enum err put_claim(struct buf *claims, struct str option, const char *val
 {
     struct str name = option;
     double number = 0;
-    bool is_string = oauth_take_prefix(&name, "unsecuredLoginStringClaim_");
-    bool is_number = !is_string && oauth_take_prefix(&name, "unsecuredLoginNumberClaim_");
-    if (!is_string && !is_number && !oauth_take_prefix(&name, "unsecuredLoginListClaim_"))
+    bool is_string = str_take_prefix(&name, "unsecuredLoginStringClaim_");
+    bool is_number = !is_string && str_take_prefix(&name, "unsecuredLoginNumberClaim_");
+    if (!is_string && !is_number && !str_take_prefix(&name, "unsecuredLoginListClaim_"))
         return OK;
     if (str_is(name, "iat") || str_is(name, "exp") || (is_number && !read_number(value, &number))) {
         buf_printf(why, "sasl.jaas.config: the option %.*s %s", STR_ARG(option),

@@ -26,19 +26,14 @@ const char *sasl_login_module(enum sasl_mechanism mechanism)
     return rows[mechanism].module;
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 bool sasl_config_is_per_mechanism(enum sasl_mechanism mechanism, const char *name)
 {
     if (strcmp(name, "sasl.jaas.config") == 0 || strcmp(name, "connections.max.reauth.ms") == 0)
         return true;
-    if (sasl_has_provider(mechanism) && starts_with(name, "sasl.") && text_ends_with(name, ".class"))
+    if (sasl_has_provider(mechanism) && text_starts_with(name, "sasl.") && text_ends_with(name, ".class"))
         return true;
     return mechanism == SASL_OAUTHBEARER &&
-           (starts_with(name, "sasl.oauthbearer.") || starts_with(name, "sasl.login."));
+           (text_starts_with(name, "sasl.oauthbearer.") || text_starts_with(name, "sasl.login."));
 }
 
 const char *sasl_config(const struct sasl_setup *setup, const char *name)

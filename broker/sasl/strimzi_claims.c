@@ -51,7 +51,7 @@ static const char *read_step(const char *at, struct arena *arena, struct strimzi
 
 bool strimzi_claim_parse(const char *text, bool is_path, struct arena *arena, struct strimzi_claim *claim)
 {
-    struct str trimmed = jwt_trim(str_of(text));
+    struct str trimmed = str_trim(str_of(text));
     *claim = (struct strimzi_claim){0};
     if (str_empty(trimmed))
         return true;
@@ -103,12 +103,12 @@ static enum err read_name(const json_t *claims, const struct strimzi_claim *clai
                       "the claim with the token's user is null, or a number that is not a 64-bit integer");
 
     char number[NUMBER_TEXT];
-    struct str whole = text_of(value, number), name = claim->is_path ? jwt_trim(whole) : whole;
+    struct str whole = text_of(value, number), name = claim->is_path ? str_trim(whole) : whole;
     if (str_empty(name))
         return ERR_MISSING;
 
     const char *prefix = claim->prefix ? claim->prefix : "";
-    if (str_empty(jwt_trim(name)) || strlen(prefix) + (size_t)name.size > JWT_PRINCIPAL_SIZE_MAX)
+    if (str_empty(str_trim(name)) || strlen(prefix) + (size_t)name.size > JWT_PRINCIPAL_SIZE_MAX)
         return reject(why, "the token's user is blank, or too long for a principal");
 
     (void)snprintf(identity->principal, sizeof identity->principal, "%s%.*s", prefix, STR_ARG(name));
@@ -185,7 +185,7 @@ static enum err check_audience(const json_t *claims, const char *expected, struc
 
     for (const char *at = json_string_value(claim); at && *at; at += strspn(at, " ")) {
         struct str word = {at, (int32_t)strcspn(at, " ")};
-        if (str_is(jwt_trim(word), expected))
+        if (str_is(str_trim(word), expected))
             return OK;
         at += word.size;
     }

@@ -94,13 +94,13 @@ static const struct row {
 
 bool strimzi_is_validator(const char *class)
 {
-    return str_is(jwt_trim(str_of(class)), STRIMZI_VALIDATOR);
+    return str_is(str_trim(str_of(class)), STRIMZI_VALIDATOR);
 }
 
 static const struct row *find_row(struct str name)
 {
     for (const struct row *row = rows; row < rows + countof(rows); row++)
-        if (text_ends_with(row->name, ".") ? oauth_take_prefix(&name, row->name) : str_is(name, row->name))
+        if (text_ends_with(row->name, ".") ? str_take_prefix(&name, row->name) : str_is(name, row->name))
             return row;
     return NULL;
 }
@@ -158,7 +158,7 @@ enum err strimzi_options_check_config(struct str key, struct str value, struct b
 
     text_join(text, sizeof text, key, "");
     bool is_jaas = text_ends_with(text, "sasl.jaas.config") && !str_empty(value) &&
-                   !jaas_parse(jwt_trim(value), &jaas, &ignored);
+                   !jaas_parse(str_trim(value), &jaas, &ignored);
     buf_free(&ignored);
     if (!is_jaas)
         return OK;
@@ -167,7 +167,7 @@ enum err strimzi_options_check_config(struct str key, struct str value, struct b
     struct str name;
     const char *option;
     for (size_t at = 0; map_next_key(&jaas.options, &at, &name, &option);)
-        is_strimzis |= strcmp(jaas.module, JAAS_OAUTH_MODULE) == 0 && oauth_take_prefix(&name, "oauth.");
+        is_strimzis |= strcmp(jaas.module, JAAS_OAUTH_MODULE) == 0 && str_take_prefix(&name, "oauth.");
 
     enum err err = is_strimzis ? check_names(&jaas.options, why) : OK;
     jaas_free(&jaas);

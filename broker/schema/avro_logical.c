@@ -77,15 +77,6 @@ void avro_uuid_put(const uint8_t bytes[AVRO_UUID_SIZE], struct buf *out)
     }
 }
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 bool avro_uuid_read(struct str text, uint8_t bytes[AVRO_UUID_SIZE])
 {
     if (text.size != UUID_TEXT_SIZE)
@@ -96,7 +87,7 @@ bool avro_uuid_read(struct str text, uint8_t bytes[AVRO_UUID_SIZE])
         if (follows_dash(i) && *at++ != '-')
             return false;
 
-        int high = hex_value(at[0]), low = hex_value(at[1]);
+        int high = hex_digit_value(at[0]), low = hex_digit_value(at[1]);
         if (high < 0 || low < 0)
             return false;
         bytes[i] = (uint8_t)(high * 16 + low);

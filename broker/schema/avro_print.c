@@ -131,13 +131,6 @@ static void put_value(struct printer *printer, const struct doc *value, const st
     put(printer, is_object ? "}" : "]");
 }
 
-static bool is_among(struct str name, const char *const *list)
-{
-    while (*list && !str_is(name, *list))
-        list++;
-    return *list != NULL;
-}
-
 static void put_property(struct printer *printer, const struct doc *member)
 {
     put_key(printer, member->name);
@@ -169,7 +162,7 @@ static void put_properties(struct printer *printer, const struct doc *json, cons
 {
     for (uint32_t i = 0; i < json->count; i++) {
         const struct doc *member = is_sorted(printer) ? json->sorted[i] : &json->items[i];
-        if (!is_among(member->name, reserved) && !is_among(member->name, printed))
+        if (!str_is_among(member->name, reserved) && !str_is_among(member->name, printed))
             put_property(printer, member);
     }
 }
@@ -190,7 +183,7 @@ static void put_type_properties(struct printer *printer, const struct avro_type 
 static bool has_properties(const struct avro_type *type)
 {
     for (uint32_t i = 0; type->json && i < type->json->count; i++) {
-        if (!is_among(type->json->items[i].name, TYPE_MEMBERS))
+        if (!str_is_among(type->json->items[i].name, TYPE_MEMBERS))
             return true;
     }
     return false;

@@ -68,19 +68,10 @@ const struct json_keyword_info json_keywords[KW_UNKNOWN + 1] = {
     [KW_UNKNOWN] = {"", TAKES_ANYTHING, KIND_EMPTY, DRAFT_4, LATEST},
 };
 
-static bool skip_prefix(struct str *text, struct str prefix)
-{
-    if (text->size < prefix.size || memcmp(text->data, prefix.data, (size_t)prefix.size) != 0)
-        return false;
-
-    *text = (struct str){text->data + prefix.size, text->size - prefix.size};
-    return true;
-}
-
 static bool skip_site(struct str *url)
 {
-    return skip_prefix(url, STR("http://json-schema.org/")) ||
-           skip_prefix(url, STR("https://json-schema.org/"));
+    return str_take_prefix(url, "http://json-schema.org/") ||
+           str_take_prefix(url, "https://json-schema.org/");
 }
 
 bool json_draft_of_url(struct str url, enum json_draft *draft)
@@ -115,7 +106,7 @@ bool json_is_meta_schema_url(struct str url)
     if (json_draft_of_url(url, &draft))
         return true;
     return skip_site(&url) &&
-           (skip_prefix(&url, STR("draft/2019-09/meta/")) || skip_prefix(&url, STR("draft/2020-12/meta/")));
+           (str_take_prefix(&url, "draft/2019-09/meta/") || str_take_prefix(&url, "draft/2020-12/meta/"));
 }
 
 static bool is_in_draft(const struct json_keyword_info *info, enum json_draft draft)

@@ -499,15 +499,6 @@ void s3_copy_printable(char *out, size_t room, struct str text)
             out[i] = out[i] == '"' ? '\'' : '?';
 }
 
-struct str s3_trim(struct str text)
-{
-    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
-        text = (struct str){text.data + 1, text.size - 1};
-    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
-        text.size--;
-    return text;
-}
-
 /* Editors write a byte order mark and CR, PowerShell writes UTF-16, and web pages have no-break spaces. */
 static void normalize(const struct buf *raw, struct buf *out)
 {
@@ -535,7 +526,7 @@ enum err s3_read_file(const char *path, struct arena *arena, struct str *text, s
         close(fd);
     file_cache_refill();
     normalize(&raw, &plain);
-    *text = arena_str(arena, s3_trim((struct str){s3_text(&plain), (int32_t)plain.size}));
+    *text = arena_str(arena, str_trim((struct str){s3_text(&plain), (int32_t)plain.size}));
     buf_free(&raw);
     buf_free(&plain);
     if (error)

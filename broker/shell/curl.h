@@ -31,7 +31,6 @@ static inline struct store_body s3_body_of(const struct buf *buf)
 enum { S3_XML_MAX = 4 << 20 };
 
 void s3_copy_printable(char *out, size_t room, struct str text);
-struct str s3_trim(struct str text);
 /* A file of at most 1 MiB, as UTF-8 without a byte order mark and outer white space. */
 NODISCARD enum err s3_read_file(const char *path, struct arena *arena, struct str *text, struct buf *why);
 

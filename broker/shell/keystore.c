@@ -13,15 +13,6 @@ static bool is_pkcs12(struct bytes data)
     return parsed;
 }
 
-static bool is_pem(struct bytes data)
-{
-    static const char begin[] = "-BEGIN";
-    for (int32_t at = 0; at + (int32_t)strlen(begin) <= data.size; at++)
-        if (memcmp(data.data + at, begin, strlen(begin)) == 0)
-            return true;
-    return false;
-}
-
 enum keystore_format keystore_format_of(struct bytes data)
 {
     if (data.size < 4)
@@ -30,7 +21,9 @@ enum keystore_format keystore_format_of(struct bytes data)
         return KEYSTORE_JKS;
     if (get_be32(data.data) == 0xcececece)
         return KEYSTORE_JCEKS;
-    return is_pkcs12(data) ? KEYSTORE_PKCS12 : is_pem(data) ? KEYSTORE_PEM : KEYSTORE_UNKNOWN;
+    if (is_pkcs12(data))
+        return KEYSTORE_PKCS12;
+    return str_find(str_of_bytes(data), "-BEGIN") >= 0 ? KEYSTORE_PEM : KEYSTORE_UNKNOWN;
 }
 
 void keystore_free(struct keystore *store)

@@ -21,16 +21,6 @@ struct scanner {
     int line;
 };
 
-/* -1: `text` does not contain `word`. */
-static int32_t find(struct str text, const char *word)
-{
-    int32_t size = (int32_t)strlen(word);
-    for (int32_t at = 0; at + size <= text.size; at++)
-        if (memcmp(text.data + at, word, (size_t)size) == 0)
-            return at;
-    return -1;
-}
-
 static struct str advance(struct scanner *scanner, int32_t size)
 {
     struct str taken = {scanner->rest.data, size};
@@ -43,7 +33,7 @@ static struct str advance(struct scanner *scanner, int32_t size)
 /* Up to `word`, or to the end. */
 static struct str advance_to(struct scanner *scanner, const char *word)
 {
-    int32_t at = find(scanner->rest, word);
+    int32_t at = str_find(scanner->rest, word);
     return advance(scanner, at < 0 ? scanner->rest.size : at);
 }
 
@@ -70,7 +60,7 @@ static void decode_body(struct str body, struct block *block)
     struct buf text = {0};
     while (lines.rest.size > 0) {
         struct str line = advance_to(&lines, "\n");
-        bool is_header = find(line, ":") >= 0;
+        bool is_header = str_find(line, ":") >= 0;
         advance(&lines, lines.rest.size > 0);
         for (int32_t i = 0; i < line.size; i++)
             if (!isspace((uint8_t)line.data[i]) && (is_header || line.data[i] != '-'))
@@ -96,12 +86,12 @@ static bool next_block(struct scanner *scanner, const char *name, struct block *
             return false;
         advance(scanner, 1);
         *block = (struct block){.line = scanner->line, .label = advance_to(scanner, "-")};
-        if (find(block->label, name) < 0 || find(block->label, "REQUEST") >= 0)
+        if (str_find(block->label, name) < 0 || str_find(block->label, "REQUEST") >= 0)
             continue;
         while (scanner->rest.size > 0 && scanner->rest.data[0] == '-')
             advance(scanner, 1);
         struct str body = advance_to(scanner, "-END");
-        if (scanner->rest.size > 0 && find(body, "-BEGIN") < 0)
+        if (scanner->rest.size > 0 && str_find(body, "-BEGIN") < 0)
             decode_body(body, block);
         return true;
     }

@@ -152,15 +152,6 @@ static int64_t lowest_limit(const char *root, const char *mount, char *group,
     return size;
 }
 
-static bool has_controller(const char *list, const char *name)
-{
-    struct str item;
-    while (list_next(&list, &item))
-        if (str_is(item, name))
-            return true;
-    return false;
-}
-
 static int64_t apply_limit(const char *root, const struct limit *limit, int64_t size)
 {
     char path[PATH_MAX], line[PATH_MAX];
@@ -174,7 +165,7 @@ static int64_t apply_limit(const char *root, const struct limit *limit, int64_t 
         *group = '\0';
         if (group == kind + 1)
             size = lowest_limit(root, "", group + 1, limit->read, size);
-        else if (has_controller(kind + 1, limit->v1_mount + 1))
+        else if (list_has(kind + 1, str_of(limit->v1_mount + 1)))
             size = lowest_limit(root, limit->v1_mount, group + 1, limit->read_v1, size);
     }
     if (file)

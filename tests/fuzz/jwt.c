@@ -44,7 +44,7 @@ static void check_reason(enum err err, struct buf *why)
 
 static void check_identity(enum err err, const struct jwt_identity *identity, const struct jwt_rules *rules)
 {
-    verify(implies(!err, !str_empty(jwt_trim(str_of(identity->principal)))));
+    verify(implies(!err, !str_empty(str_trim(str_of(identity->principal)))));
     verify(implies(!err, identity->expires_ms > NOW_MS - rules->clock_skew_ms));
     verify(implies(identity->lacks_scope, err && rules->required_scope));
 }

@@ -8,19 +8,12 @@
 #include <limits.h>
 #include <stdio.h>
 
-static bool is_one_of(const char *name, const char *const *names)
-{
-    while (*names && strcmp(name, *names) != 0)
-        names++;
-    return *names != NULL;
-}
-
 bool import_is_checkpoint(const char *name)
 {
     static const char *const names[] = {
         "recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "replication-offset-checkpoint",
         "cleaner-offset-checkpoint",        CLEAN_SHUTDOWN_FILE,           NULL};
-    return is_one_of(name, names);
+    return str_is_among(str_of(name), names);
 }
 
 /* TOPIC-N, or the copy TOPIC-N.ID-future, which may be all that is left when a move was nearly done. */
@@ -44,8 +37,8 @@ static bool is_worthless(const char *name)
                                         "remote-log-index-cache",
                                         METADATA_PARTITION,
                                         NULL};
-    return is_one_of(name, names) || text_ends_with(name, "-delete") || text_ends_with(name, ".deleted") ||
-           text_ends_with(name, ".tmp");
+    return str_is_among(str_of(name), names) || text_ends_with(name, "-delete") ||
+           text_ends_with(name, ".deleted") || text_ends_with(name, ".tmp");
 }
 
 /* A walk of `partition`, or with NULL of the log directory itself. */

@@ -12,11 +12,6 @@ enum { ROUND_JSON_BYTES = 8 << 20, HEADER_BYTES_MIN = 64 * 1024 };
 
 #define NO_BYTES ((struct bytes){NULL, -1})
 
-static struct str text_of(struct bytes bytes)
-{
-    return (struct str){(const char *)bytes.data, bytes.size};
-}
-
 static int32_t greatest(int32_t a, int32_t b)
 {
     return a > b ? a : b;
@@ -35,12 +30,12 @@ static struct schema_field field_of(const struct records_decoder *decoder,
     const char *header_name = which == KEY ? SCHEMA_KEY_HEADER : SCHEMA_VALUE_HEADER;
     struct schema_field field = {.topic = decoder->topic,
                                  .is_key = which == KEY,
-                                 .data = text_of(which == KEY ? record->key : record->value),
+                                 .data = str_of_bytes(which == KEY ? record->key : record->value),
                                  .header = STR_NULL};
 
     for (int32_t i = 0; i < record->headers.count; i++)
-        if (str_is(text_of(record->headers.items[i].name), header_name))
-            field.header = text_of(record->headers.items[i].value);
+        if (str_is(str_of_bytes(record->headers.items[i].name), header_name))
+            field.header = str_of_bytes(record->headers.items[i].value);
     return field;
 }
 
@@ -118,8 +113,8 @@ static bool has_part(struct str text, struct bytes part)
 static bool key_matches(const struct records_decoder *decoder,
                         const struct search_records_response_record *record)
 {
-    struct str wanted = text_of(decoder->key), json = buf_text(&decoder->fields[KEY].result.data);
-    if (wanted.size < 0 || (record->key_size == wanted.size && str_eq(text_of(record->key), wanted)))
+    struct str wanted = str_of_bytes(decoder->key), json = buf_text(&decoder->fields[KEY].result.data);
+    if (wanted.size < 0 || (record->key_size == wanted.size && str_eq(str_of_bytes(record->key), wanted)))
         return true;
     if (decoder->fields[KEY].outcome != SCHEMA_DONE)
         return false;
@@ -136,15 +131,15 @@ static bool text_matches(const struct records_decoder *decoder,
 
     for (int which = KEY; which <= VALUE; which++) {
         const struct decoded_field *decoded = &decoder->fields[which];
-        struct str stored = text_of(which == KEY ? record->key : record->value);
+        struct str stored = str_of_bytes(which == KEY ? record->key : record->value);
         if (has_part(decoded->outcome == SCHEMA_DONE ? buf_text(&decoded->result.data) : stored,
                      decoder->contains))
             return true;
     }
 
     for (int32_t i = 0; i < record->headers.count; i++)
-        if (has_part(text_of(record->headers.items[i].name), decoder->contains) ||
-            has_part(text_of(record->headers.items[i].value), decoder->contains))
+        if (has_part(str_of_bytes(record->headers.items[i].name), decoder->contains) ||
+            has_part(str_of_bytes(record->headers.items[i].value), decoder->contains))
             return true;
     return false;
 }
@@ -299,7 +294,7 @@ static void destroy(struct schema_job *job)
 
 static struct bytes copy_filter(struct arena *arena, struct bytes filter)
 {
-    struct str copy = arena_str(arena, text_of(filter));
+    struct str copy = arena_str(arena, str_of_bytes(filter));
     return (struct bytes){(const uint8_t *)copy.data, copy.size};
 }
 

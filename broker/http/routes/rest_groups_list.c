@@ -27,19 +27,6 @@ static bool is_paged_early(const struct listing *listing)
     return listing->topic.size < 0 && !listing->by_lag;
 }
 
-static bool contains_any_case(struct str text, struct str part)
-{
-    for (int32_t at = 0; at + part.size <= text.size; at++) {
-        int32_t same = 0;
-        while (same < part.size &&
-               tolower((unsigned char)text.data[at + same]) == tolower((unsigned char)part.data[same]))
-            same++;
-        if (same >= part.size)
-            return true;
-    }
-    return false;
-}
-
 static bool uses_topic(const struct described_group *group, struct str topic)
 {
     for (size_t i = 0; i < group->partitions.count; i++)
@@ -120,7 +107,8 @@ static void filter_by_id(struct rest_call *call)
     struct group_query *query = &listing->groups;
     size_t kept = 0;
     for (size_t i = 0; i < query->list.count; i++) {
-        if (!str_empty(listing->contains) && !contains_any_case(query->list.items[i].id, listing->contains))
+        if (!str_empty(listing->contains) &&
+            !str_contains_any_case(query->list.items[i].id, listing->contains))
             continue;
         if (!is_paged_early(listing) || (listing->total >= listing->offset && kept < listing->limit))
             query->list.items[kept++] = query->list.items[i];

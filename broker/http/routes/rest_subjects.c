@@ -103,14 +103,6 @@ struct listing {
     size_t count, printed, total;
 };
 
-static bool has_part(struct str name, struct str part)
-{
-    for (int32_t at = 0; part.size > 0 && at + part.size <= name.size; at++)
-        if (strncasecmp(name.data + at, part.data, (size_t)part.size) == 0)
-            return true;
-    return str_empty(part);
-}
-
 /* After "TOPIC-" comes key, value or a record's name. A dash there means that it is of another topic. */
 static bool is_of_topic(struct str name, struct str topic)
 {
@@ -183,7 +175,7 @@ static void on_subjects(struct rest_call *call)
     listing->names = arena_alloc(&call->arena, listing->limit * sizeof *listing->names);
     for (size_t i = 0; i < json_array_size(names); i++) {
         struct str name = text_of(json_array_get(names, i));
-        if (!has_part(name, listing->contains) || !is_of_topic(name, listing->topic))
+        if (!str_contains_any_case(name, listing->contains) || !is_of_topic(name, listing->topic))
             continue;
         if (listing->total++ >= listing->offset && listing->count < listing->limit)
             listing->names[listing->count++] = arena_str(&call->arena, name);

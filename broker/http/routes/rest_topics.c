@@ -180,15 +180,6 @@ static void read_sort(struct rest_call *call, struct listing *listing)
                   "sort must be name, -name, partitions, -partitions, bytes, -bytes or health");
 }
 
-static bool name_contains(const char *name, struct str part)
-{
-    int32_t size = (int32_t)strlen(name);
-    for (int32_t at = 0; part.size > 0 && at + part.size <= size; at++)
-        if (strncasecmp(name + at, part.data, (size_t)part.size) == 0)
-            return true;
-    return str_empty(part);
-}
-
 static void list_topics(struct rest_call *call)
 {
     struct listing *listing = new_listing(call);
@@ -201,7 +192,8 @@ static void list_topics(struct rest_call *call)
     if (call->ended)
         return;
     for (size_t at = 0; image_next_visible(call->admin->view->image, &at, &topic);)
-        if ((internal || !topic_is_internal(str_of(topic->name))) && name_contains(topic->name, part) &&
+        if ((internal || !topic_is_internal(str_of(topic->name))) &&
+            str_contains_any_case(str_of(topic->name), part) &&
             rest_may(call, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name), true))
             add_topic(listing, topic);
     if (listing->key != SORT_BYTES) {

@@ -32,19 +32,9 @@ static enum err invalid(const struct reading *reading, const char *key, const ch
     return ERR_INVALID;
 }
 
-/* A Kubernetes secret often ends with a newline. */
-static struct str trim(struct str text)
-{
-    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
-        text = (struct str){text.data + 1, text.size - 1};
-    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
-        text.size--;
-    return text;
-}
-
 static const char *keep(const struct reading *reading, struct str text)
 {
-    text = trim(text);
+    text = str_trim(text);
     return text.size > 0 ? arena_str(&reading->settings->arena, text).data : NULL;
 }
 
@@ -86,7 +76,7 @@ static enum err take_field(struct reading *reading, const char *key, struct str 
 {
     const char *equals = memchr(field.data, '=', (size_t)field.size);
     struct str name = {field.data, equals ? (int32_t)(equals - field.data) : 0};
-    struct choice unused = {0}, *choice = find_field(reading, trim(name), &unused);
+    struct choice unused = {0}, *choice = find_field(reading, str_trim(name), &unused);
     if (!choice)
         return invalid(reading, key,
                        "must be NAME=VALUE pairs between semicolons, with the names AccountName, AccountKey, "
@@ -120,8 +110,8 @@ static enum err read_connection_string(struct reading *reading)
     for (const char *at = string.value; *at && !err; at += *at == ';') {
         struct str field = {at, (int32_t)strcspn(at, ";")};
         at += field.size;
-        if (trim(field).size > 0)
-            err = take_field(reading, string.key, trim(field));
+        if (str_trim(field).size > 0)
+            err = take_field(reading, string.key, str_trim(field));
     }
     if (!err && reading->account.value && !store_config_is_account(str_of(reading->account.value)))
         return invalid(reading, reading->account.key, "must be 3 to 24 lower-case letters and digits");

@@ -20,19 +20,12 @@ struct attempt {
     struct buf why;
 };
 
-static bool is_one_of(const char *code, const char *list)
-{
-    for (struct str item; list_next(&list, &item);)
-        if (str_is(item, code))
-            return true;
-    return false;
-}
-
 bool s3_code_may_pass(const char *code)
 {
-    return is_one_of(code, "InternalError,SlowDown,ServiceUnavailable,RequestTimeout,OperationAborted,"
-                           "ConditionalRequestConflict,BadDigest,IncompleteBody,XAmzContentSHA256Mismatch,"
-                           "XAmzContentChecksumMismatch");
+    return list_has("InternalError,SlowDown,ServiceUnavailable,RequestTimeout,OperationAborted,"
+                    "ConditionalRequestConflict,BadDigest,IncompleteBody,XAmzContentSHA256Mismatch,"
+                    "XAmzContentChecksumMismatch",
+                    str_of(code));
 }
 
 /* ---- sending ---- */
@@ -109,8 +102,9 @@ static bool echoes(const char *message, const char *secret)
 
 static bool rejects_keys(const char *code)
 {
-    return is_one_of(code, "InvalidAccessKeyId,SignatureDoesNotMatch,ExpiredToken,InvalidToken,"
-                           "TokenRefreshRequired,InvalidSecurity,Unauthorized");
+    return list_has("InvalidAccessKeyId,SignatureDoesNotMatch,ExpiredToken,InvalidToken,"
+                    "TokenRefreshRequired,InvalidSecurity,Unauthorized",
+                    str_of(code));
 }
 
 static const char *permission_of(const struct s3_call *call)
@@ -130,8 +124,9 @@ static bool put_clock_or_region(struct attempt *attempt)
     const char *region = *exchange->region ? exchange->region : error->region;
     long long skew_ms = exchange->date_ms > 0 ? s3_wall_ms() - exchange->date_ms : 0;
     bool rejected = exchange->status == 400 || exchange->status == 401 || exchange->status == 403;
-    bool misplaced = is_one_of(error->code, "AuthorizationHeaderMalformed,PermanentRedirect,InvalidRegion,"
-                                            "InvalidRegionName,IllegalLocationConstraintException");
+    bool misplaced = list_has("AuthorizationHeaderMalformed,PermanentRedirect,InvalidRegion,"
+                              "InvalidRegionName,IllegalLocationConstraintException",
+                              str_of(error->code));
     if (rejected && llabs(skew_ms) >= SKEW_MS)
         buf_printf(&attempt->why, "this machine's clock is %lld minutes %s the store's; run an NTP client",
                    (llabs(skew_ms) + 30000) / 60000, skew_ms > 0 ? "ahead of" : "behind");
@@ -157,7 +152,7 @@ static void put_cause(struct attempt *attempt)
     int status = attempt->exchange.status;
     if (put_clock_or_region(attempt))
         return;
-    if (is_one_of(code, "NoSuchBucket,InvalidBucketName"))
+    if (list_has("NoSuchBucket,InvalidBucketName", str_of(code)))
         buf_printf(why, "the bucket %s does not exist; create it, or correct %s", settings->bucket,
                    settings->bucket_key);
     else if (strcmp(code, "NoSuchKey") == 0)

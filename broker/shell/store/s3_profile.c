@@ -10,17 +10,12 @@ const char *s3_variable(const char *name)
     return value && *value ? value : NULL;
 }
 
-static struct str after(struct str text, int32_t count)
-{
-    return (struct str){text.data + count, text.size - count};
-}
-
 /* Returns what is before the first `separator`, and leaves in `rest` what follows it. */
 static struct str cut(struct str *rest, char separator)
 {
     const char *at = rest->size > 0 ? memchr(rest->data, separator, (size_t)rest->size) : NULL;
     struct str front = {rest->data, at ? (int32_t)(at - rest->data) : rest->size};
-    *rest = after(*rest, front.size + (at != NULL));
+    *rest = str_after(*rest, front.size + (at != NULL));
     return front;
 }
 
@@ -39,7 +34,7 @@ static struct str without_comment(struct str value)
     for (int32_t i = 1; i < value.size; i++)
         if ((value.data[i] == '#' || value.data[i] == ';') && (uint8_t)value.data[i - 1] <= ' ')
             value.size = i;
-    return s3_trim(value);
+    return str_trim(value);
 }
 
 /* The section [KIND NAME]. */
@@ -52,11 +47,11 @@ static bool is_section(struct str line, const struct section *section)
 {
     const struct str word = str_of(section->kind);
     verify(section->name != NULL);
-    line = after(line, 1);
-    struct str name = s3_trim(cut(&line, ']'));
+    line = str_after(line, 1);
+    struct str name = str_trim(cut(&line, ']'));
     if (name.size > word.size && memcmp(name.data, word.data, (size_t)word.size) == 0 &&
         (uint8_t)name.data[word.size] <= ' ')
-        return str_is(unquote(s3_trim(after(name, word.size))), section->name);
+        return str_is(unquote(str_trim(str_after(name, word.size))), section->name);
     return section->may_omit_kind && str_is(name, section->name);
 }
 
@@ -65,8 +60,8 @@ static struct str cut_key(struct str *line)
 {
     for (int32_t i = 0; i < line->size && line->data[i] != '='; i++)
         if (line->data[i] == ':')
-            return s3_trim(cut(line, ':'));
-    return s3_trim(cut(line, '='));
+            return str_trim(cut(line, ':'));
+    return str_trim(cut(line, '='));
 }
 
 static void take_nested_value(struct str service, struct str key, const char *value,
@@ -118,7 +113,7 @@ static bool read_section(struct str text, struct section section, struct arena *
     int32_t nest_indent = INT32_MAX; /* Lines indented further belong to a key such as "s3 =". */
 
     while (text.size > 0) {
-        struct str raw = cut(&text, '\n'), line = s3_trim(raw);
+        struct str raw = cut(&text, '\n'), line = str_trim(raw);
         int32_t indent = (int32_t)(line.data - raw.data);
         if (line.size == 0 || *line.data == '#' || *line.data == ';')
             continue;

@@ -104,11 +104,6 @@ static void close_pages(struct rows *rows)
 
 /* ---- a row ---- */
 
-static struct str text_of(struct bytes bytes)
-{
-    return (struct str){(const char *)bytes.data, bytes.size};
-}
-
 static struct schema_value text_value(enum value_kind kind, struct str text)
 {
     return (struct schema_value){.kind = text.size < 0 ? VALUE_NULL : kind, .text = text};
@@ -154,7 +149,7 @@ static bool put_fields(struct rows *rows, const struct row *row)
 
 static void put_value(struct rows *rows, const struct row *row)
 {
-    struct str value = text_of(row->record->value);
+    struct str value = str_of_bytes(row->record->value);
     if (value.size < 0)
         return;
 
@@ -202,7 +197,7 @@ static void put_headers(struct rows *rows, const struct record *record)
     for (; record_next_header(&rest, &header); repetition = key->repetition) {
         bool is_bad = utf8_valid_size(header.key) < header.key.size;
         struct schema_value name = text_value(VALUE_STRING, is_bad ? as_utf8(rows, header.key) : header.key);
-        struct schema_value value = text_value(VALUE_BYTES, text_of(header.value));
+        struct schema_value value = text_value(VALUE_BYTES, str_of_bytes(header.value));
 
         has_bad_key |= is_bad;
         shredder_put(&rows->shredder, key, repetition, &name);
@@ -241,7 +236,7 @@ void rows_add(struct rows *rows, const struct row *row)
     put_value(rows, row);
     put(rows, COLUMN_PARTITION, (struct schema_value){.kind = VALUE_INTEGER, .integer = row->partition});
     put(rows, COLUMN_OFFSET, (struct schema_value){.kind = VALUE_INTEGER, .integer = record->offset});
-    put(rows, COLUMN_KEY, text_value(VALUE_BYTES, text_of(record->key)));
+    put(rows, COLUMN_KEY, text_value(VALUE_BYTES, str_of_bytes(record->key)));
     put_timestamp(rows, record->timestamp);
     put_headers(rows, record);
 
