@@ -10,18 +10,6 @@
 
 /* ---- encodings ---- */
 
-static void decode_bytes(struct str file, struct buf *out)
-{
-    for (int32_t pos = 0; pos < file.size;) {
-        int32_t size = utf8_size((struct str){file.data + pos, file.size - pos});
-        if (size > 0)
-            buf_put(out, file.data + pos, (size_t)size);
-        else
-            utf8_put(out, (uint8_t)file.data[pos]);
-        pos += size > 0 ? size : 1;
-    }
-}
-
 void properties_init(struct properties *reader, struct str file)
 {
     struct encoding encoding = encoding_detect(file, ENCODING_TWO_ASCII);
@@ -29,7 +17,7 @@ void properties_init(struct properties *reader, struct str file)
     if (encoding.unit_size > 1)
         encoding_decode(file, encoding, &reader->text);
     else
-        decode_bytes(file, &reader->text);
+        utf8_put_or_latin1(&reader->text, file);
     buf_put_u8(&reader->text, 0);
 }
 

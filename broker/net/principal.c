@@ -117,17 +117,6 @@ static bool read_rule(const char **at, struct rule *rule, struct buf *why)
     return rule->pattern != NULL;
 }
 
-/* A byte that is not UTF-8 counts as ISO 8859-1, the encoding of Java's properties files. */
-static void put_as_utf8(struct buf *out, struct str text)
-{
-    for (int32_t at = 0, size; at < text.size; at += size ? size : 1) {
-        struct str rest = {text.data + at, text.size - at};
-        size = utf8_size(rest);
-        utf8_put(out, utf8_code(rest));
-    }
-    buf_put_u8(out, 0);
-}
-
 static enum err read_rules(const char *text, struct principal_rules *rules, struct buf *why)
 {
     struct buf reason = {0};
@@ -164,7 +153,8 @@ enum err principal_rules_new(struct str text, struct principal_rules **out, stru
 {
     struct principal_rules *rules = mem_zalloc(sizeof *rules);
     struct buf copy = {0};
-    put_as_utf8(&copy, text);
+    utf8_put_or_latin1(&copy, text);
+    buf_put_u8(&copy, 0);
     enum err err = read_rules((const char *)copy.data, rules, why);
     buf_free(&copy);
     if (err)

@@ -6,20 +6,10 @@
 #include "common/printable.h"
 #include "common/utf8.h"
 
-static bool is_utf8(struct str text)
-{
-    for (int32_t at = 0, size; at < text.size; at += size) {
-        size = utf8_size((struct str){text.data + at, text.size - at});
-        if (size == 0)
-            return false;
-    }
-    return true;
-}
-
 static void put_bytes(struct buf *out, char before, const char *name, struct bytes bytes)
 {
     const struct str text = {(const char *)bytes.data, bytes.size};
-    if (is_utf8(text)) {
+    if (utf8_is_valid(text)) {
         buf_printf(out, "%c\"%s\":", before, name);
         printable_put_json(out, text);
         return;

@@ -67,17 +67,6 @@ struct path {
     int first, count; /* The segments before `first` name the context. */
 };
 
-static bool is_utf8(struct str text)
-{
-    while (text.size) {
-        int32_t size = (uint8_t)text.data[0] < 0x80 ? 1 : utf8_size(text);
-        if (!size)
-            return false;
-        text = text_skip(text, size);
-    }
-    return true;
-}
-
 static bool decode(struct registry_call *call, struct str text, bool is_query, struct str *decoded)
 {
     char *bytes = arena_alloc(&call->arena, text_size(text));
@@ -97,7 +86,7 @@ static bool decode(struct registry_call *call, struct str text, bool is_query, s
         }
         bytes[decoded->size++] = c;
     }
-    return is_utf8(*decoded) || call_fail(call, CALL_BAD_REQUEST, "The URL is not UTF-8.");
+    return utf8_is_valid(*decoded) || call_fail(call, CALL_BAD_REQUEST, "The URL is not UTF-8.");
 }
 
 static bool read_query(struct registry_call *call)

@@ -106,12 +106,7 @@ static struct str trim(struct str text)
 static enum err add_rule(struct gssapi_rules *rules, struct str item, struct buf *why)
 {
     struct buf text = {0}, reason = {0};
-    /* A byte that is not UTF-8 counts as ISO 8859-1, the encoding of Java's properties files. */
-    for (int32_t at = 0, size; at < item.size; at += size ? size : 1) {
-        struct str rest = {item.data + at, item.size - at};
-        size = utf8_size(rest);
-        utf8_put(&text, utf8_code(rest));
-    }
+    utf8_put_or_latin1(&text, item);
     buf_put_u8(&text, 0);
     struct rule *rule = vec_add(&rules->list);
     bool good = !str_has_nul(item) && read_rule((const char *)text.data, rule, &reason);
@@ -182,12 +177,7 @@ static bool is_simple(struct str text)
 
 static bool is_utf8(struct str text)
 {
-    for (int32_t at = 0, size; at < text.size; at += size) {
-        size = utf8_size((struct str){text.data + at, text.size - at});
-        if (size == 0)
-            return false;
-    }
-    return !str_has_nul(text);
+    return utf8_is_valid(text) && !str_has_nul(text);
 }
 
 /* Of a name with an @ in it. */

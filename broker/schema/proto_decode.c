@@ -78,11 +78,6 @@ static void emit_end(struct decoder *decoder, enum value_kind kind, const struct
         relay_refusal(decoder, path);
 }
 
-static bool is_utf8(struct str text)
-{
-    return utf8_valid_size(text) == text.size;
-}
-
 static struct schema_value enum_value(const struct proto_field *field, int32_t number)
 {
     const struct proto_constant *constant = proto_constant_by_number(field->enumeration, number);
@@ -121,7 +116,7 @@ static struct schema_value scalar_value(const struct proto_field *field, const s
 static void check_string(struct decoder *decoder, const struct proto_field *field,
                          const struct proto_wire *wire, const struct avro_path *path)
 {
-    if (field->type == PROTO_STRING && !is_utf8(wire->bytes))
+    if (field->type == PROTO_STRING && !utf8_is_valid(wire->bytes))
         avro_refuse(&decoder->error, path, "the string is not UTF-8");
 }
 
@@ -293,7 +288,7 @@ static void put_members(struct decoder *decoder, const struct proto_message *mes
 static bool put_any(struct decoder *decoder, const struct parts *parts, const struct avro_path *path)
 {
     struct str url = proto_scan_last(&decoder->scan, parts->of[0]).bytes;
-    const struct proto_message *message = is_utf8(url) ? proto_any_type(decoder->schema, url) : NULL;
+    const struct proto_message *message = utf8_is_valid(url) ? proto_any_type(decoder->schema, url) : NULL;
     if (!message)
         return false;
 
