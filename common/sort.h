@@ -7,6 +7,8 @@
 #ifndef COMMON_SORT_H
 #define COMMON_SORT_H
 
+#include "common/str.h"
+
 #include <stdint.h>
 #include <stdlib.h>
 
@@ -15,6 +17,27 @@ typedef int (*sort_compare)(const void *, const void *);
 static inline int compare_ints(int64_t a, int64_t b)
 {
     return (a > b) - (a < b);
+}
+
+static inline int sort_by_int32(const void *a, const void *b)
+{
+    return compare_ints(*(const int32_t *)a, *(const int32_t *)b);
+}
+
+static inline int sort_by_int64(const void *a, const void *b)
+{
+    return compare_ints(*(const int64_t *)a, *(const int64_t *)b);
+}
+
+static inline int sort_by_str(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+/* For items that are pointers to texts of C. */
+static inline int sort_by_text(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static inline void sort_items(void *items, int64_t count, size_t size, sort_compare compare)

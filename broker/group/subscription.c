@@ -3,13 +3,9 @@
 
 #include "broker/group/room.h"
 #include "broker/metadata/settings.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
-
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
 
 void names_free(name_list *names)
 {
@@ -27,7 +23,7 @@ bool names_set(name_list *names, const struct str *items, int32_t count)
     for (int32_t i = 0; i < count; i++)
         vec_push(&sorted, mem_copy_str(items[i]));
     if (count > 1)
-        qsort(sorted.items, sorted.count, sizeof sorted.items[0], by_text);
+        qsort(sorted.items, sorted.count, sizeof sorted.items[0], sort_by_text);
     for (size_t i = 0; i < sorted.count; i++)
         if (kept > 0 && strcmp(sorted.items[kept - 1], sorted.items[i]) == 0)
             mem_free(sorted.items[i]);

@@ -2,6 +2,7 @@
 #include "broker/metadata/rules.h"
 #include "broker/metadata/deleted_topics.h"
 
+#include "common/sort.h"
 #include "common/vec.h"
 
 #include <limits.h>
@@ -67,11 +68,6 @@ static const char *common_policy(const char *a, const char *b)
     return deletes ? "delete" : "";
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 /* Without an authorizer, no list is an error. */
 static struct acl_rules parse_users(const char *list)
 {
@@ -92,7 +88,7 @@ static const char *common_users(const char *a, const char *b, struct arena *aren
         if (map_get_str(&second.super_users, name))
             vec_push(&names, name);
     if (names.count > 1)
-        qsort(names.items, names.count, sizeof name, compare_names);
+        qsort(names.items, names.count, sizeof name, sort_by_str);
 
     struct buf text = {0};
     for (size_t i = 0; i < names.count; i++)

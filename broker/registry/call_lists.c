@@ -318,15 +318,10 @@ void call_list_id_versions(struct registry_call *call)
     list_holders(call, true);
 }
 
-static int by_id(const void *a, const void *b)
-{
-    return compare_ints(*(const int32_t *)a, *(const int32_t *)b);
-}
-
 static void put_ids(struct registry_call *call)
 {
     struct call_list *list = &call->list;
-    sort_array(&list->ids, by_id);
+    sort_array(&list->ids, sort_by_int32);
     for (size_t i = 0; list->left && i < list->ids.count; i++)
         if ((!i || list->ids.items[i] != list->ids.items[i - 1]) && begin_entry(call))
             buf_put_decimal(&call->response.body, list->ids.items[i]);
@@ -371,7 +366,7 @@ static void put_context_ids(struct registry_call *call)
         return;
 
     struct str context = arena_printf(&call->arena, ".%.*s", STR_ARG(list->at.subject.context));
-    sort_array(&list->ids, by_id);
+    sort_array(&list->ids, sort_by_int32);
     for (size_t i = 0; list->left && i < list->ids.count; i++) {
         if ((i && list->ids.items[i] == list->ids.items[i - 1]) || !begin_entry(call))
             continue;

@@ -81,11 +81,6 @@ static bool has_fields(const struct doc *object, const struct field *fields)
     return object->kind == DOC_OBJECT;
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 static void put_set(struct buf *out, struct layers sets)
 {
     VEC(struct str) items = {0};
@@ -93,7 +88,7 @@ static void put_set(struct buf *out, struct layers sets)
         vec_push(&items, scalar_text(&sets.lower->items[i]));
     for (uint32_t i = 0; sets.upper && i < sets.upper->count; i++)
         vec_push(&items, scalar_text(&sets.upper->items[i]));
-    sort_array(&items, by_text);
+    sort_array(&items, sort_by_str);
 
     text_put(out, "[");
     for (size_t i = 0; i < items.count; i++) {

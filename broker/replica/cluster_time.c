@@ -2,6 +2,7 @@
 #include "broker/replica/cluster_time.h"
 
 #include "common/bugs.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -20,19 +21,13 @@ void cluster_time_init(struct cluster_time *time, int64_t now_ms)
     time->start_ms = now_ms;
 }
 
-static int by_offset(const void *a, const void *b)
-{
-    int64_t left = *(const int64_t *)a, right = *(const int64_t *)b;
-    return (left > right) - (left < right);
-}
-
 struct time_range time_range_of(int64_t *offsets, size_t count, size_t majority)
 {
     size_t needed = majority > 2 ? majority : 2;
     if (count < needed)
         return (struct time_range){EARLIEST_UNKNOWN, LATEST_UNKNOWN};
 
-    qsort(offsets, count, sizeof offsets[0], by_offset);
+    qsort(offsets, count, sizeof offsets[0], sort_by_int64);
     return (struct time_range){offsets[count - needed], offsets[needed - 1]};
 }
 

@@ -75,11 +75,6 @@ static void add_all(struct proto_scan *scan, const struct proto_message *message
     }
 }
 
-static int by_value(const void *a, const void *b)
-{
-    return compare_ints(*(const int64_t *)a, *(const int64_t *)b);
-}
-
 static struct proto_run sort_from(struct proto_scan *scan, size_t first)
 {
     if (scan->err)
@@ -92,7 +87,7 @@ static struct proto_run sort_from(struct proto_scan *scan, size_t first)
         sorted++;
 
     if (sorted < count)
-        sort_items(scan->occurrences.items + first, (int64_t)count, sizeof(uint64_t), by_value);
+        sort_items(scan->occurrences.items + first, (int64_t)count, sizeof(uint64_t), sort_by_int64);
     return (struct proto_run){first, first + count};
 }
 

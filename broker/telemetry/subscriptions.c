@@ -3,6 +3,7 @@
 
 #include "common/config.h"
 #include "common/crc32c.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -116,14 +117,6 @@ void subscriptions_free(struct subscriptions *subscriptions)
 
 /* ---- what one client is asked for ---- */
 
-static int compare(const void *a, const void *b)
-{
-    const struct str *one = a, *other = b;
-    size_t shared = (size_t)(one->size < other->size ? one->size : other->size);
-    int order = memcmp(one->data, other->data, shared);
-    return order ? order : one->size - other->size;
-}
-
 static void sort(struct wanted *wanted)
 {
     size_t kept = 0;
@@ -135,7 +128,7 @@ static void sort(struct wanted *wanted)
         wanted->metrics.count = 1;
     }
     if (wanted->metrics.count)
-        qsort(wanted->metrics.items, wanted->metrics.count, sizeof(struct str), compare);
+        qsort(wanted->metrics.items, wanted->metrics.count, sizeof(struct str), sort_by_str);
     for (size_t i = 0; i < wanted->metrics.count; i++)
         if (kept == 0 || !str_eq(wanted->metrics.items[kept - 1], wanted->metrics.items[i]))
             wanted->metrics.items[kept++] = wanted->metrics.items[i];

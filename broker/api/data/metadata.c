@@ -461,14 +461,6 @@ void handle_describe_cluster(struct metadata_api *api, struct request *request)
 
 /* ---- DescribeTopicPartitions (KIP-966): in pages, sorted by name ---- */
 
-static int by_name(const void *a, const void *b)
-{
-    const struct str *left = a, *right = b;
-    int32_t size = left->size < right->size ? left->size : right->size;
-    int order = size > 0 ? memcmp(left->data, right->data, (size_t)size) : 0;
-    return order ? order : left->size - right->size;
-}
-
 /* In order and each once, as a cursor needs them. */
 static struct str *wanted_names(const struct metadata_api *api,
                                 const struct describe_topic_partitions_request *asked, struct arena *arena,
@@ -483,11 +475,11 @@ static struct str *wanted_names(const struct metadata_api *api,
         names[most++] = str_of(topic->name);
     for (int32_t i = 0; i < asked->topics.count; i++)
         names[most++] = asked->topics.items[i].name;
-    sort_items(names, most, sizeof *names, by_name);
+    sort_items(names, most, sizeof *names, sort_by_str);
     *count = 0;
     for (int32_t i = 0; i < most; i++)
         if ((*count == 0 || !str_eq(names[i], names[*count - 1])) &&
-            (!asked->cursor || by_name(&names[i], &asked->cursor->topic_name) >= 0))
+            (!asked->cursor || sort_by_str(&names[i], &asked->cursor->topic_name) >= 0))
             names[(*count)++] = names[i];
     return names;
 }

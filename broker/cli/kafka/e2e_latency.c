@@ -5,6 +5,7 @@
 #include "broker/client/reader.h"
 #include "broker/client/writer.h"
 #include "common/prng.h"
+#include "common/sort.h"
 #include "protocol/list_offsets.h"
 
 #include <stdlib.h>
@@ -162,11 +163,6 @@ static int64_t travel(struct trip *trip, const struct opts *opts, struct prng *p
     return env_now_ns(env) - begun;
 }
 
-static int compare(const void *a, const void *b)
-{
-    return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
-}
-
 static void measure(struct trip *trip, const struct opts *opts, int64_t count)
 {
     struct prng prng = {1};
@@ -180,7 +176,7 @@ static void measure(struct trip *trip, const struct opts *opts, int64_t count)
             fflush(stdout);
         }
     }
-    qsort(taken, (size_t)count, sizeof *taken, compare);
+    qsort(taken, (size_t)count, sizeof *taken, sort_by_int64);
     printf("Avg latency: %.4f ms\n", total / (double)count);
     printf("Percentiles: 50th = %lld, 99th = %lld, 99.9th = %lld\n", (long long)taken[count / 2] / 1000000,
            (long long)taken[(int64_t)((double)count * 0.99)] / 1000000,

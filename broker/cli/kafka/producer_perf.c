@@ -6,6 +6,7 @@
 #include "broker/client/writer.h"
 #include "common/murmur2.h"
 #include "common/prng.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -79,18 +80,13 @@ static void stats_add(struct stats *stats, int64_t latency, int64_t bytes, int64
     stats->window_count = stats->window_bytes = stats->window_latency = stats->window_max = 0;
 }
 
-static int compare(const void *a, const void *b)
-{
-    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
-}
-
 static void stats_print(struct stats *stats, int64_t now)
 {
     static const double shares[] = {0.5, 0.95, 0.99, 0.999};
     double elapsed = (double)(now - stats->start_ms);
     size_t count = stats->samples.count;
     if (count)
-        qsort(stats->samples.items, count, sizeof *stats->samples.items, compare);
+        qsort(stats->samples.items, count, sizeof *stats->samples.items, sort_by_int32);
     printf("%lld%s records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency",
            (long long)stats->count, stats->steady ? " steady state" : "",
            1000.0 * (double)stats->count / elapsed,

@@ -23,11 +23,6 @@ static void must_lift(struct admin *admin, config_answer *refusal)
         must(admin, refusal);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
-}
-
 /* ---- clearing ---- */
 
 void moves_throttle_clear(struct admin *admin, const struct moves *moves)
@@ -40,7 +35,7 @@ void moves_throttle_clear(struct admin *admin, const struct moves *moves)
         for (int32_t r = 0; r < moves->items.items[i].count; r++)
             if (!has_id(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
                 vec_push(&ids, moves->items.items[i].replicas[r]);
-    sort_array(&ids, compare_ids);
+    sort_array(&ids, sort_by_int32);
     printf("Clearing broker-level throttles on broker%s ", ids.count == 1 ? "" : "s");
     for (size_t i = 0; i < ids.count; i++)
         printf("%s%d", i ? "," : "", ids.items[i]);

@@ -4,6 +4,7 @@
 #include "broker/cli/migrate/export_configs.h"
 #include "broker/share/ledger.h"
 #include "broker/shell/shell.h"
+#include "common/sort.h"
 #include "messages.h"
 #include "storage/plog.h"
 
@@ -17,12 +18,6 @@ static void add_segment(void *context, const char *name)
     segment_bases *bases = context;
     if (segment_name_offset(name) >= 0 && text_ends_with(name, ".log"))
         vec_push(bases, segment_name_offset(name));
-}
-
-static int compare_bases(const void *one, const void *other)
-{
-    int64_t a = *(const int64_t *)one, b = *(const int64_t *)other;
-    return (a > b) - (a < b);
 }
 
 static struct ledger *state_of(struct map *states, struct share_id id)
@@ -112,7 +107,7 @@ void export_shares_review(const struct image *image, const char *dir, struct fin
 
     enum err err = shell_disk.ops->list(&shell_disk, dir, add_segment, &bases);
     if (bases.count)
-        qsort(bases.items, bases.count, sizeof *bases.items, compare_bases);
+        qsort(bases.items, bases.count, sizeof *bases.items, sort_by_int64);
     for (size_t i = 0; !err && i < bases.count; i++) {
         char path[SEGMENT_PATH_MAX];
         struct buf bytes = {0};

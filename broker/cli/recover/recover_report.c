@@ -3,6 +3,7 @@
 
 #include "broker/cli/restore/restore.h"
 #include "broker/cli/table.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -11,11 +12,6 @@ enum { NAMED_MAX = 10 };
 struct losses { /* Partitions, as TOPIC-N. */
     finding_list without_replica, not_in_sync, offline;
 };
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
 
 static void find_losses(struct recover *run, struct losses *losses)
 {
@@ -37,7 +33,7 @@ static void find_losses(struct recover *run, struct losses *losses)
     finding_list *lists[] = {&losses->without_replica, &losses->not_in_sync, &losses->offline};
     for (size_t i = 0; i < countof(lists); i++)
         if (lists[i]->count)
-            qsort(lists[i]->items, lists[i]->count, sizeof(char *), compare_names);
+            qsort(lists[i]->items, lists[i]->count, sizeof(char *), sort_by_text);
 }
 
 static void print_json(const struct recover *run, const struct losses *losses)

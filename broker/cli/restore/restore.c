@@ -8,6 +8,7 @@
 #include "broker/server/settings.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/store/store.h"
+#include "common/sort.h"
 
 #include <netdb.h>
 #include <signal.h>
@@ -167,11 +168,6 @@ static bool open_node(struct restore_command *restore)
     return read_voters(restore);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
-}
-
 static bool read_brokers(struct restore_command *restore)
 {
     const char *list = arg_text(restore->node.args, "--brokers", NULL);
@@ -182,7 +178,7 @@ static bool read_brokers(struct restore_command *restore)
         if ((good = item_number(item, &id) && id >= 0))
             vec_push(&restore->core.brokers, id);
     if (restore->core.brokers.count)
-        qsort(restore->core.brokers.items, restore->core.brokers.count, sizeof id, compare_ids);
+        qsort(restore->core.brokers.items, restore->core.brokers.count, sizeof id, sort_by_int32);
     for (size_t i = 1; i < restore->core.brokers.count; i++)
         good &= restore->core.brokers.items[i] != restore->core.brokers.items[i - 1];
     good &= !list || restore->core.brokers.count > 0;

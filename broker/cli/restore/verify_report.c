@@ -143,11 +143,6 @@ static int by_key(const void *a, const void *b)
     return strcmp(((const struct fault *)a)->key, ((const struct fault *)b)->key);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static void judge(struct verification *self, struct outcome *outcome)
 {
     const finding_list *refusals = &self->restore.node.findings.refusals;
@@ -162,7 +157,7 @@ static void judge(struct verification *self, struct outcome *outcome)
         take_segments(self, outcome);
     }
     sort_array(&outcome->faults, by_key);
-    sort_array(&outcome->excluded, by_text);
+    sort_array(&outcome->excluded, sort_by_text);
 
     if (outcome->faults.count)
         outcome->result = VERIFY_DAMAGED;

@@ -19,6 +19,7 @@
 
 #include "broker/shell/file_cache.h"
 #include "broker/shell/shell.h"
+#include "common/sort.h"
 #include "common/vec.h"
 
 #include <dirent.h>
@@ -301,15 +302,10 @@ struct batch {
     const char *ceiling; /* One of `keys`: entries above it were left out. NULL: none were. */
 };
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static void batch_trim(struct batch *batch, size_t count)
 {
     if (batch->keys.count > 1 && count)
-        qsort(batch->keys.items, batch->keys.count, sizeof(char *), by_text);
+        qsort(batch->keys.items, batch->keys.count, sizeof(char *), sort_by_text);
     if (batch->keys.count > count)
         batch->ceiling = count ? batch->keys.items[count - 1] : NULL;
     while (batch->keys.count > count)
