@@ -4,6 +4,7 @@
 
 #include "broker/cli/connect.h"
 #include "broker/cli/local.h"
+#include "broker/shell/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -34,13 +35,6 @@ static uint8_t worker_index;
 static void path_of(const char *dir, const char *name, char path[LOCAL_PATH])
 {
     snprintf(path, LOCAL_PATH, "%s/demo/%s", dir, name);
-}
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 /* ---- a worker ---- */
@@ -108,7 +102,8 @@ static void stop_workers(pid_t pids[countof(workers)])
         if (pids[i] > 0)
             kill(pids[i], SIGTERM);
 
-    for (int64_t until_ms = now_ms() + LEAVE_MS; reap(pids) && now_ms() < until_ms;)
+    for (int64_t until_ms = clock_ms(CLOCK_MONOTONIC) + LEAVE_MS;
+         reap(pids) && clock_ms(CLOCK_MONOTONIC) < until_ms;)
         poll(NULL, 0, POLL_MS);
 }
 
@@ -173,9 +168,9 @@ static _Noreturn void become_supervisor(const char *dir, int lock_fd, int log_fd
 /* Stops the demo that holds the lock, and takes it. Returns false if that demo does not stop. */
 static bool take_lock(int fd)
 {
-    int64_t start_ms = now_ms();
+    int64_t start_ms = clock_ms(CLOCK_MONOTONIC);
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        int64_t waited_ms = now_ms() - start_ms;
+        int64_t waited_ms = clock_ms(CLOCK_MONOTONIC) - start_ms;
         if (errno != EWOULDBLOCK || waited_ms > 2 * STOP_MS)
             return false;
 
@@ -218,10 +213,10 @@ static int create_file(const char *dir, const char *name, int flags)
 static bool await_workers(int fd)
 {
     unsigned missing = (1U << countof(workers)) - 1;
-    int64_t until_ms = now_ms() + START_MS;
+    int64_t until_ms = clock_ms(CLOCK_MONOTONIC) + START_MS;
     while (missing) {
         struct pollfd pipe_end = {.fd = fd, .events = POLLIN};
-        int64_t left_ms = until_ms - now_ms();
+        int64_t left_ms = until_ms - clock_ms(CLOCK_MONOTONIC);
         uint8_t index;
         if (left_ms <= 0 || poll(&pipe_end, 1, (int)left_ms) <= 0 || read(fd, &index, 1) != 1)
             return false;

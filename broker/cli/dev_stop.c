@@ -5,6 +5,7 @@
 #include "broker/cli/demo.h"
 #include "broker/cli/dev_status.h"
 #include "broker/cli/table.h"
+#include "broker/shell/clock.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -15,19 +16,12 @@
 
 enum { STOP_MS = 15000 };
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* A node gives up its lock a moment before its ports, so the processes themselves are waited for. */
 void dev_end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
 {
     struct pollfd ends[LOCAL_NODES_MAX + 1];
     int left = 0;
-    int64_t end_ms = now_ms() + STOP_MS, wait;
+    int64_t end_ms = clock_ms(CLOCK_MONOTONIC) + STOP_MS, wait;
     for (int id = 0; id <= LOCAL_NODES_MAX; id++) {
         /* glibc has pidfd_open() from 2.36 on, and musl not at all. */
         ends[id] = (struct pollfd){pids[id] > 0 ? (int)syscall(SYS_pidfd_open, pids[id], 0) : -1, POLLIN, 0};
@@ -37,7 +31,8 @@ void dev_end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
             kill(pids[id], SIGCONT); /* A drill that was killed may have left it paused. */
         left += ends[id].fd >= 0;
     }
-    while (left && (wait = end_ms - now_ms()) > 0 && poll(ends, countof(ends), (int)wait) > 0)
+    while (left && (wait = end_ms - clock_ms(CLOCK_MONOTONIC)) > 0 &&
+           poll(ends, countof(ends), (int)wait) > 0)
         for (int id = 1; id <= LOCAL_NODES_MAX; id++)
             if (ends[id].revents) {
                 close(ends[id].fd);

@@ -7,6 +7,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/curl.h"
 
+#include "broker/shell/clock.h"
 #include "broker/shell/file_cache.h"
 #include "common/crc32c.h"
 #include "common/encoding.h"
@@ -74,13 +75,6 @@ struct transfer {
     enum err err;            /* Why a callback ended the transfer. */
     struct buf *why;
 };
-
-static int64_t clock_ms(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 int64_t s3_now_ms(void)
 {

@@ -4,6 +4,7 @@
  *
  * Each login fills a new memory cache, which replaces the old one when it is complete. No file is written.
  */
+#include "broker/shell/clock.h"
 #include "broker/shell/kerberos_parts.h"
 
 #include <time.h>
@@ -19,13 +20,6 @@ struct attempt { /* A krb5_context serves one thread at a time, so each attempt 
     krb5_context krb5;
     struct buf *why;
 };
-
-static int64_t clock_ms(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * MS_PER_S + now.tv_nsec / 1000000;
-}
 
 /* Unsigned, as MIT Kerberos reads it after 2038. */
 static int64_t ms_of(krb5_timestamp timestamp)

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/log_output.h"
 
+#include "broker/shell/clock.h"
 #include "broker/shell/log_stream.h"
 #include "broker/shell/shell.h"
 #include "common/mem.h"
@@ -70,13 +71,6 @@ static pthread_cond_t *changed(void)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, init_changed);
     return &output.changed;
-}
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 static void wait_until(int64_t ms)
@@ -189,13 +183,13 @@ static void push_reports(void)
         push_report(kind, unreported[DROP_BUFFER], "buffer full");
         unreported[DROP_RATE] = unreported[DROP_BUFFER] = 0;
     }
-    output.report_ms = now_ms() + REPORT_MS;
+    output.report_ms = clock_ms(CLOCK_MONOTONIC) + REPORT_MS;
 }
 
 /* A report is never dropped. Only one set of them is queued at a time, which bounds their memory. */
 static void report_if_due(void)
 {
-    if (output.reports == 0 && has_unreported() && now_ms() >= output.report_ms)
+    if (output.reports == 0 && has_unreported() && clock_ms(CLOCK_MONOTONIC) >= output.report_ms)
         push_reports();
 }
 
@@ -246,7 +240,7 @@ static bool save(void)
         output.has_file = count > 0;
     else
         output.file_differs = true;
-    output.save_ms = now_ms() + SAVE_MS;
+    output.save_ms = clock_ms(CLOCK_MONOTONIC) + SAVE_MS;
     return saved;
 }
 
@@ -306,11 +300,11 @@ static void *run_writer(void *unused)
 {
     pthread_setname_np(pthread_self(), "cairn-log");
     pthread_mutex_lock(&output.lock);
-    output.save_ms = now_ms() + RETRY_MS; /* A short pause needs no file. */
+    output.save_ms = clock_ms(CLOCK_MONOTONIC) + RETRY_MS; /* A short pause needs no file. */
 
     while (!output.closed && has_work()) {
         report_if_due();
-        if (output.audit_lines ? now_ms() >= output.save_ms : output.has_file)
+        if (output.audit_lines ? clock_ms(CLOCK_MONOTONIC) >= output.save_ms : output.has_file)
             save();
 
         if (output.first)
@@ -431,15 +425,15 @@ void log_output_attach(const struct logger *logger, const char *directory)
 
 bool log_output_flush(int64_t ms)
 {
-    int64_t end_ms = now_ms() + ms;
+    int64_t end_ms = clock_ms(CLOCK_MONOTONIC) + ms;
     pthread_mutex_lock(&output.lock);
     push_reports();
     ensure_writer();
     output.write_failed = false;
     pthread_cond_broadcast(changed());
 
-    while (output.first && !output.write_failed && now_ms() < end_ms) {
-        wait_until(now_ms() + RETRY_MS);
+    while (output.first && !output.write_failed && clock_ms(CLOCK_MONOTONIC) < end_ms) {
+        wait_until(clock_ms(CLOCK_MONOTONIC) + RETRY_MS);
         ensure_writer();
     }
 
@@ -450,11 +444,11 @@ bool log_output_flush(int64_t ms)
 
 void log_output_close(void)
 {
-    int64_t end_ms = now_ms() + CLOSE_MS;
+    int64_t end_ms = clock_ms(CLOCK_MONOTONIC) + CLOSE_MS;
     pthread_mutex_lock(&output.lock);
     output.closed = true;
     pthread_cond_broadcast(changed());
-    while (output.has_writer && now_ms() < end_ms)
+    while (output.has_writer && clock_ms(CLOCK_MONOTONIC) < end_ms)
         wait_until(end_ms);
 
     /* A writer that is still there waits for a disk that hangs. */

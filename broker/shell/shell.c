@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/clock.h"
 #include "broker/shell/clock_lag.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/file_jobs.h"
@@ -30,13 +31,6 @@
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
-
-static int64_t clock_ms(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static int64_t now_ms(struct env *env)
 {

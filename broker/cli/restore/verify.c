@@ -4,6 +4,7 @@
 
 #include "broker/cli/cli.h"
 #include "broker/client/when.h"
+#include "broker/shell/clock.h"
 #include "broker/shell/store/store.h"
 #include "common/minmax.h"
 #include "common/timers.h"
@@ -14,13 +15,6 @@
 
 enum { PLANS_MAX = 5, POLLS_IN_INTERVAL = 8, POLL_MS_MIN = 100, POLL_MS_MAX = 10000 };
 enum { SILENCE_MS_MIN = 3000, RUNNING_MS_MIN = 600000 };
-
-static int64_t clock_ms(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 int64_t verify_now_ms(void)
 {
