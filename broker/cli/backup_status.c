@@ -75,14 +75,6 @@ static bool inquire(struct inquiry *self)
 
 /* ---- JSON ---- */
 
-static void put_number(struct table *table, bool is_known, int64_t value)
-{
-    if (is_known)
-        table_int(table, value);
-    else
-        table_text(table, STR_NULL);
-}
-
 static void put_excluded(struct table *table, const struct describe_node_response_backup *facts)
 {
     struct buf json = {0};
@@ -110,29 +102,29 @@ static void print_json(const struct inquiry *self, const struct args *args)
                        "unreachable window_ms window_start_ms window_end_ms");
 
     table_text(&table, str_of(backup_health_name(status->health)));
-    put_number(&table, status->age_ms >= 0, facts->cut_ms);
-    put_number(&table, status->age_ms >= 0, status->age_ms);
+    table_int_if(&table, status->age_ms >= 0, facts->cut_ms);
+    table_int_if(&table, status->age_ms >= 0, status->age_ms);
     table_int(&table, status->max_age_ms);
-    put_number(&table, facts->examined_ms > 0, facts->examined_ms);
-    put_number(&table, facts->since_ms > 0, facts->since_ms);
+    table_int_if(&table, facts->examined_ms > 0, facts->examined_ms);
+    table_int_if(&table, facts->since_ms > 0, facts->since_ms);
 
     table_text(&table, str_of(status->limit));
     table_text(&table, is_named ? facts->limit_topic : STR_NULL);
-    put_number(&table, is_named, facts->limit_partition);
+    table_int_if(&table, is_named, facts->limit_partition);
     table_text(&table, status->reason);
     table_text(&table, status->problem);
     table_text(&table, status->remedy);
 
-    put_number(&table, status->limit != NULL, facts->bytes);
-    put_number(&table, status->limit != NULL, facts->uncovered);
+    table_int_if(&table, status->limit != NULL, facts->bytes);
+    table_int_if(&table, status->limit != NULL, facts->uncovered);
     table_int(&table, facts->included);
     table_int(&table, facts->excluded);
     put_excluded(&table, facts);
     table_ids(&table, self->unreachable.items, (int32_t)self->unreachable.count);
 
-    put_number(&table, status->window.length_ms >= 0, status->window.length_ms);
-    put_number(&table, status->window.end_ms > 0, status->window.start_ms);
-    put_number(&table, status->window.end_ms > 0, status->window.end_ms);
+    table_int_if(&table, status->window.length_ms >= 0, status->window.length_ms);
+    table_int_if(&table, status->window.end_ms > 0, status->window.start_ms);
+    table_int_if(&table, status->window.end_ms > 0, status->window.end_ms);
     table_print(&table);
 }
 

@@ -18,14 +18,6 @@
 
 #define OFFSET_COLUMNS "group topic partition committed end lag lag_s member client host"
 
-static void put_known(struct table *table, bool known, int64_t number)
-{
-    if (known)
-        table_int(table, number);
-    else
-        table_text(table, STR_NULL);
-}
-
 static struct str join(struct arena *arena, struct str list, struct str item)
 {
     return list.size < 0 ? item : arena_printf(arena, "%.*s,%.*s", STR_ARG(list), STR_ARG(item));
@@ -68,14 +60,14 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
         table_text(table, name);
         table_int(table, p);
         table_int(table, partition->committed);
-        put_known(table, partition->end >= 0, partition->end);
-        put_known(table, partition->lag >= 0, partition->lag);
-        put_known(table, partition->lag >= 0 && since != LAG_UNREADABLE,
-                  since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
+        table_int_if(table, partition->end >= 0, partition->end);
+        table_int_if(table, partition->lag >= 0, partition->lag);
+        table_int_if(table, partition->lag >= 0 && since != LAG_UNREADABLE,
+                     since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
         table_text(table, owners.id);
         table_text(table, owners.client_id);
         table_text(table, owners.host);
-        put_known(table, waiting.records >= 0, waiting.records);
+        table_int_if(table, waiting.records >= 0, waiting.records);
         table_time(table, waiting.next_due_ms);
     }
 }

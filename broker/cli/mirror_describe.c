@@ -7,17 +7,9 @@
 
 #include <stdio.h>
 
-static void table_known(struct table *table, bool known, int64_t value)
-{
-    if (known)
-        table_int(table, value);
-    else
-        table_text(table, STR_NULL);
-}
-
 static void table_lag(struct table *table, bool known, int64_t records, int64_t ms)
 {
-    table_known(table, known, records);
+    table_int_if(table, known, records);
     if (known)
         table_real(table, (double)ms / 1000);
     else
@@ -80,9 +72,9 @@ static void print_partitions(const struct args *args, const struct viewed_mirror
         table_text(&table, partition->topic->name);
         table_int(&table, partition->index);
         table_text(&table, viewed_state(partition));
-        table_known(&table, partition->status, partition->leader);
-        table_known(&table, partition->status, status.high_watermark);
-        table_known(&table, status.source_end_offset >= 0, status.source_end_offset);
+        table_int_if(&table, partition->status, partition->leader);
+        table_int_if(&table, partition->status, status.high_watermark);
+        table_int_if(&table, status.source_end_offset >= 0, status.source_end_offset);
         table_lag(&table, viewed_has_lag(partition), status.lag_records, status.lag_ms);
     }
     table_print(&table);

@@ -57,6 +57,14 @@ void table_int(struct table *table, int64_t value)
     put(table, text, (size_t)snprintf(text, sizeof text, "%lld", (long long)value), false);
 }
 
+void table_int_if(struct table *table, bool is_known, int64_t value)
+{
+    if (is_known)
+        table_int(table, value);
+    else
+        table_text(table, STR_NULL);
+}
+
 void table_real(struct table *table, double value)
 {
     char text[32];

@@ -31,6 +31,7 @@ struct table {
 struct table table_of(const struct args *args, const char *columns);
 void table_text(struct table *table, struct str text); /* Null becomes "-" or null. */
 void table_int(struct table *table, int64_t value);
+void table_int_if(struct table *table, bool is_known, int64_t value); /* Otherwise it is null. */
 void table_bool(struct table *table, bool value);
 void table_real(struct table *table, double value); /* Rounded, but not in JSON; what is no number is null. */
 void table_json(struct table *table, struct str json); /* It is JSON already. */
