@@ -166,11 +166,6 @@ static void decode_voters(struct import_plan *plan, const struct record_batch *b
     arena_free(&arena);
 }
 
-static void apply_record(void *image, const struct meta_record *record)
-{
-    image_apply(image, record);
-}
-
 enum err import_plan_decode(struct import_plan *plan, const struct buf *file)
 {
     struct record_batch batch = {0};
@@ -185,7 +180,7 @@ enum err import_plan_decode(struct import_plan *plan, const struct buf *file)
         } else if (batch.attributes & BATCH_CONTROL) {
             decode_voters(plan, &batch);
         } else {
-            err = quorum_replay(plan->image, &batch, apply_record, plan->image);
+            err = quorum_replay(plan->image, &batch, NULL, NULL);
         }
     }
     return !err && (!plan->image->cluster_id || plan->voter_count == 0) ? ERR_CORRUPT : err;

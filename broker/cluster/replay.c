@@ -17,8 +17,10 @@ enum err quorum_replay(struct image *image, const struct record_batch *batch,
             err = meta_decode(record.value.data, size, &arena, &change);
             if (!err && !image_fits(image, &change))
                 err = ERR_CORRUPT;
-            if (!err)
+            if (!err && apply)
                 apply(context, &change);
+            else if (!err)
+                image_apply(image, &change);
             arena_free(&arena);
         }
         if (!err && iter.in.bad)

@@ -5,6 +5,7 @@
 #include "broker/metadata/image.h"
 #include "protocol/record_batch.h"
 
+/* `apply` has to call image_apply(). If it is NULL, that is all that happens to a record. */
 enum err quorum_replay(struct image *image, const struct record_batch *batch,
                        void (*apply)(void *context, const struct meta_record *record), void *context);
 

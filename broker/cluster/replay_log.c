@@ -5,11 +5,6 @@
 
 enum { READ_BYTES = 1024 * 1024 };
 
-static void apply(void *image, const struct meta_record *record)
-{
-    image_apply(image, record);
-}
-
 void replay_whole_log(struct image *image, struct plog *log)
 {
     struct buf bytes = {0};
@@ -24,7 +19,7 @@ void replay_whole_log(struct image *image, struct plog *log)
 
         for (size_t at = 0; !err && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
              at += (size_t)batch.size)
-            err = batch_crc_ok(&batch) ? quorum_replay(image, &batch, apply, image) : ERR_CORRUPT;
+            err = batch_crc_ok(&batch) ? quorum_replay(image, &batch, NULL, NULL) : ERR_CORRUPT;
     }
     buf_free(&bytes);
 }

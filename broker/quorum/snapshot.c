@@ -47,11 +47,6 @@ void snapshot_path(const struct quorum *quorum, struct metadata_snapshot id, cha
 
 /* ---- reading ---- */
 
-static void apply_to_image(void *context, const struct meta_record *record)
-{
-    image_apply(context, record);
-}
-
 static bool begins_with(const struct record_batch *batch, enum control_type type)
 {
     struct record_iter iter;
@@ -78,7 +73,7 @@ enum err snapshot_decode(const struct buf *bytes, struct metadata_snapshot id,
             first = batch;
         /* Before the first record there is no metadata: see bootstrap.c. */
         if (!err && (id.offset > 0 || (batch.attributes & BATCH_CONTROL)))
-            err = quorum_replay(image, &batch, apply_to_image, image);
+            err = quorum_replay(image, &batch, NULL, NULL);
     }
     if (!err &&
         (!bytes->size || (begins_with(&first, CONTROL_HEADER) && !begins_with(&batch, CONTROL_FOOTER))))

@@ -70,17 +70,12 @@ static enum err read_control(struct export_state *state, const struct record_bat
     return err;
 }
 
-static void apply_record(void *image, const struct meta_record *record)
-{
-    image_apply(image, record);
-}
-
 static enum err apply_batch(struct export_state *state, const struct record_batch *batch, unsigned *types)
 {
     if (batch->base_offset < 0 || batch->base_offset > INT64_MAX / 2)
         return ERR_CORRUPT;
     enum err err = batch->attributes & BATCH_CONTROL ? read_control(state, batch, types) : OK;
-    return err ? err : quorum_replay(state->image, batch, apply_record, state->image);
+    return err ? err : quorum_replay(state->image, batch, NULL, NULL);
 }
 
 enum err export_state_load(struct export_state *state, const uint8_t *data, size_t size)
