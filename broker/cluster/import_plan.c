@@ -2,57 +2,21 @@
 #include "broker/cluster/import_plan.h"
 
 #include "broker/cluster/replay.h"
-#include "broker/metadata/kraft_records.h"
+#include "broker/cluster/snapshot_writer.h"
 #include "protocol/record_iter.h"
 
 #define PLAN_MAGIC "cairn import plan"
 
 enum { PLAN_VERSION = 1, BATCH_BYTES = 512 * 1024 };
 
-struct writer {
-    struct buf *out;
-    struct batch_writer batch;
-    int64_t next_offset, timestamp;
-    int32_t epoch;
-};
-
-static void end_batch(struct writer *writer, int16_t attributes)
-{
-    struct batch_meta meta = BATCH_META_NONE;
-    meta.base_offset = writer->next_offset;
-    meta.leader_epoch = writer->epoch;
-    meta.attributes = attributes;
-    writer->next_offset += writer->batch.count;
-    if (writer->batch.count > 0)
-        batch_finish(&writer->batch, &meta, writer->out);
-}
-
-/* Frees `value`. */
-static void put_value(struct writer *writer, struct bytes key, struct buf *value)
-{
-    batch_add(&writer->batch, &(struct record_data){.timestamp = writer->timestamp,
-                                                    .key = key,
-                                                    .value = {value->data, (int32_t)value->size}});
-    buf_free(value);
-}
-
-static void put_control(struct writer *writer, enum control_type type, const struct wire_message *message,
-                        const void *body)
-{
-    const uint8_t key[4] = {0, 0, 0, (uint8_t)type};
-    struct buf value = {0};
-    wire_encode(message, 0, body, &value, NULL);
-    put_value(writer, (struct bytes){key, sizeof key}, &value);
-}
-
 static void put_record(void *context, const struct meta_record *record)
 {
-    struct writer *writer = context;
+    struct snapshot_writer *writer = context;
     struct buf value = {0};
     meta_encode(record, &value);
-    put_value(writer, (struct bytes){NULL, -1}, &value);
+    snapshot_add(writer, (struct bytes){NULL, -1}, &value);
     if (writer->batch.records.size > BATCH_BYTES)
-        end_batch(writer, 0);
+        snapshot_end_batch(writer, 0);
 }
 
 static void take_voters(struct import_plan *plan, const struct voters_record *voters)
@@ -78,17 +42,13 @@ void import_plan_make(struct import_plan *plan, int32_t node_id, struct kafka_me
     findings->differences = (finding_list){0};
     take_voters(plan, voters);
 
-    struct writer writer = {.out = &plan->snapshot, .timestamp = metadata->timestamp, .epoch = plan->epoch};
-    put_control(&writer, CONTROL_HEADER, &snapshot_header_record_message,
-                &(struct snapshot_header_record){.last_contained_log_timestamp = metadata->timestamp});
-    put_control(&writer, CONTROL_VOTERS, &voters_record_message, voters);
-    end_batch(&writer, BATCH_CONTROL);
+    struct snapshot_writer writer = {
+        .out = &plan->snapshot, .timestamp_ms = metadata->timestamp, .epoch = plan->epoch};
+    snapshot_begin(&writer);
+    snapshot_add_control(&writer, CONTROL_VOTERS, &voters_record_message, voters);
+    snapshot_end_batch(&writer, BATCH_CONTROL);
     image_each_record(plan->image, put_record, &writer);
-    end_batch(&writer, 0);
-    put_control(&writer, CONTROL_FOOTER, &snapshot_footer_record_message,
-                &(struct snapshot_footer_record){0});
-    end_batch(&writer, BATCH_CONTROL);
-    buf_free(&writer.batch.records);
+    snapshot_end(&writer);
 }
 
 void import_plan_free(struct import_plan *plan)
@@ -101,7 +61,7 @@ void import_plan_free(struct import_plan *plan)
 
 void import_plan_encode(const struct import_plan *plan, struct buf *out)
 {
-    struct writer writer = {.out = out};
+    struct snapshot_writer writer = {.out = out};
     struct buf value = {0};
     buf_put_u32(&value, PLAN_VERSION);
     buf_put_u32(&value, (uint32_t)plan->node_id);
@@ -109,12 +69,12 @@ void import_plan_encode(const struct import_plan *plan, struct buf *out)
     buf_put_u32(&value, (uint32_t)plan->epoch);
     buf_put_u32(&value, (uint32_t)plan->quorum_epoch);
     buf_put_u64(&value, plan->snapshot.size);
-    put_value(&writer, (struct bytes){(const uint8_t *)PLAN_MAGIC, sizeof PLAN_MAGIC - 1}, &value);
+    snapshot_add(&writer, (struct bytes){(const uint8_t *)PLAN_MAGIC, sizeof PLAN_MAGIC - 1}, &value);
     for (size_t i = 0; i < plan->findings.differences.count; i++) {
         buf_printf(&value, "%s", plan->findings.differences.items[i]);
-        put_value(&writer, (struct bytes){NULL, -1}, &value);
+        snapshot_add(&writer, (struct bytes){NULL, -1}, &value);
     }
-    end_batch(&writer, 0);
+    snapshot_end_batch(&writer, 0);
     buf_free(&writer.batch.records);
     buf_put(out, plan->snapshot.data, plan->snapshot.size);
 }

@@ -1,58 +1,15 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/cli/kafka/checkpoint.h"
 
-#include "broker/metadata/kraft_records.h"
-#include "messages.h"
-#include "protocol/record_batch.h"
+#include "broker/cluster/snapshot_writer.h"
 
 #include <time.h>
 
-struct checkpoint {
-    struct buf *out;
-    struct batch_writer writer;
-    int64_t next, now_ms;
-};
-
-static void end_batch(struct checkpoint *checkpoint, int16_t attributes)
+static struct snapshot_writer begin(struct buf *out)
 {
-    struct batch_meta meta = BATCH_META_NONE;
-    meta.base_offset = checkpoint->next;
-    meta.attributes = attributes;
-    checkpoint->next += checkpoint->writer.count;
-    batch_finish(&checkpoint->writer, &meta, checkpoint->out);
-}
-
-static void add(struct checkpoint *checkpoint, struct bytes key, const struct buf *value)
-{
-    batch_add(&checkpoint->writer, &(struct record_data){.timestamp = checkpoint->now_ms,
-                                                         .key = key,
-                                                         .value = {value->data, (int32_t)value->size}});
-}
-
-static void add_control(struct checkpoint *checkpoint, uint8_t kind, const struct wire_message *message,
-                        const void *body)
-{
-    uint8_t key[4] = {0, 0, 0, kind};
-    struct buf value = {0};
-    wire_encode(message, 0, body, &value, NULL);
-    add(checkpoint, (struct bytes){key, sizeof key}, &value);
-    buf_free(&value);
-}
-
-static struct checkpoint begin(struct buf *out)
-{
-    struct checkpoint checkpoint = {.out = out, .now_ms = (int64_t)time(NULL) * 1000};
-    add_control(&checkpoint, CONTROL_HEADER, &snapshot_header_record_message,
-                &(struct snapshot_header_record){.last_contained_log_timestamp = checkpoint.now_ms});
+    struct snapshot_writer checkpoint = {.out = out, .timestamp_ms = (int64_t)time(NULL) * 1000};
+    snapshot_begin(&checkpoint);
     return checkpoint;
-}
-
-static void end(struct checkpoint *checkpoint)
-{
-    add_control(checkpoint, CONTROL_FOOTER, &snapshot_footer_record_message,
-                &(struct snapshot_footer_record){0});
-    end_batch(checkpoint, BATCH_CONTROL);
-    buf_free(&checkpoint->writer.records);
 }
 
 static void put_sized(struct buf *value, const void *data, size_t size)
@@ -71,18 +28,17 @@ static struct buf begin_record(enum bootstrap_kind kind, struct str name)
     return value;
 }
 
-static void end_record(struct checkpoint *checkpoint, struct buf *value)
+static void end_record(struct snapshot_writer *checkpoint, struct buf *value)
 {
     buf_put_uvarint(value, 0); /* No tags. */
-    add(checkpoint, (struct bytes){NULL, -1}, value);
-    buf_free(value);
+    snapshot_add(checkpoint, (struct bytes){NULL, -1}, value);
 }
 
 void checkpoint_bootstrap(const struct feature_level *levels, size_t count, const struct first_users *users,
                           struct buf *out)
 {
-    struct checkpoint checkpoint = begin(out);
-    end_batch(&checkpoint, BATCH_CONTROL);
+    struct snapshot_writer checkpoint = begin(out);
+    snapshot_end_batch(&checkpoint, BATCH_CONTROL);
     for (size_t i = 0; i < count; i++) {
         struct buf value = begin_record(BOOTSTRAP_LEVEL, levels[i].name);
         buf_put_u16(&value, (uint16_t)levels[i].level);
@@ -99,13 +55,12 @@ void checkpoint_bootstrap(const struct feature_level *levels, size_t count, cons
         buf_put_u32(&value, (uint32_t)user->credential.rounds);
         end_record(&checkpoint, &value);
     }
-    end_batch(&checkpoint, 0);
-    end(&checkpoint);
+    snapshot_end(&checkpoint);
 }
 
 void checkpoint_voters(const struct first_voters *voters, const char *listener, struct buf *out)
 {
-    struct checkpoint checkpoint = begin(out);
+    struct snapshot_writer checkpoint = begin(out);
     struct arena arena = {0};
     struct voters_record *record = wire_new(&arena, voters_record);
     wire_array(&arena, &record->voters, voters_record_voter, (int32_t)voters->items.count);
@@ -119,10 +74,10 @@ void checkpoint_voters(const struct first_voters *voters, const char *listener, 
         voter->endpoints.items[0] = (struct voters_record_endpoint){
             str_of(listener), str_of(from->place.host), (uint16_t)from->place.port};
     }
-    add_control(&checkpoint, CONTROL_KRAFT_VERSION, &kraft_version_record_message,
-                &(struct kraft_version_record){.kraft_version = 1});
-    add_control(&checkpoint, CONTROL_VOTERS, &voters_record_message, record);
-    end_batch(&checkpoint, BATCH_CONTROL);
-    end(&checkpoint);
+    snapshot_add_control(&checkpoint, CONTROL_KRAFT_VERSION, &kraft_version_record_message,
+                         &(struct kraft_version_record){.kraft_version = 1});
+    snapshot_add_control(&checkpoint, CONTROL_VOTERS, &voters_record_message, record);
+    snapshot_end_batch(&checkpoint, BATCH_CONTROL);
+    snapshot_end(&checkpoint);
     arena_free(&arena);
 }

@@ -3,15 +3,13 @@
 
 #include "broker/cli/migrate/export_configs.h"
 #include "broker/cluster/listener_plan.h"
+#include "broker/cluster/snapshot_writer.h"
 #include "broker/metadata/dynamic_configs.h"
-#include "broker/metadata/kraft_records.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/quota/quota.h"
 #include "broker/sasl/sasl.h"
 #include "common/address.h"
 #include "common/siphash.h"
-#include "messages.h"
-#include "protocol/record_batch.h"
 
 #include <stdlib.h>
 
@@ -40,41 +38,17 @@ struct writer {
     struct findings *findings;
     int32_t level;     /* Of metadata.version. */
     bool has_promoted; /* Among the topics so far, which all come before the producer ids. */
-    int64_t now_ms, next_offset;
-    struct batch_writer batch;
+    struct snapshot_writer snapshot;
     struct arena arena; /* For one record. */
-    struct buf *out;
 };
 
 /* ---- batches ---- */
 
-static void end_batch(struct writer *writer, int16_t attributes)
-{
-    struct batch_meta meta = BATCH_META_NONE;
-    meta.base_offset = writer->next_offset;
-    meta.leader_epoch = writer->image->epoch;
-    meta.attributes = attributes;
-    writer->next_offset += writer->batch.count;
-    if (writer->batch.count)
-        batch_finish(&writer->batch, &meta, writer->out);
-}
-
-static void add_value(struct writer *writer, struct bytes key, struct buf *value)
-{
-    batch_add(&writer->batch, &(struct record_data){.timestamp = writer->now_ms,
-                                                    .key = key,
-                                                    .value = {value->data, (int32_t)value->size}});
-    buf_free(value);
-}
-
 static void put_control(struct writer *writer, enum control_type type, const struct wire_message *message,
                         const void *body)
 {
-    uint8_t key[4] = {0, 0, 0, (uint8_t)type};
-    struct buf value = {0};
-    wire_encode(message, 0, body, &value, NULL);
-    add_value(writer, (struct bytes){key, sizeof key}, &value);
-    end_batch(writer, BATCH_CONTROL);
+    snapshot_add_control(&writer->snapshot, type, message, body);
+    snapshot_end_batch(&writer->snapshot, BATCH_CONTROL);
 }
 
 static void put(struct writer *writer, enum record_type type, int16_t version,
@@ -85,9 +59,9 @@ static void put(struct writer *writer, enum record_type type, int16_t version,
     buf_put_uvarint(&value, type);
     buf_put_uvarint(&value, (uint64_t)version);
     wire_encode(message, version, body, &value, NULL);
-    add_value(writer, (struct bytes){NULL, -1}, &value);
-    if (writer->batch.records.size > BATCH_BYTES)
-        end_batch(writer, 0);
+    snapshot_add(&writer->snapshot, (struct bytes){NULL, -1}, &value);
+    if (writer->snapshot.batch.records.size > BATCH_BYTES)
+        snapshot_end_batch(&writer->snapshot, 0);
 }
 
 /* ---- the quorum, features and brokers ---- */
@@ -512,19 +486,15 @@ void export_snapshot(const struct export_state *state, const char *listener, int
     struct writer writer = {.image = state->image,
                             .findings = findings,
                             .level = image_feature(state->image, "metadata.version"),
-                            .now_ms = now_ms,
-                            .out = out};
+                            .snapshot = {.out = out, .timestamp_ms = now_ms, .epoch = state->image->epoch}};
     if (writer.level < LEVEL_FIRST || writer.level > LEVEL_LAST)
         findings_refuse(findings, "Kafka 4.4 does not have level %d of metadata.version", writer.level);
-    put_control(&writer, CONTROL_HEADER, &snapshot_header_record_message,
-                &(struct snapshot_header_record){.last_contained_log_timestamp = now_ms});
+    snapshot_begin(&writer.snapshot);
+    snapshot_end_batch(&writer.snapshot, BATCH_CONTROL);
     if (export_quorum_is_dynamic(state))
         put_voters(&writer, state, listener);
     put_level(&writer, STR("metadata.version"), writer.level);
     image_each_record(state->image, put_record, &writer);
-    end_batch(&writer, 0);
-    put_control(&writer, CONTROL_FOOTER, &snapshot_footer_record_message,
-                &(struct snapshot_footer_record){0});
-    buf_free(&writer.batch.records);
+    snapshot_end(&writer.snapshot);
     arena_free(&writer.arena);
 }
