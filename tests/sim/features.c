@@ -55,7 +55,7 @@ static const struct {
     [WITH_UNDELETE] = {"undelete", 60, BIT(TOPIC_DELETION)},
     [WITH_SHARE_WAITS] = {"share-waits", 60, BIT(SHARE_GROUPS)},
     [WITH_TABLES] = {"tables", 12, 0},
-    [WITH_ORDINARY] = {"ordinary", 0, 0},
+    [WITH_ORDINARY] = {"ordinary", 30, 0},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

@@ -1,6 +1,7 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
 #include "tests/sim/loops.h"
 #include "tests/sim/node/disk_calls.h"
+#include "tests/sim/node/moves.h"
 #include "tests/sim/tier/store.h"
 #include "tests/sim/world.h"
 
@@ -332,7 +333,7 @@ void process_start(struct process *process, struct machine *machine, const struc
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
     process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
                                 store_of(machine), NULL, table_store_of(machine)};
-    if (plan_has(&world->plan, WITH_WRONG_VOLUMES))
+    if (moves_are_identified(world))
         process->env.identify_file = machine->flaw.kind ? identify_on_flawed : identify_file;
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;

@@ -8,10 +8,14 @@
 #include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier_holds.h"
 
-/* Without WITH_WRONG_VOLUMES a machine cannot identify its files, so each start is in a new place. */
+bool moves_are_identified(const struct world *world)
+{
+    return plan_has(&world->plan, WITH_WRONG_VOLUMES) || plan_has(&world->plan, WITH_ORDINARY);
+}
+
 static bool has_new_place(const struct world *world, const struct machine *machine)
 {
-    return !plan_has(&world->plan, WITH_WRONG_VOLUMES) || machine->disk.reboots != machine->reboots_at_start;
+    return !moves_are_identified(world) || machine->disk.reboots != machine->reboots_at_start;
 }
 
 static bool have_all_moved(const struct world *world)

@@ -13,6 +13,8 @@ struct move_watch {
     int64_t lowest_ms, highest_ms; /* What the nodes' clocks have shown since then. */
 };
 
+/* Can a machine identify its files? Otherwise each start is in a new place. */
+bool moves_are_identified(const struct world *world);
 void moves_on_node_start(struct machine *machine); /* Before it has a process. */
 
 /* For each committed record, before it is applied. true: it is the first registration after a move. */

@@ -1,6 +1,7 @@
 /* doctor.c - H4: calls GET /v1/doctor of a broker, as its HTTP server would; see ordinary.h. */
 #include "broker/http/admin.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/mirror/source.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/ordinary/ordinary.h"
 
@@ -53,6 +54,11 @@ static bool is_excused(const struct world *world, const char *finding)
     bool deletes_waiting = world->plan.trim && plan_has(&world->plan, WITH_SHARE_WAITS);
     if (strstr(finding, " lost ") && strstr(finding, " waiting record"))
         return excused(deletes_waiting, "H4: the plan deletes a share group's waiting records");
+
+    /* W1 checks that a gap has only deleted records. */
+    bool deletes_early = world->plan.trim || (world->source && world->source->trims);
+    if (strncmp(finding, "table ", strlen("table ")) == 0 && strstr(finding, " gap"))
+        return excused(deletes_early, "H4: the plan deletes records before a table has them");
 
     /* Such a topic keeps its groups' offsets, and their members do not subscribe to its new name. */
     return excused(strstr(finding, " has a lag of ") && strstr(finding, " minutes in back"),

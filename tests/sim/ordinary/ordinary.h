@@ -12,7 +12,7 @@
  *   H4  `doctor` passes once the cluster has recovered                                     doctor.c
  *   H5  no client confirms anything, or asks for an unclean election                       alarms.c
  *
- * Because of H5, all that P15 demands has to happen without an operator.
+ * So the store's holds have to end by themselves (tier/tier_holds.c), and P15 holds without an operator.
  *
  * What other files call does nothing in a seed without the feature, unless it says otherwise.
  */

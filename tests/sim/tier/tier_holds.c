@@ -1,8 +1,8 @@
 /*
  * tier_holds.c - when all nodes start in new places at once, the cluster might be a copy of its disks.
  *
- *   O7  the remote segments that it had then stay in the store for the delay, or until the operator confirms
- * it
+ *   O7  the remote segments that it had then stay in the store for the delay, or until a confirmation
+ *   H5  in a seed with only ordinary events, the holds end without one
  */
 #include "tests/sim/tier/tier_holds.h"
 
@@ -113,7 +113,7 @@ void tier_holds_await_end(struct world *world)
     int64_t until_us = world->now_us + PATIENCE_US;
     while ((confirms && !request_confirmation(world)) || image_store_holds(brokers_image(world))) {
         if (world->now_us > until_us)
-            world_fail(world, "P15", "the holds do not end");
+            world_fail(world, ordinary_is_on(world) ? "H5" : "P15", "the holds do not end");
         world_run(world, world->now_us + STEP_US);
     }
 }
