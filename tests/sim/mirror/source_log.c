@@ -494,6 +494,9 @@ void source_begin(struct world *world)
     source->has_outages = world_draw(world, 3) == 0;
     source->pause_us = world_draw(world, 2) ? 30000 : 100000;
     source->delete_retention_ms = (const int64_t[]){200, 1000, 5000, 86400000}[world_draw(world, 4)];
+    /* A mirror that misses markers truncates and copies again, and then reports those records as lost. */
+    if (excused(plan_has(&world->plan, WITH_ORDINARY), "H3: a mirror's source keeps its markers for a day"))
+        source->delete_retention_ms = 86400000;
     world_say(world, "source: Kafka %s, delete.retention.ms=%lld", source->release->name,
               (long long)source->delete_retention_ms);
     for (int i = 0; i < source->topic_count; i++) {
