@@ -274,8 +274,8 @@ void table_check_expired(const struct world *world, const struct checked_table *
     }
 
     bool is_early = latest_ms - removed->newest_ms < retention_ms;
-    if (retention_ms < 0 ||
-        (is_early && !excused(world->plan.faults[FAULT_CLOCK], "W1: a clock may have gone back")))
+    bool may_be_back = world->plan.faults[FAULT_CLOCK] || world->machines[1].skew_ms < -world->plan.skew_ms;
+    if (retention_ms < 0 || (is_early && !excused(may_be_back, "W1: a clock may have gone back")))
         world_fail(world, "W1", "%s drops rows that are %lld ms old", table->prefix,
                    (long long)(latest_ms - removed->newest_ms));
 }
