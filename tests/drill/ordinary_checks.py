@@ -91,6 +91,6 @@ def check_table(cluster, name, rows_min):
 
 
 def check_dropped(cluster, name):
-    """Its files may stay for a bounded time."""
-    found = tables(cluster, name)
-    expect(all(table["status"] == "dropping" for table in found), "the table is not dropped: %s" % found)
+    """Its files may stay for remote.move.delete.delay.ms, which by default outlasts the drill."""
+    left = [table for table in tables(cluster, name) if cluster.has_short_delay or table["status"] != "dropping"]
+    expect(not left, "the table is not dropped: %s" % left)
