@@ -72,18 +72,18 @@ static void scan_partition(struct partition_scan *scan, int32_t index)
         name.size > 0 ? crc32c(lack, name.data, (size_t)name.size) : crc32c(lack, &scan->id, sizeof scan->id);
 }
 
-/* The requests have the same shape, but not the same types or names. */
-#define SCAN(scan, asked, name, id, partitions, index)                               \
+/* The requests have one shape, but not the same types or names. `name` and `id` may use `topic`. */
+#define SCAN(scan, asked, name, id, index)                                           \
     for (int32_t t = 0; t < (asked)->topics.count; t++) {                            \
         const __typeof__(*(asked)->topics.items) *topic = &(asked)->topics.items[t]; \
         scan_topic(scan, name, id);                                                  \
         for (int32_t p = 0; p < topic->partitions.count; p++)                        \
-            scan_partition(scan, topic->partitions.items[p] index);                  \
+            scan_partition(scan, topic->partitions.items[p].index);                  \
     }
 
 static void scan_produce(struct partition_scan *scan, const struct produce_request *asked)
 {
-    SCAN(scan, asked, topic->name, topic->topic_id, partitions, .index)
+    SCAN(scan, asked, topic->name, topic->topic_id, index)
 }
 
 static void scan_fetch(struct partition_scan *scan, const struct fetch_request *asked)
@@ -92,35 +92,39 @@ static void scan_fetch(struct partition_scan *scan, const struct fetch_request *
         return;
 
     scan->has_others = asked->session_epoch > 0;
-    SCAN(scan, asked, topic->topic, topic->topic_id, partitions, .partition)
+    SCAN(scan, asked, topic->topic, topic->topic_id, partition)
 }
 
 static void scan_share_fetch(struct partition_scan *scan, const struct share_fetch_request *asked)
 {
     scan->has_others = asked->share_session_epoch != 0;
-    SCAN(scan, asked, STR_NULL, topic->topic_id, partitions, .partition_index)
+    SCAN(scan, asked, STR_NULL, topic->topic_id, partition_index)
 }
 
 static void scan_offsets(struct partition_scan *scan, const struct list_offsets_request *asked)
 {
     if (asked->replica_id < 0)
-        SCAN(scan, asked, topic->name, (struct uuid){0}, partitions, .partition_index)
+        SCAN(scan, asked, topic->name, (struct uuid){0}, partition_index)
 }
 
 static void scan_epochs(struct partition_scan *scan, const struct offset_for_leader_epoch_request *asked)
 {
     if (asked->replica_id < 0)
-        SCAN(scan, asked, topic->topic, (struct uuid){0}, partitions, .partition)
+        SCAN(scan, asked, topic->topic, (struct uuid){0}, partition)
 }
 
 static void scan_deletions(struct partition_scan *scan, const struct delete_records_request *asked)
 {
-    SCAN(scan, asked, topic->name, (struct uuid){0}, partitions, .partition_index)
+    SCAN(scan, asked, topic->name, (struct uuid){0}, partition_index)
 }
 
 static void scan_producers(struct partition_scan *scan, const struct describe_producers_request *asked)
 {
-    SCAN(scan, asked, topic->name, (struct uuid){0}, partition_indexes, )
+    for (int32_t t = 0; t < asked->topics.count; t++) {
+        scan_topic(scan, asked->topics.items[t].name, (struct uuid){0});
+        for (int32_t p = 0; p < asked->topics.items[t].partition_indexes.count; p++)
+            scan_partition(scan, asked->topics.items[t].partition_indexes.items[p]);
+    }
 }
 
 static void scan_search(struct partition_scan *scan, const struct search_records_request *asked)

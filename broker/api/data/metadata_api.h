@@ -33,6 +33,7 @@ void handle_describe_topic_partitions(struct metadata_api *api, struct request *
 
 /* Has the broker been out of service for less than a session? Then clients still hear of it. */
 bool broker_is_listed(const struct metadata_api *api, const struct meta_broker *broker);
+int32_t cluster_operations(const struct request *request); /* Those that its client may do, as bits. */
 void metadata_on_record(struct metadata_api *api, const struct meta_record *record);
 void metadata_free(struct metadata_api *api);
 
