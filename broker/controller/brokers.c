@@ -288,7 +288,7 @@ static void begin_session(struct controller *controller, struct live_broker *liv
     live->heard_ms = now_ms;
     controller_hears(controller, live->id, now_ms);
     live->applied_offset = live->stuck_ms = 0;
-    live->wants_shutdown = live->cut_off = false;
+    live->cut_off = false;
     live->met = true;
 }
 

@@ -32,7 +32,6 @@ struct controller *controller_new(const struct image *image, const struct config
         live->id = broker->info.id;
         live->heard_ms = live->seen_ms = now_ms;
         live->fenced_offset = broker->info.fenced ? image->next_offset - 1 : 0; /* Or earlier. */
-        live->wants_shutdown = broker->info.in_shutdown;
         map_put_int(&controller->live, live->id, live);
     }
     const struct topic *topic;

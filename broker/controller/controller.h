@@ -29,7 +29,6 @@ struct live_broker {
     bool waits; /* Its last report is not answered yet, and it sends none before: that is no silence. */
     int64_t applied_offset; /* How much of the metadata it has... */
     int64_t fenced_offset;  /* ...and must have to be in service again: the record that says it is not. */
-    bool wants_shutdown;
     bool cut_off;       /* The connection over which it reported has closed, and no report has come since. */
     bool met;           /* It has registered with this very controller, or reported to it. */
     int64_t reached_ms; /* When another broker last reported that it reaches this one; 0: never. */

@@ -37,8 +37,6 @@ void remote_note_result(struct remote_store *remote, enum err err, const struct 
 {
     int64_t now = env_now(remote->runtime->env);
     struct str text = why->size ? (struct str){(char *)why->data, (int32_t)why->size} : str_of(err_text(err));
-    if (!remote->problem)
-        remote->problem_ms = now;
     mem_free(remote->problem);
     remote->problem = err ? mem_copy_text(text.data, (size_t)text.size) : NULL;
     if (!err || now < remote->complain_ms)

@@ -93,8 +93,7 @@ struct remote_store {
 
     struct store *store; /* NULL: this node has none. */
     struct tier_counts counts[TIER_OPERATIONS];
-    char *problem;      /* Why the last task failed; NULL: it did not. */
-    int64_t problem_ms; /* Since when tasks have failed. */
+    char *problem; /* Why the last task failed; NULL: it did not. */
     int64_t complain_ms;
     bool store_is_used; /* The metadata has had a remote segment. */
     bool is_stopping;   /* A controlled shutdown has begun. */
