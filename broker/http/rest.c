@@ -102,14 +102,16 @@ static void on_response(void *context, enum err err, void *response, struct aren
     go_on(call);
 }
 
-/* This one if it can, since it is known to be there. */
-static int32_t any_broker(const struct admin *admin)
+int32_t rest_choose_broker(const struct admin *admin, int32_t level)
 {
     const struct image_broker *broker;
     int32_t found = -1;
-    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);)
-        if (!broker->info.fenced && (found < 0 || broker->info.id == admin->runtime->id))
+
+    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);) {
+        bool is_usable = !broker->info.fenced && (!level || broker_supports_level(&broker->info, level));
+        if (is_usable && (found < 0 || broker->info.id == admin->runtime->id))
             found = broker->info.id;
+    }
     return found;
 }
 
@@ -141,7 +143,7 @@ struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key
                              const void *request)
 {
     struct question *question = arena_zalloc(&call->answers, sizeof *question);
-    broker = broker == REST_ANY_BROKER ? any_broker(call->admin) : broker;
+    broker = broker == REST_ANY_BROKER ? rest_choose_broker(call->admin, 0) : broker;
     *question = (struct question){{broker, ERR_MISSING, NULL}, call, key, version};
     struct rest_link *link = find_link(call, broker);
     if (!link)

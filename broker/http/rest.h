@@ -116,6 +116,11 @@ struct rest_call {
     bool streams;
 };
 
+/*
+ * An unfenced broker that supports this cairn.version (0: any), or -1. An older one would close the
+ * connection. This node is preferred, since it is known to be there.
+ */
+int32_t rest_choose_broker(const struct admin *admin, int32_t level);
 /* Sends a request as the call's principal. The answer is filled in before the next step. */
 struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
                              const void *request);

@@ -23,19 +23,6 @@ static const struct {
     {42209, 413, "MESSAGE_TOO_LARGE"},
 };
 
-/* Returns this node if it can, or else another broker that knows the request, or -1. */
-static int32_t choose_broker(const struct admin *admin)
-{
-    const struct image_broker *broker;
-    int32_t found = -1;
-    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);) {
-        bool is_fit = !broker->info.fenced && broker_supports_level(&broker->info, CAIRN_SCHEMAS);
-        if (is_fit && (found < 0 || broker->info.id == admin->runtime->id))
-            found = broker->info.id;
-    }
-    return found;
-}
-
 const struct rest_answer *registry_ask(struct rest_call *call, const char *method, struct str target,
                                        struct str body)
 {
@@ -49,7 +36,7 @@ const struct rest_answer *registry_ask(struct rest_call *call, const char *metho
         .body = {(const uint8_t *)body.data, body.size},
         .timeout_ms = (int32_t)(call->timeout_ms * 2 / 3),
     };
-    return rest_ask(call, choose_broker(call->admin), API_SCHEMA_REGISTRY, 0, &request);
+    return rest_ask(call, rest_choose_broker(call->admin, CAIRN_SCHEMAS), API_SCHEMA_REGISTRY, 0, &request);
 }
 
 enum registry_reply registry_reply_of(const struct rest_answer *answer)

@@ -16,18 +16,9 @@ struct pending_change {
     int64_t begin_ms;
 };
 
-/* While this broker is fenced it asks another, and an older one would close the connection. */
 struct rest_answer *rest_ask_balancer(struct rest_call *call, int16_t key, const void *request)
 {
-    const struct image_broker *broker;
-    int32_t found = -1;
-
-    for (size_t at = 0; map_next(&call->admin->view->image->brokers, &at, &broker);) {
-        bool is_usable = !broker->info.fenced && broker_supports_level(&broker->info, CAIRN_BALANCER);
-        if (is_usable && (found < 0 || broker->info.id == call->admin->runtime->id))
-            found = broker->info.id;
-    }
-    return rest_ask(call, found, key, 0, request);
+    return rest_ask(call, rest_choose_broker(call->admin, CAIRN_BALANCER), key, 0, request);
 }
 
 static int status_of(int16_t error)

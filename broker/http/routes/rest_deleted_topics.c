@@ -14,19 +14,9 @@
 
 #include <jansson.h>
 
-/* An older broker would close the connection. This one is preferred, unless it is fenced. */
 static void ask(struct rest_call *call, int16_t key, const void *request, rest_step *next)
 {
-    const struct image_broker *broker;
-    int32_t found = -1;
-
-    for (size_t at = 0; map_next(&call->admin->view->image->brokers, &at, &broker);) {
-        bool is_usable = !broker->info.fenced && broker_supports_level(&broker->info, CAIRN_NODE_CHECKS);
-        if (is_usable && (found < 0 || broker->info.id == call->admin->runtime->id))
-            found = broker->info.id;
-    }
-
-    call->state = rest_ask(call, found, key, 0, request);
+    call->state = rest_ask(call, rest_choose_broker(call->admin, CAIRN_NODE_CHECKS), key, 0, request);
     rest_then(call, next);
 }
 
