@@ -21,14 +21,6 @@ static void print_section(struct table *table, const char *key)
         table_print_if_json(table);
 }
 
-static void table_int_if_known(struct table *table, int64_t value)
-{
-    if (value < 0)
-        table_text(table, STR_NULL);
-    else
-        table_int(table, value);
-}
-
 /* ---- the state ---- */
 
 static void print_json_number(const char *key, int64_t value)
@@ -95,7 +87,7 @@ static void print_stalls_json(const struct args *args, const balancer_status *st
         table_text(&table, stall->reason);
         table_bool(&table, stall->is_temporary);
         table_int(&table, stall->partition_count);
-        table_int_if_known(&table, stall->broker_id);
+        table_int_if(&table, stall->broker_id >= 0, stall->broker_id);
         table_text(&table, stall->topic);
     }
     print_section(&table, "stalls");
@@ -193,7 +185,7 @@ static void table_marks_json(struct table *table, const balancer_status *status,
     table_text(table, str_of(removal_state_name(removal_progress_of(status, broker->broker_id).state)));
     table_bool(table, broker->is_in_maintenance);
     table_int(table, broker->repairs_held_ms);
-    table_int_if_known(table, broker->repair_in_ms);
+    table_int_if(table, broker->repair_in_ms >= 0, broker->repair_in_ms);
 }
 
 #define LOAD_COLUMNS "broker replicas leaders bytes disk_percent "
@@ -211,7 +203,7 @@ static void print_brokers(const struct args *args, const balancer_status *status
         table_int(&table, broker->replica_count);
         table_int(&table, broker->leader_count);
         table_size_if_known(&table, broker->bytes);
-        table_int_if_known(&table, broker->disk_percent);
+        table_int_if(&table, broker->disk_percent >= 0, broker->disk_percent);
         (json ? table_marks_json : table_marks)(&table, status, broker);
     }
     print_section(&table, "brokers");

@@ -191,15 +191,6 @@ int cli_topic_add(const struct args *args)
     return status;
 }
 
-/* -1: its partition has no leader that could tell. */
-static void put_offset(struct table *table, int64_t offset)
-{
-    if (offset < 0)
-        table_text(table, STR_NULL);
-    else
-        table_int(table, offset);
-}
-
 int cli_topic_offsets(const struct args *args)
 {
     const char *name, *time = arg_text(args, "--time", NULL);
@@ -222,10 +213,10 @@ int cli_topic_offsets(const struct args *args)
         for (int32_t p = 0; p < count; p++) {
             table_text(&table, str_of(name));
             table_int(&table, p);
-            put_offset(&table, first[p]);
-            put_offset(&table, end[p]);
+            table_int_if(&table, first[p] >= 0, first[p]);
+            table_int_if(&table, end[p] >= 0, end[p]);
             if (time)
-                put_offset(&table, then[p]);
+                table_int_if(&table, then[p] >= 0, then[p]);
         }
         mem_free(first);
         mem_free(end);

@@ -140,21 +140,13 @@ static void ask_voters(struct metadata_barrier *barrier, int64_t *retry_ms)
     }
 }
 
-static bool is_voter(const struct raft *raft, int32_t id)
-{
-    for (size_t i = 0; i < raft->voters.count; i++)
-        if (raft->voters.items[i].id == id)
-            return true;
-    return false;
-}
-
 void metadata_barrier_begin(struct metadata_barrier *barrier)
 {
     barrier->number++;
     barrier->end_offset = -1;
 
     for (size_t i = barrier->links.count; i-- > 0;)
-        if (!is_voter(&barrier->quorum->raft, barrier->links.items[i]->id)) {
+        if (!raft_voter_of(&barrier->quorum->raft, barrier->links.items[i]->id)) {
             link_free(barrier->links.items[i]);
             vec_remove(&barrier->links, i);
         }

@@ -247,17 +247,12 @@ static void describe_state(struct admin *admin, struct group_view *group)
     printf("%zu\n", group->described.members.count);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct str *)a)->data, ((const struct str *)b)->data);
-}
-
 void groups_describe(struct admin *admin)
 {
     struct names names = groups_selected(admin, "consumer");
     const struct opts *opts = admin->opts;
     struct group_view *groups = arena_alloc(&admin->arena, ((size_t)names.count + 1) * sizeof *groups);
-    sort_array(&names, by_name);
+    sort_array(&names, sort_by_str);
     for (int32_t i = 0; i < names.count; i++) { /* One that is missing spoils it for all. */
         int16_t error = group_view_look(&groups[i], admin->client, names.items[i].data);
         if (error)
