@@ -15,7 +15,7 @@ static const char *const checkpoint_names[] = {
     "cleaner-offset-checkpoint",
 };
 
-static void path_in(const struct log_dir *dir, const char *name, char path[SEGMENT_PATH_MAX])
+void log_dir_path(const struct log_dir *dir, const char *name, char *path)
 {
     int size = snprintf(path, SEGMENT_PATH_MAX, "%s/%s", dir->path, name);
     verify(size > 0 && size < SEGMENT_PATH_MAX);
@@ -63,7 +63,7 @@ static bool belies_checksum(const struct buf *text)
 enum err log_dir_save(struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX], id[UUID_TEXT], line[CHECKSUM_LINE + 1] = "";
-    path_in(dir, "meta.properties", path);
+    log_dir_path(dir, "meta.properties", path);
     struct buf text = {0};
     buf_put(&text, line, CHECKSUM_LINE);
     buf_printf(&text, "version=1\nnode.id=%d\ndirectory.id=%s\n", dir->node_id, uuid_print(dir->id, id));
@@ -93,7 +93,7 @@ static void read_quorum_id(struct log_dir *dir, const struct buf *text)
 static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_id, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, "meta.properties", path);
+    log_dir_path(dir, "meta.properties", path);
     struct buf text = {0};
     enum err err = plog_read_file(dir->disk, path, &text);
     if (err == ERR_MISSING) {
@@ -147,7 +147,7 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
 static enum err read_checkpoint(struct log_dir *dir, enum checkpoint which)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, checkpoint_names[which], path);
+    log_dir_path(dir, checkpoint_names[which], path);
     struct buf text = {0};
     enum err err = plog_read_file(dir->disk, path, &text);
     buf_put_u8(&text, 0);
@@ -180,7 +180,7 @@ static enum err keep_checkpoints(struct log_dir *dir)
     for (int i = 0; i < CHECKPOINT_COUNT && !err; i++) {
         char path[SEGMENT_PATH_MAX];
         struct file *file;
-        path_in(dir, checkpoint_names[i], path);
+        log_dir_path(dir, checkpoint_names[i], path);
         err = dir->disk->ops->open(dir->disk, path, 0, &file);
         if (err == ERR_MISSING) {
             err = OK;
@@ -198,7 +198,7 @@ static enum err keep_checkpoints(struct log_dir *dir)
 static enum err read_clean_mark(struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, ".kafka_cleanshutdown", path);
+    log_dir_path(dir, ".kafka_cleanshutdown", path);
     struct buf text = {0};
     dir->broker_epoch = -1;
     enum err err = plog_read_file(dir->disk, path, &text);
@@ -216,7 +216,7 @@ static enum err read_clean_mark(struct log_dir *dir)
 static enum err check_writable(const struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, "writable.tmp", path);
+    log_dir_path(dir, "writable.tmp", path);
     struct file *file;
     enum err err = dir->disk->ops->open(dir->disk, path, FILE_CREATE, &file);
     if (err)
@@ -255,7 +255,7 @@ enum err log_dir_open(struct disk *disk, const struct logger *logger, const char
     if (!err) {
         log_dir_measure(dir);
         char mark[SEGMENT_PATH_MAX];
-        path_in(dir, ".kafka_cleanshutdown", mark);
+        log_dir_path(dir, ".kafka_cleanshutdown", mark);
         if (dir->clean)
             err = disk->ops->remove(disk, mark);
         if (!err)
@@ -316,7 +316,7 @@ static void prepared_path(const struct log_dir *dir, enum checkpoint which, char
 {
     char name[64];
     text_join(name, sizeof name, str_of(checkpoint_names[which]), ".next");
-    path_in(dir, name, path);
+    log_dir_path(dir, name, path);
 }
 
 /*
@@ -327,7 +327,7 @@ static enum err sync_starts(const struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
     struct file *file;
-    path_in(dir, checkpoint_names[CHECKPOINT_START], path);
+    log_dir_path(dir, checkpoint_names[CHECKPOINT_START], path);
     enum err err = dir->disk->ops->open(dir->disk, path, 0, &file);
     if (err)
         return err == ERR_MISSING ? OK : err;
@@ -340,7 +340,7 @@ static bool has_text(const struct log_dir *dir, enum checkpoint which, const str
 {
     char path[SEGMENT_PATH_MAX];
     struct buf old = {0};
-    path_in(dir, checkpoint_names[which], path);
+    log_dir_path(dir, checkpoint_names[which], path);
 
     bool is_same = !plog_read_file(dir->disk, path, &old) && old.size == text->size &&
                    memcmp(old.data, text->data, old.size) == 0;
@@ -386,7 +386,7 @@ enum err log_dir_adopt_checkpoints(const struct log_dir *dir, unsigned files)
     for (int which = CHECKPOINT_COUNT - 1; which >= 0; which--) {
         char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
         prepared_path(dir, (enum checkpoint)which, from);
-        path_in(dir, checkpoint_names[which], to);
+        log_dir_path(dir, checkpoint_names[which], to);
 
         enum err err = files >> which & 1 ? dir->disk->ops->rename(dir->disk, from, to) : OK;
         if (err && err != ERR_MISSING) /* A missing one is superseded. */
@@ -412,7 +412,7 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
                             const struct checkpoint_entry *entries, size_t count)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, checkpoint_names[which], path);
+    log_dir_path(dir, checkpoint_names[which], path);
     enum err err = supersede(dir, which);
     if (err)
         return err;
@@ -426,14 +426,14 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
 bool log_dir_is_gone(const struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
-    path_in(dir, "meta.properties", path);
+    log_dir_path(dir, "meta.properties", path);
     return path_is_gone(dir->disk, path);
 }
 
 enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch)
 {
     char path[SEGMENT_PATH_MAX], text[80];
-    path_in(dir, ".kafka_cleanshutdown", path);
+    log_dir_path(dir, ".kafka_cleanshutdown", path);
     int size = snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)broker_epoch);
     return plog_write_safely(dir->disk, path, text, (size_t)size);
 }

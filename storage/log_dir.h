@@ -76,6 +76,7 @@ struct log_dir {
 NODISCARD enum err log_dir_open(struct disk *disk, const struct logger *logger, const char *path,
                                 int32_t node_id, struct uuid new_id, struct log_dir **dir, struct buf *why);
 void log_dir_close(struct log_dir *dir);
+void log_dir_path(const struct log_dir *dir, const char *name, char *path); /* Of SEGMENT_PATH_MAX bytes. */
 NODISCARD enum err log_dir_save(struct log_dir *dir); /* Writes meta.properties again... */
 NODISCARD enum err log_dir_join(struct log_dir *dir, const char *cluster_id); /* ...with the cluster's id. */
 

@@ -122,12 +122,6 @@ static void entry_free(struct replicas *replicas, struct backlog_entry *entry)
 
 /* ---- on the background thread ---- */
 
-static void path_in(const struct log_dir *dir, const char *name, char path[SEGMENT_PATH_MAX])
-{
-    int size = snprintf(path, SEGMENT_PATH_MAX, "%s/%s", dir->path, name);
-    verify(size > 0 && size < SEGMENT_PATH_MAX);
-}
-
 static void skip_name(void *context, const char *name)
 {
     (void)context;
@@ -140,11 +134,11 @@ static void create_files(const struct backlog_job *job, struct backlog_entry *en
     struct disk *disk = entry->dir->disk;
     for (size_t i = 0; i < job->dirs.count; i++) {
         const struct log_dir *dir = job->dirs.items[i];
-        path_in(dir, entry->name, path);
+        log_dir_path(dir, entry->name, path);
         if (dir->disk->ops->list(dir->disk, path, skip_name, NULL) != ERR_MISSING)
             return;
     }
-    path_in(entry->dir, entry->name, path);
+    log_dir_path(entry->dir, entry->name, path);
     entry->changed = disk->ops->make_dir(disk, path) == OK;
     if (entry->changed && !partition_metadata_write(disk, path, entry->key.id))
         entry->log = replica_open_new_log(disk, path);
@@ -157,7 +151,7 @@ static void delete_files(struct backlog_entry *entry)
     if (entry->log)
         plog_close(entry->log);
     entry->log = NULL;
-    path_in(entry->dir, entry->name, path);
+    log_dir_path(entry->dir, entry->name, path);
     entry->changed = entry->new_path && disk->ops->rename(disk, path, entry->new_path) == OK;
 }
 

@@ -71,12 +71,6 @@ struct contents {
     bool has_records;
 };
 
-static void locate(const struct log_dir *dir, const char *name, char path[SEGMENT_PATH_MAX])
-{
-    int size = snprintf(path, SEGMENT_PATH_MAX, "%s/%s", dir->path, name);
-    verify(size > 0 && size < SEGMENT_PATH_MAX);
-}
-
 static void note_file(void *context, const char *name)
 {
     struct contents *contents = context;
@@ -94,7 +88,7 @@ static void note_file(void *context, const char *name)
 bool strays_may_hold_records(const struct log_dir *dir, const char *name)
 {
     struct contents contents = {.disk = dir->disk};
-    locate(dir, name, contents.path);
+    log_dir_path(dir, name, contents.path);
     enum err err = dir->disk->ops->list(dir->disk, contents.path, note_file, &contents);
     return err ? err != ERR_MISSING : contents.has_records;
 }
@@ -103,7 +97,7 @@ bool strays_future_is_orphan(const struct replicas *replicas, const struct log_d
 {
     char path[SEGMENT_PATH_MAX];
     struct uuid topic_id;
-    locate(dir, name, path);
+    log_dir_path(dir, name, path);
     const struct partition *current = partition_metadata_read(dir->disk, path, NULL, &topic_id)
                                           ? NULL
                                           : replicas_find(replicas, topic_id, strays_index_of(stem_of(name)));
