@@ -109,3 +109,22 @@ int64_t controller_take_producer_ids(struct controller *controller, int32_t coun
     controller_decide(controller, &record);
     return first;
 }
+
+void controller_remove_configs(struct controller *controller, int32_t type, struct str name,
+                               const char *prefix)
+{
+    const struct config_set *set = image_config_set(controller->image, type, name);
+    VEC(struct str) keys = {0}; /* Copied, because deciding changes the image. */
+    struct arena arena = {0};
+    const char *value;
+    struct str key;
+
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
+        if ((size_t)key.size >= strlen(prefix) && memcmp(key.data, prefix, strlen(prefix)) == 0)
+            vec_push(&keys, arena_str(&arena, key));
+    for (size_t i = 0; i < keys.count; i++)
+        controller_set_config(controller, type, name, keys.items[i], STR_NULL);
+
+    vec_free(&keys);
+    arena_free(&arena);
+}

@@ -288,6 +288,9 @@ void controller_change_configs(struct controller *controller,
 /* Decides one setting that was checked; a null value takes it back. */
 void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
                            struct str value);
+/* Takes back each setting of a resource whose key begins with `prefix`. */
+void controller_remove_configs(struct controller *controller, int32_t type, struct str name,
+                               const char *prefix);
 /* Is this a legal setting of a topic? `why` gets a text otherwise. */
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why);
 /* Of min.compaction.lag.ms and max.compaction.lag.ms as a topic is to have them; null: it has none of its

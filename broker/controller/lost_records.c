@@ -45,20 +45,9 @@ bool lost_records_next(const struct image *image, size_t *at, const struct topic
 
 bool lost_records_confirm(struct controller *controller)
 {
-    const struct config_set *set = set_of(controller->image);
     const struct topic *topic;
     bool was_reported = lost_records_next(controller->image, &(size_t){0}, &topic);
 
-    struct arena arena = {0};
-    VEC(struct str) keys = {0};
-    struct str key;
-    const char *value;
-    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
-        vec_push(&keys, arena_str(&arena, key));
-
-    for (size_t i = 0; i < keys.count; i++)
-        controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), keys.items[i], STR_NULL);
-    vec_free(&keys);
-    arena_free(&arena);
+    controller_remove_configs(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), "");
     return was_reported;
 }

@@ -192,21 +192,6 @@ static int16_t create(const struct alteration *self, struct voter_ids voters)
     return KE_NONE;
 }
 
-/* Removes the keys that begin with `prefix`. */
-static void remove_keys(const struct alteration *self, int32_t type, struct str name, const char *prefix)
-{
-    const struct config_set *set = image_config_set(self->controller->image, type, name);
-    name_list keys = {0};
-    struct str key;
-    const char *value;
-    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
-        if ((size_t)key.size >= strlen(prefix) && memcmp(key.data, prefix, strlen(prefix)) == 0)
-            vec_push(&keys, arena_str(self->arena, key));
-    for (size_t i = 0; i < keys.count; i++)
-        controller_set_config(self->controller, type, name, keys.items[i], STR_NULL);
-    vec_free(&keys);
-}
-
 static int16_t pause_or_resume(const struct alteration *self, const struct config_set *mirror, bool pause)
 {
     if (mirror_state(mirror) != MIRROR_STOPPED)
@@ -215,7 +200,7 @@ static int16_t pause_or_resume(const struct alteration *self, const struct confi
         return refuse(self, KE_INVALID_REQUEST, STR("The mirror was promoted and cannot be paused."));
     name_list topics = pause ? (name_list){0} : topics_of(self);
     for (size_t i = 0; i < topics.count; i++)
-        remove_keys(self, RESOURCE_MIRROR_TOPIC, topics.items[i], "failed.");
+        controller_remove_configs(self->controller, RESOURCE_MIRROR_TOPIC, topics.items[i], "failed.");
     vec_free(&topics);
     return KE_NONE;
 }
@@ -283,8 +268,8 @@ static int16_t remove_mirror(const struct alteration *self)
                               STR(MIRRORED_KEY_MIRROR), STR_NULL);
     vec_free(&topics);
     if (!error) {
-        remove_keys(self, RESOURCE_MIRROR_ACL, self->request->name, "");
-        remove_keys(self, RESOURCE_MIRROR, self->request->name, "");
+        controller_remove_configs(self->controller, RESOURCE_MIRROR_ACL, self->request->name, "");
+        controller_remove_configs(self->controller, RESOURCE_MIRROR, self->request->name, "");
     }
     return error;
 }

@@ -7,6 +7,7 @@
 #include "broker/metadata/tiers.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,22 +68,13 @@ void places_review(struct controller *controller)
 static int64_t take_lowest(struct controller *controller, const char *name)
 {
     const struct config_set *set = image_config_set(controller->image, RESOURCE_STORE_HOLDS, str_of(name));
-    VEC(struct str) keys = {0};
-    struct arena arena = {0};
     int64_t lowest = INT64_MAX;
     const char *text;
-    struct str key;
 
-    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, (void *)&text);) {
-        int64_t number = strtoll(text, NULL, 10);
-        lowest = number < lowest ? number : lowest;
-        vec_push(&keys, arena_str(&arena, key));
-    }
-    for (size_t i = 0; i < keys.count; i++)
-        controller_set_config(controller, RESOURCE_STORE_HOLDS, str_of(name), keys.items[i], STR_NULL);
+    for (size_t at = 0; set && map_next(&set->values, &at, (void *)&text);)
+        lowest = min_i64(lowest, strtoll(text, NULL, 10));
 
-    vec_free(&keys);
-    arena_free(&arena);
+    controller_remove_configs(controller, RESOURCE_STORE_HOLDS, str_of(name), "");
     return lowest;
 }
 
