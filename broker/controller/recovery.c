@@ -43,19 +43,6 @@ void controller_note_logs(struct live_broker *live, const struct broker_heartbea
     }
 }
 
-void controller_review_logs(struct controller *controller, const struct live_broker *live)
-{
-    const idle_log *log;
-    for (size_t at = 0; map_next(&live->logs, &at, &log);) {
-        const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
-        const struct meta_partition *now = topic_partition(topic, log->partition_index);
-        if (!now || now->leader >= 0)
-            continue;
-        struct meta_partition next = *now;
-        controller_settle(controller, topic, &next, ELECT_NEEDED);
-    }
-}
-
 /* What it told under another epoch may have changed since. */
 const idle_log *controller_reported_log(const struct controller *controller,
                                         const struct meta_partition *partition, int32_t id)
@@ -213,4 +200,46 @@ bool controller_sees_loss(const struct controller *controller, const struct meta
             return true;
     }
     return has_bug(BUG_CRASH_IS_LOSS);
+}
+
+/*
+ * An eligible replica has all committed records, but may be down for good. A crashed one that had flushed all
+ * that it confirmed has them too, unless another log shows that it is an older copy. -1: there is none.
+ */
+static int32_t best_flushed_log(const struct controller *controller, const struct meta_partition *partition)
+{
+    bool awaits_eligible = partition->isr.count == 0 && partition->eligible.count > 0;
+    if (!awaits_eligible || controller_awaits_logs(controller, partition))
+        return -1;
+
+    struct id_list flushed = {0};
+    for (int32_t i = 0; i < partition->last_eligible.count; i++) {
+        const idle_log *log = log_of(controller, partition, partition->last_eligible.ids[i]);
+        if (log && log->has_flushed_all)
+            ids_add(&flushed, partition->last_eligible.ids[i]);
+    }
+    if (flushed.count == 0)
+        return -1;
+
+    int32_t best = best_among(controller, partition, &flushed, flushed.ids[0]);
+    return lacks_committed(controller, partition, best) ? -1 : best;
+}
+
+void controller_review_logs(struct controller *controller, const struct live_broker *live)
+{
+    const idle_log *log;
+    for (size_t at = 0; map_next(&live->logs, &at, &log);) {
+        const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
+        const struct meta_partition *now = topic_partition(topic, log->partition_index);
+        if (!now || now->leader >= 0)
+            continue;
+
+        struct meta_partition next = *now;
+        int32_t flushed = best_flushed_log(controller, now);
+        if (flushed >= 0) {
+            ids_remove(&next.last_eligible, flushed);
+            ids_add(&next.eligible, flushed);
+        }
+        controller_settle(controller, topic, &next, ELECT_NEEDED);
+    }
 }

@@ -359,7 +359,8 @@ static idle_log describe_log(const struct partition *partition)
                       .last_epoch = figures.end_epoch,
                       .end_offset = figures.end_offset,
                       .high_watermark = watermark,
-                      .is_verified = partition->log && figures.end_offset >= watermark};
+                      .is_verified = partition->log && figures.end_offset >= watermark,
+                      .has_flushed_all = flush_marker_holds(partition)};
 }
 
 /* For controller/recovery.c. In every report, since a new controller knows nothing of the earlier ones. */

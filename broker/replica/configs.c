@@ -185,8 +185,9 @@ static void configure_flushes(struct partition *partition, const union config_va
     if (is_compacted && tombstone_ms / 2 < partition->flush_after_ms)
         partition->flush_after_ms = tombstone_ms / 2;
 
-    bool durable = partition->flush_messages == 1 || partition->registry_managed ||
-                   (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
+    partition->flush_marker.is_wanted = partition->flush_messages == 1 || partition->registry_managed ||
+                                        (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
+    bool durable = partition->flush_marker.is_wanted || partition->flush_marker.state != FLUSH_MARKER_ABSENT;
     if (durable && !partition->durable && partition->log)
         partition->flushed_end = partition->log->recovery_point;
     partition->durable = durable;

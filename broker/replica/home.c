@@ -109,6 +109,7 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
     log->clean_offset = compacted <= log->end_offset ? compacted : 0;
     return (struct opened_log){.log = log,
                                .watermark = watermark,
+                               .has_flush_marker = flush_marker_exists(dir->disk, path),
                                .old_watermark = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0)};
 }
 
@@ -125,6 +126,7 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     partition->log->logger = partition->replicas->logger;
     partition->isr.high_watermark = opened.watermark;
     partition->old_watermark = opened.old_watermark;
+    partition->flush_marker.state = opened.has_flush_marker ? FLUSH_MARKER_PRESENT : FLUSH_MARKER_ABSENT;
     partition->looked_base = plog_active(partition->log)->base;
     partition->flushed_end = partition->log->recovery_point;
     return OK;
@@ -371,6 +373,8 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     partition->dir = dir;
     partition->number = ++replicas->next_number; /* A flush of the old log says nothing of this one. */
     partition->flushing = false;
+    if (partition->flush_marker.state == FLUSH_MARKER_PRESENT)
+        partition->flush_marker.state = FLUSH_MARKER_CHANGING;
     partition->flushed_end = log->recovery_point;
     replicas_checkpoint(replicas); /* Until then only the old one knows what was deleted: keep_one(). */
     if (!replicas_set_aside(replicas, left, name,

@@ -16,6 +16,7 @@
 #include "broker/replica/arrivals.h"
 #include "broker/replica/checkpoint_waits.h"
 #include "broker/replica/figures.h"
+#include "broker/replica/flush_marker.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
@@ -193,6 +194,7 @@ struct partition {
     int64_t looked_base, looked_end; /* Of the last segment at the last lookout_log(). */
     bool owes_roll; /* Its leader has deleted all of its records, and they still share a segment with the
                        next. */
+    struct flush_marker flush_marker;
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */

@@ -266,6 +266,7 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
 struct opened_log {
     struct plog *log;                 /* NULL: see `err`. */
     int64_t watermark, old_watermark; /* As in struct partition. */
+    bool has_flush_marker;
     enum err err;
 };
 /* The log in `dir` that is called TOPIC-NUMBER; `clean`: as in struct plog_how. On any thread, while the

@@ -41,11 +41,15 @@ struct flush_job {
     int32_t index;
     uint64_t number;
     struct plog_flush flush;
+    struct flush_marker_change marker;
 };
 
 static void flush_work(struct job *job)
 {
-    plog_flush_work(&((struct flush_job *)(void *)job)->flush);
+    struct flush_job *self = (struct flush_job *)(void *)job;
+    plog_flush_work(&self->flush);
+    if (!self->flush.err && !self->flush.unsynced)
+        flush_marker_work(self->flush.disk, &self->marker);
 }
 
 static void flush_done(struct job *job)
@@ -54,7 +58,8 @@ static void flush_done(struct job *job)
     struct partition *partition = replicas_peek(done->replicas, done->topic_id, done->index);
     if (partition && partition->number != done->number)
         partition = NULL;
-    enum err err = done->flush.err;
+    enum err err = done->marker.err == ERR_IO ? ERR_IO : done->flush.err;
+    flush_marker_end(partition, &done->marker);
     plog_flush_end(partition ? partition->log : NULL, &done->flush);
     if (partition) {
         partition->flushing = false;
@@ -90,8 +95,10 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     job->number = partition->number;
     plog_flush_begin(partition->log, &job->flush, all);
     partition->flushing_ms = env_now(replicas->env);
-    if (all)
+    if (all) {
         partition->flushed_ms = partition->flushing_ms;
+        job->marker = flush_marker_begin(partition);
+    }
     partition->flushing = true;
     partition_env(partition)->ops->submit(partition_env(partition), &job->job);
 }

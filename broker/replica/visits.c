@@ -112,7 +112,7 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     bool late = partition->log->recovery_point < partition->log->end_offset &&
                 now - partition->flushed_ms >= partition->flush_after_ms;
     late |= plog_roll_needs_flush(partition->log);
-    if (late || has_files_to_sync(partition))
+    if (late || has_files_to_sync(partition) || flush_marker_is_due(partition))
         replicas_flush(replicas, partition, partition->durable || late);
     else if (partition->durable && partition->flushed_end < partition->log->end_offset)
         partition_touch(partition);

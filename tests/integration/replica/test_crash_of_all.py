@@ -86,6 +86,40 @@ def test_a_crash_that_loses_nothing_is_no_unclean_election(written, flush):
     assert unclean_elections(written) == 0
 
 
+def has_flush_marker(node):
+    return pathlib.Path(node.disks[0], "t-0/.flushed").exists()
+
+
+@pytest.mark.parametrize("flush", ["always", "until before the crash", "since after the crash"])
+def test_replicas_that_had_flushed_all_do_not_wait_for_one_that_stays_down(clusters, flush):
+    def set_flush(messages):
+        cluster.cairn("config", "set", f"flush.messages={messages}", "--topic", "t")
+
+    cluster = clusters(4, **QUICK)
+    *returning, absent = (cluster.nodes[number] for number in (1, 2, 3))
+    cluster.place("t", "1:2:3", "min.insync.replicas=2", f"flush.messages={1000 if flush.startswith('since') else 1}")
+    write(cluster, EARLY)
+    if flush.startswith("until"):
+        wait_for(lambda: all(map(has_flush_marker, returning)), "the markers")
+        set_flush(1000)
+        wait_for(lambda: not any(map(has_flush_marker, returning)), "the markers to go")
+
+    for node in (*returning, absent):
+        node.kill()
+        wait_for(lambda node=node: node.id not in cluster.partition("t")["isr"], "the ISR to shrink")
+    set_flush(1)
+    start(*returning)
+
+    if flush != "always":
+        wait_for(lambda: sum(not row["fenced"] for row in cluster.ask("cluster", "describe")) == 3, "the brokers")
+        assert cluster.partition("t")["leader"] == -1
+        start(absent)
+    wait_for(lambda: len(cluster.partition("t")["isr"]) >= 2, "a leader and a follower")
+    write(cluster, LATE)
+    assert cluster.cairn("consume", "t", "--until-end").split() == EARLY + LATE
+    assert unclean_elections(cluster) == 0
+
+
 def take_snapshot(node):
     shutil.copytree(node.disks[0], f"{node.directory}/snapshot", ignore=shutil.ignore_patterns("*.tmp", "*.next"))
 

@@ -209,7 +209,7 @@ static void check_election(const struct step *step, bool joins)
     if (!is_in_service(step, next->leader))
         world_fail(decisions->world, "P12", "%s: n%d is elected, and is not in service", step->name,
                    next->leader);
-    if (joins || is_complete(old, next->leader))
+    if (joins || is_complete(old, next->leader) || decisions_trust_flushed(old, next))
         return;
     /* Another may lead if each that has returned has lost committed records and has fewer than it. */
     if (!ids_has(&old->last_eligible, next->leader) &&
@@ -229,6 +229,11 @@ static void check_election(const struct step *step, bool joins)
             world_fail(decisions->world, "P12", "%s: n%d is elected after a crash, and n%d is complete",
                        step->name, next->leader, id);
     }
+}
+
+bool decisions_trust_flushed(const struct meta_partition *old, const struct meta_partition *next)
+{
+    return old->eligible.count > 0 && ids_has(&old->last_eligible, next->leader) && !next->recovering;
 }
 
 bool decisions_hand_over(const struct image *image, const struct meta_partition *old,

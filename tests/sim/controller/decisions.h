@@ -18,6 +18,8 @@ void decisions_free(struct world *world);
 void decisions_note(const struct world *world, const struct record_batch *batch); /* It is committed. */
 void decisions_watch(const struct world *world, const struct node *node); /* After each of its turns. */
 void decisions_restart(const struct world *world, const struct machine *machine); /* Its process is gone. */
+/* A crashed replica leads as a complete one, because it had flushed all. P3 checks that it is complete. */
+bool decisions_trust_flushed(const struct meta_partition *old, const struct meta_partition *next);
 /* A replica that joins the ISR may lead at once: its leader is moved away, or stays in sync in maintenance.
  */
 bool decisions_hand_over(const struct image *image, const struct meta_partition *old,

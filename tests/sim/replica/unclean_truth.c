@@ -210,7 +210,7 @@ void unclean_note_partition(const struct world *world, const struct meta_partiti
     epoch->leader = next->leader;
     world_say(world, "u0-0 has the leader %d in epoch %d, %d in the ISR and %d eligible", next->leader,
               next->leader_epoch, next->isr.count, next->eligible.count);
-    if (!old || next->leader < 0 || is_complete(old, next->leader))
+    if (!old || next->leader < 0 || is_complete(old, next->leader) || decisions_trust_flushed(old, next))
         return;
 
     if (decisions_hand_over(brokers_image(world), old, next) && is_available(world, old, old->leader))

@@ -1,0 +1,83 @@
+/* flush_marker.c - see flush_marker.h. */
+#include "broker/replica/flush_marker.h"
+
+#include "broker/replica/replicas.h"
+
+#include <stdio.h>
+
+static void locate(const char *dir, char path[SEGMENT_PATH_MAX])
+{
+    snprintf(path, SEGMENT_PATH_MAX, "%s/.flushed", dir);
+}
+
+bool flush_marker_exists(struct disk *disk, const char *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file = NULL;
+    locate(dir, path);
+
+    enum err err = disk->ops->open(disk, path, 0, &file);
+    file_unref(file);
+    return !err;
+}
+
+/* Metadata from before this process was unfenced may still show the last one in the ISR. */
+static bool is_in_sync(const struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    const struct meta_broker *self = image_broker(replicas->settings->image, replicas->node_id);
+    bool is_unfenced = self && self->epoch == replicas->broker_epoch && !self->fenced;
+
+    return is_unfenced && partition->state.leader >= 0 && ids_has(&partition->state.isr, replicas->node_id);
+}
+
+bool flush_marker_is_due(const struct partition *partition)
+{
+    const struct flush_marker *marker = &partition->flush_marker;
+    if (marker->is_wanted)
+        return marker->state != FLUSH_MARKER_PRESENT && is_in_sync(partition);
+    return marker->state != FLUSH_MARKER_ABSENT && partition->configured;
+}
+
+bool flush_marker_holds(const struct partition *partition)
+{
+    const struct flush_marker *marker = &partition->flush_marker;
+    return partition->log && marker->is_wanted && marker->state != FLUSH_MARKER_ABSENT;
+}
+
+struct flush_marker_change flush_marker_begin(struct partition *partition)
+{
+    if (!flush_marker_is_due(partition))
+        return (struct flush_marker_change){0};
+
+    verify(partition->durable);
+    partition->flush_marker.state = FLUSH_MARKER_CHANGING;
+    return (struct flush_marker_change){.dir = mem_copy_str(str_of(partition->log->dir)),
+                                        .creates = partition->flush_marker.is_wanted,
+                                        .err = ERR_SCARCE};
+}
+
+void flush_marker_work(struct disk *disk, struct flush_marker_change *change)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file = NULL;
+    if (!change->dir)
+        return;
+
+    locate(change->dir, path);
+    change->err =
+        change->creates ? disk->ops->open(disk, path, FILE_CREATE, &file) : disk->ops->remove(disk, path);
+    file_unref(file);
+
+    if (!change->err || change->err == ERR_MISSING)
+        change->err = disk->ops->sync_dir(disk, change->dir);
+}
+
+void flush_marker_end(struct partition *partition, struct flush_marker_change *change)
+{
+    if (partition && change->dir && !change->err) {
+        partition->flush_marker.state = change->creates ? FLUSH_MARKER_PRESENT : FLUSH_MARKER_ABSENT;
+        partition->durable = change->creates || partition->flush_marker.is_wanted;
+    }
+    mem_free(change->dir);
+}
