@@ -79,6 +79,7 @@ struct controller {
     struct id_list down_voters;  /* Those that have not fetched for a while. */
     struct holding {             /* For store_holds.h. */
         bool has_heartbeat;      /* A broker has told this controller its place. */
+        int64_t agreed_ms;       /* The nodes agree that this time has come; 0: they agree on none. */
         int64_t move_until_ms;   /* The end of the holds that it can still take back, or 0. */
         int64_t reviewed_ms;     /* By the monotonic clock. */
     } holds;

@@ -135,7 +135,15 @@ bool holds_on_drop(struct controller *controller, const struct table_record *tab
 
 struct ending { /* The states whose ends are in this range are removed. */
     int64_t first_ms, last_ms;
+    bool spares_tables;
 };
+
+static bool is_of_table(const struct image *image, struct str key)
+{
+    struct table_record table;
+    struct uuid id;
+    return uuid_parse(key, &id) && image_table(image, id, &table);
+}
 
 /* An end that is too far ahead comes from a longer delay, from a wrong clock, or from release 1.2.0. */
 static void review_hold(struct controller *controller, struct str key, struct ending ending)
@@ -169,7 +177,8 @@ static void end_states(struct controller *controller, struct ending ending)
     struct str key;
 
     for (size_t at = 0; holds && map_next_key(&holds->values, &at, &key, (void *)&text);)
-        vec_push(&keys, arena_str(&arena, key));
+        if (!ending.spares_tables || !is_of_table(controller->image, key))
+            vec_push(&keys, arena_str(&arena, key));
     for (size_t i = 0; i < keys.count; i++)
         review_hold(controller, keys.items[i], ending);
     controller_review_held_tables(controller);
@@ -183,7 +192,7 @@ void holds_take_back_move(struct controller *controller)
     int64_t until_ms = controller->holds.move_until_ms;
     controller->holds.move_until_ms = 0;
     if (until_ms)
-        end_states(controller, (struct ending){until_ms, until_ms});
+        end_states(controller, (struct ending){until_ms, until_ms, false});
 }
 
 /* A review reads all holds, so it is rarer if they are many. */
@@ -199,13 +208,18 @@ void holds_review(struct controller *controller, int64_t now_ms)
         return;
 
     controller->holds.reviewed_ms = now_ms;
-    if (!controller->wall_is_doubted && !has_bug(BUG_HOLD_ENDLESS))
-        end_states(controller, (struct ending){INT64_MIN, controller->wall_ms});
+    if (controller->holds.agreed_ms && !has_bug(BUG_HOLD_ENDLESS))
+        end_states(controller, (struct ending){INT64_MIN, controller->holds.agreed_ms, false});
+}
+
+void holds_on_new_generation(struct controller *controller)
+{
+    end_states(controller, (struct ending){INT64_MIN, INT64_MAX, true});
 }
 
 bool holds_end_all(struct controller *controller)
 {
     bool had_holds = image_store_holds(controller->image) != NULL;
-    end_states(controller, (struct ending){INT64_MIN, INT64_MAX});
+    end_states(controller, (struct ending){INT64_MIN, INT64_MAX, false});
     return had_holds;
 }

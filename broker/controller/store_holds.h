@@ -27,6 +27,8 @@ void holds_take_back_move(struct controller *controller); /* That of this contro
 void holds_on_deletion(struct controller *controller, struct uuid topic_id);
 bool holds_on_drop(struct controller *controller, const struct table_record *table);
 
+/* Ends those of topics: the old generation is only read, and no other copy has objects in the new one. */
+void holds_on_new_generation(struct controller *controller);
 void holds_review(struct controller *controller, int64_t now_ms); /* Ends those that are over. */
 int64_t holds_deadline(const struct controller *controller);      /* INT64_MAX: none. */
 bool holds_end_all(struct controller *controller);                /* false: there were none. */

@@ -270,6 +270,7 @@ static void begin_generation(struct controller *controller)
     set_cluster_key(controller, TIER_KEY_GENERATION, next);
     set_cluster_key(controller, TIER_KEY_INHERITED, (const char *)text.data);
     set_cluster_key(controller, claim_key, NULL);
+    holds_on_new_generation(controller);
     buf_free(&text);
 
     log_event(controller->logger, LOG_WARN, "tier",

@@ -81,6 +81,7 @@ void clocks_brief_controller(const struct quorum *quorum)
     quorum->controller->wall_ms = times.wall_ms;
     quorum->controller->cut_ahead_ms = times.cut_ms - times.wall_ms;
     quorum->controller->deletions.stamp_ms = replicas_stamp(quorum->replicas);
+    quorum->controller->holds.agreed_ms = replicas_wall(quorum->replicas);
 }
 
 void clocks_brief_deletions(const struct quorum *quorum)

@@ -2,6 +2,7 @@
 #include "tests/sim/node/moves.h"
 
 #include "broker/controller/places.h"
+#include "broker/replica/cluster_time.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/node/mistakes.h"
@@ -58,4 +59,15 @@ bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
 
     (void)move_watch_is_recent(watch, world);
     return is_first && image_config_set(brokers_image(world), RESOURCE_STORE_HOLDS, STR(PLACES_NAME));
+}
+
+* / bool moves_may_outlast_run(const struct world *world)
+{
+    for (int a = 1; a <= world->plan.nodes; a++)
+        for (int b = 1; b <= world->plan.nodes; b++) {
+            int64_t ahead_ms = mistakes_wall_ms(&world->machines[a]) - mistakes_wall_ms(&world->machines[b]);
+            if (ahead_ms > MOVE_DELAY_MS && ahead_ms <= CLOCK_IGNORED_MS)
+                return true;
+        }
+    return false;
 }

@@ -21,5 +21,7 @@ void moves_on_node_start(struct machine *machine); /* Before it has a process. *
 bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
                             const struct meta_record *record);
 bool move_watch_is_recent(struct move_watch *watch, const struct world *world); /* By every node's clock. */
+/* Do two clocks differ by up to a day? A hold may then begin by the later one, and end by the earlier. */
+bool moves_may_outlast_run(const struct world *world);
 
 #endif

@@ -105,7 +105,7 @@ static void forget_move(struct world *world)
 
 void tier_holds_await_end(struct world *world)
 {
-    bool confirms = !ordinary_is_on(world) && world_draw(world, 2) == 0;
+    bool confirms = !ordinary_is_on(world) && (world_draw(world, 2) == 0 || moves_may_outlast_run(world));
     world_say(world, confirms ? "--- the operator confirms the store" : "--- the holds have to end");
     if (confirms)
         forget_move(world);

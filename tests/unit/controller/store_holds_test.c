@@ -16,6 +16,7 @@ enum { SEEDS = 50, STEPS = 200 };
 
 static const struct uuid TABLE_ID = {{7}};
 static uint32_t places[BROKERS + 1] = {0, 1, 2};
+static bool clocks_agree = true;
 
 static void beat(int32_t id)
 {
@@ -66,6 +67,7 @@ static void pass(int64_t ms)
 {
     cluster.now_ms += ms;
     cluster.controller->wall_ms += ms;
+    cluster.controller->holds.agreed_ms = clocks_agree ? cluster.controller->wall_ms : 0;
     holds_review(cluster.controller, cluster.now_ms);
 }
 
@@ -223,7 +225,7 @@ Test(store_holds, a_hold_outlasts_restarts_and_ends_after_a_day)
 Test(store_holds, a_clock_that_no_majority_confirms_ends_no_hold)
 {
     move_all();
-    cluster.controller->wall_is_doubted = true;
+    clocks_agree = false;
     pass(2 * DAY_MS);
     cr_assert_eq(held_base(), 0);
 }
@@ -323,6 +325,15 @@ Test(store_holds, an_inherited_table_waits_without_a_move_until_a_confirmation)
     cr_assert(holds_end_all(cluster.controller));
     cr_assert(table().role == TABLE_DROPPING && table().was_inherited);
     cr_assert_not(holds_end_all(cluster.controller));
+}
+
+Test(store_holds, a_new_generation_leaves_only_the_holds_of_tables)
+{
+    put_table(TABLE_CURRENT);
+    move_all();
+    holds_on_new_generation(cluster.controller);
+    cr_assert_eq(image_store_holds(image())->values.count, 1);
+    cr_assert_eq(image_store_hold(image(), TABLE_ID, HOLD_OF_WHOLE).count, 1);
 }
 
 Test(store_holds, a_place_goes_with_its_broker)
