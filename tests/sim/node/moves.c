@@ -61,7 +61,7 @@ bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
     return is_first && image_config_set(brokers_image(world), RESOURCE_STORE_HOLDS, STR(PLACES_NAME));
 }
 
-* / bool moves_may_outlast_run(const struct world *world)
+bool moves_may_outlast_run(const struct world *world)
 {
     for (int a = 1; a <= world->plan.nodes; a++)
         for (int b = 1; b <= world->plan.nodes; b++) {
