@@ -112,6 +112,8 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     bool late = partition->log->recovery_point < partition->log->end_offset &&
                 now - partition->flushed_ms >= partition->flush_after_ms;
     late |= plog_roll_needs_flush(partition->log);
+    /* A power failure would bring truncated records back, below the checkpoint's later high watermark. */
+    late |= partition->log->truncated_end > 0;
     if (late || has_files_to_sync(partition) || flush_marker_is_due(partition))
         replicas_flush(replicas, partition, partition->durable || late);
     else if (partition->durable && partition->flushed_end < partition->log->end_offset)
