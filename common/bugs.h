@@ -57,6 +57,7 @@ enum bug {
     BUG_CRASH_COUNTED,       /* H2 with only,ordinary: an election after a crash of all counts as unclean. */
     BUG_UNCOMMITTED_IS_LOST, /* H3 with only,ordinary: an uncommitted tail is set aside as lost. */
     BUG_GAP_FAILS_DOCTOR,    /* H4 with only,ordinary: a gap in time is a finding. */
+    BUG_HOLD_OUTLASTS_STEP,  /* H5 with only,ordinary,tiers: a step back of the clocks prolongs a hold. */
 
     /* An operator's mistakes. */
     BUG_ANY_DIRECTORY_COUNTS, /* X1 with wrong-volumes: a replica counts in any directory. */

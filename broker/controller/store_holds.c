@@ -151,7 +151,7 @@ static void review_hold(struct controller *controller, struct str key, struct en
     const struct store_hold old =
         store_hold_parse(map_get_str(&image_store_holds(controller->image)->values, key));
     struct store_hold next = {.leader_epoch = old.leader_epoch};
-    int64_t latest_ms = end_of_new_hold(controller);
+    int64_t latest_ms = has_bug(BUG_HOLD_OUTLASTS_STEP) ? INT64_MAX / 2 : end_of_new_hold(controller);
     bool is_shortened = false;
 
     for (size_t i = 0; i < old.count; i++) {
