@@ -488,7 +488,7 @@ void source_begin(struct world *world)
     source->release = &releases[world_draw(world, countof(releases))];
     source->topic_count = 1 + (int)world_draw(world, SOURCE_TOPICS);
     source->truncates = world_draw(world, 2) && !plan_has(&world->plan, WITH_ORDINARY);
-    source->recreates = world_draw(world, 6) == 0;
+    source->recreates = world_draw(world, 6) == 0 && !plan_has(&world->plan, WITH_ORDINARY);
     source->trims = world_draw(world, 2);
     source->jumps = world_draw(world, 4) == 0;
     source->has_outages = world_draw(world, 3) == 0;

@@ -60,6 +60,10 @@ static bool is_excused(const struct world *world, const char *finding)
     if (strncmp(finding, "table ", strlen("table ")) == 0 && strstr(finding, " gap"))
         return excused(deletes_early, "H4: the plan deletes records before a table has them");
 
+    /* A plan of one broker keeps its replication factor when the balancer's spare brokers are added. */
+    if (strstr(finding, "_schemas has only one replica"))
+        return excused(world->plan.replicas == 1, "H4: the plan has one replica and spare brokers");
+
     /* Such a topic keeps its groups' offsets, and their members do not subscribe to its new name. */
     return excused(strstr(finding, " has a lag of ") && strstr(finding, " minutes in back"),
                    "H4: a group lags in a topic that was undeleted under another name");
