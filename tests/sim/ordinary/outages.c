@@ -8,6 +8,7 @@
  * TIME. A long downtime and a step ahead both add to world->gap_ms, which moves the clients' clocks too. The
  * checkers need that time never to fall, so a step back changes only the skew of all nodes.
  */
+#include "broker/metadata/time_gaps.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/faults.h"
@@ -72,6 +73,11 @@ static void pass_time(struct world *world)
 {
     static const int64_t most_ms[] = {10 * MINUTE_MS, 3 * HOUR_MS, 3 * DAY_MS, INT64_C(28) * DAY_MS};
     int64_t ms = world_between(world, MINUTE_MS, most_ms[world_draw(world, countof(most_ms))]);
+
+    /* A cluster that forms later has seen no gap, and rightly forgets a producer of older records. */
+    if (excused(!image_time_gaps(brokers_image(world)).recorded_ms,
+                "I2: no time passes before the cluster forms"))
+        return;
 
     world_say(world, "--- all clocks advance by %lld s", (long long)ms / 1000);
     world->gap_ms += ms;
