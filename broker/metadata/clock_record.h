@@ -8,7 +8,6 @@
 
 #define CLOCKS_KEY_RECORDED "agreed.ms" /* The time with which clocks are compared after a restart. */
 #define CLOCKS_KEY_GAPS "gaps.ms"       /* The end and the length of each of time_gaps.h, by commas. */
-#define CLOCKS_KEY_RAN "ran.ms"         /* How long the cluster had run at the recorded time. */
 
 enum { CLOCKS_RECORD_INTERVAL_MS = 5 * 60 * 1000 };
 

@@ -8,9 +8,7 @@ enum { GAP_MS_MIN = CLOCKS_RECORD_INTERVAL_MS + 30 * 1000 };
 
 struct time_gaps image_time_gaps(const struct image *image)
 {
-    struct time_gaps gaps = {
-        .recorded_ms = image_recorded_ms(image),
-        .ran_ms = clock_record_ms(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RAN))};
+    struct time_gaps gaps = {.recorded_ms = image_recorded_ms(image)};
     const char *list = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_GAPS);
     struct str end, length;
 
@@ -24,13 +22,6 @@ void time_gaps_print(const struct time_gaps *gaps, struct buf *out)
     for (size_t i = 0; i < gaps->count; i++)
         buf_printf(out, "%s%lld,%lld", i ? "," : "", (long long)gaps->items[i].end_ms,
                    (long long)gaps->items[i].length_ms);
-}
-
-int64_t time_gaps_ran_ms(const struct time_gaps *gaps, int64_t wall_ms)
-{
-    int64_t since_ms = wall_ms - gaps->recorded_ms;
-    bool has_run = gaps->recorded_ms && since_ms > 0 && since_ms <= GAP_MS_MIN;
-    return gaps->ran_ms + (has_run ? since_ms : 0);
 }
 
 struct open_gaps {
@@ -77,7 +68,6 @@ void time_gaps_record(struct time_gaps *gaps, int64_t wall_ms)
     for (size_t i = 0; i < gaps->count; i++)
         add_if_open(&open, part_between(gaps->items[i], gaps->confirmed_ms, wall_ms), wall_ms);
 
-    gaps->ran_ms = time_gaps_ran_ms(gaps, wall_ms);
     gaps->recorded_ms = wall_ms;
     gaps->count = 0;
     for (size_t i = 0; i < open.count; i++)

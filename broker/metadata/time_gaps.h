@@ -22,7 +22,6 @@ enum { TIME_GAPS_MAX = 16 };
 
 struct time_gaps {
     int64_t recorded_ms;  /* 0: no time is recorded. */
-    int64_t ran_ms;       /* The running time at recorded_ms. */
     int64_t confirmed_ms; /* The operator says that the time up to here has really passed. */
     size_t count;
     struct time_gap {
@@ -37,7 +36,5 @@ void time_gaps_print(const struct time_gaps *gaps, struct buf *out); /* The valu
 void time_gaps_record(struct time_gaps *gaps, int64_t wall_ms);
 /* How much longer this retention lasts at `wall_ms`. It includes a gap that is not recorded yet. */
 int64_t time_gaps_delay_ms(const struct time_gaps *gaps, int64_t wall_ms, int64_t retention_ms);
-/* How long the cluster has run, from an arbitrary zero. A step can take a recording interval off it. */
-int64_t time_gaps_ran_ms(const struct time_gaps *gaps, int64_t wall_ms);
 
 #endif

@@ -150,11 +150,6 @@ static void record_gaps(struct controller *controller, int64_t wall_ms)
     if (!str_is(value, stored))
         controller_set_config(controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_GAPS), value);
     buf_free(&text);
-
-    char ran[NUMBER_TEXT];
-    snprintf(ran, sizeof ran, "%lld", (long long)gaps.ran_ms);
-    if (gaps.ran_ms)
-        controller_set_config(controller, RESOURCE_CLOCKS, STR(""), STR(CLOCKS_KEY_RAN), str_of(ran));
 }
 
 static void record_time(struct quorum *quorum, int64_t wall_ms)

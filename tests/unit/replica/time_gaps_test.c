@@ -65,19 +65,14 @@ Test(time_gaps, after_any_steps_new_data_expires_on_time_and_each_delay_ends)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct prng prng = {seed};
         struct time_gaps gaps = {0};
-        int64_t wall_ms = START_MS, ran_ms = 0, longest_ms = 0, steps = 1 + (int64_t)prng_below(&prng, 40);
+        int64_t wall_ms = START_MS, longest_ms = 0, steps = 1 + (int64_t)prng_below(&prng, 40);
 
         for (int64_t i = 0; i < steps; i++) {
             int64_t run_ms = (1 + (int64_t)prng_below(&prng, 100)) * MINUTE_MS;
             int64_t step_ms = (11 + (int64_t)prng_below(&prng, 2000)) * MINUTE_MS;
             wall_ms = run_for(&gaps, wall_ms, run_ms) + (prng_below(&prng, 4) ? step_ms : -step_ms);
-            ran_ms += run_ms;
             longest_ms = step_ms > longest_ms ? step_ms : longest_ms;
         }
-
-        int64_t counted_ms = time_gaps_ran_ms(&gaps, wall_ms);
-        cr_assert(counted_ms <= ran_ms && counted_ms >= ran_ms - steps * CLOCKS_RECORD_INTERVAL_MS, "seed %d",
-                  (int)seed);
 
         int64_t stamp_ms = wall_ms, retention_ms = (1 + (int64_t)prng_below(&prng, 600)) * MINUTE_MS;
         wall_ms = run_for(&gaps, wall_ms, retention_ms);
