@@ -285,7 +285,8 @@ const char *opts_text(const struct opts *opts, const char *name)
 const char *opts_config_file(const struct opts *opts, const char *name)
 {
     const char *path = opts_text(opts, name);
-    return path || strcmp(name, "command-config") != 0 ? path : variable("CAIRN_CONFIG");
+    bool takes_default = !path && opts->has_default_servers && strcmp(name, "command-config") == 0;
+    return takes_default ? variable("CAIRN_CONFIG") : path;
 }
 
 int64_t opts_int(const struct opts *opts, const char *name, int64_t otherwise)

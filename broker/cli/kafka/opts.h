@@ -60,7 +60,7 @@ void opts_free(struct opts *opts);
 bool opts_want_help(const struct tool *tool, int argc, char **argv);
 void opts_print_help(const struct tool *tool); /* On stdout. */
 
-/* The file of the client's configs: by this option, or CAIRN_CONFIG for --command-config. NULL: none. */
+/* The file of the client's configs: by this option, or CAIRN_CONFIG beside CAIRN_BOOTSTRAP. NULL: none. */
 const char *opts_config_file(const struct opts *opts, const char *name);
 
 bool opts_has(const struct opts *opts, const char *name);

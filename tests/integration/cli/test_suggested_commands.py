@@ -117,6 +117,8 @@ def test_kafkas_commands_take_the_variables(clusters, tmp_path):
 
     (tmp_path / "odd").write_text("odd.key=1\n")
     assert "odd.key" in run_in_shell("cairn kafka-topics --list", **here, CAIRN_CONFIG=str(tmp_path / "odd")).stderr
+    elsewhere = f"cairn kafka-topics --list --bootstrap-server {cluster.bootstrap}"
+    assert run_in_shell(elsewhere, **here, CAIRN_CONFIG=str(tmp_path / "missing")).returncode == 0
     for line in "topics --list --command-config", "console-producer --topic t --producer.config":
         assert run_in_shell(f"cairn kafka-{line} /dev/null", **here, CAIRN_CONFIG=str(tmp_path / "missing")).returncode == 0
 
