@@ -4,6 +4,9 @@
 set -eu
 cd "$(dirname "$0")/.."
 
+# A controller of 1.2.0 keeps a file there, by default in the home directory.
+export XDG_STATE_HOME="$PWD/build/released/state"
+
 upgrade_from() {
     SLICE=1 OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k upgrade \
         tests/integration/security/test_identity.py tests/integration/security/test_scram_fallback.py tests/integration/deploy/test_upgrade.py
@@ -14,8 +17,8 @@ if [ -n "${OTHER:-}" ]; then
     exit
 fi
 
-# The releases of docs/operate/upgrading.md, oldest first: the one without a version, 1.0.0 and 1.1.0.
-[ $# -gt 0 ] || set -- 3484347 95c57730 c1f2a86b
+# The releases of docs/operate/upgrading.md, oldest first: the one without a version, 1.0.0, 1.1.0 and 1.2.0.
+[ $# -gt 0 ] || set -- 3484347 95c57730 c1f2a86b 0798acd5
 for commit in $(printf '%s\n' "$@" | tests/slice.sh); do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then

@@ -12,7 +12,7 @@ import pages  # noqa: E402
 README = (pages.ROOT / "README.md").read_text()
 DOCS = pages.ROOT / "docs"
 FOLDERS = sorted(one for one in DOCS.iterdir() if one.is_dir())
-RELEASES = {"3484347": "commit 3484347", "95c57730": "1.0.0", "c1f2a86b": "1.1.0"}
+RELEASES = {"3484347": "commit 3484347", "95c57730": "1.0.0", "c1f2a86b": "1.1.0", "0798acd5": "1.2.0"}
 MONTHS = "January|February|March|April|May|June|July|August|September|October|November|December"
 DATE = re.compile(r"\b20\d\d-\d\d-\d\d|\b(?:%s) (?:\d\d?, )?20\d\d\b" % MONTHS)
 
@@ -35,7 +35,7 @@ def test_an_index_has_one_row_for_each_folder_with_all_its_pages(index):
     rows = [linked_from(index.parent, row) for row in re.findall(r"^\| \[.*", table, re.M)]
 
     assert sorted(rows) == [sorted(folder.rglob("*.md")) for folder in FOLDERS]
-    assert [page.name for page in DOCS.glob("*.md")] == ["README.md"]
+    assert sorted(page.name for page in DOCS.glob("*.md")) == ["CHANGELOG.md", "README.md"]
 
 
 @pytest.mark.parametrize("folder", FOLDERS, ids=lambda folder: folder.name)
@@ -46,7 +46,8 @@ def test_the_index_of_a_folder_lists_its_pages(folder):
 
 def test_the_releases_that_are_tested_are_those_with_upgrade_steps():
     tested = re.search(r"set -- (.*)", (pages.ROOT / "tests/upgrade.sh").read_text())[1].split()
-    steps = [heading for heading in pages.headings((DOCS / "operate/upgrading.md").read_text()) if heading.startswith("From ")]
+    text = (DOCS / "CHANGELOG.md").read_text() + (DOCS / "operate/upgrading.md").read_text()
+    steps = [heading for heading in pages.headings(text) if heading.startswith("From ")]
 
     assert steps == [f"From {RELEASES[commit]}" for commit in reversed(tested)]
 
