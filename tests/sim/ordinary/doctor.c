@@ -64,7 +64,12 @@ static bool is_excused(const struct world *world, const char *finding)
     if (strstr(finding, "_schemas has only one replica"))
         return excused(world->plan.replicas == 1, "H4: the plan has one replica and spare brokers");
 
-    /* Such a topic keeps its groups' offsets, and their members do not subscribe to its new name. */
+    /* balancer_ending.c restores the replication factor only of topics that have their first names. */
+    if (strstr(finding, "topic back") && strstr(finding, " needs all of its "))
+        return excused(plan_has(&world->plan, WITH_BALANCER),
+                       "H4: a client has lowered a replication factor");
+
+    /* An undeleted topic keeps its groups' offsets, and their members do not subscribe to its new name. */
     return excused(strstr(finding, " has a lag of ") && strstr(finding, " minutes in back"),
                    "H4: a group lags in a topic that was undeleted under another name");
 }
