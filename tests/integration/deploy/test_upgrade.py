@@ -4,6 +4,7 @@ tests/upgrade.sh runs these tests.
 """
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -168,6 +169,25 @@ def test_both_releases_keep_held_objects_through_a_rolling_upgrade(clusters, upg
     check_held_for_a_while(cluster, objects)
 
 
+def test_a_confirmation_that_the_release_awaits_after_a_reboot_is_not_needed(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    if cluster.level_max() < 8:
+        pytest.skip("OTHER asks for no confirmation")
+    cluster.create("t")
+    written = cluster.write("t")
+
+    node.kill()
+    directory = re.search(r"^directory.id=(.*)", pathlib.Path(node.disks[0], "meta.properties").read_text(), re.M)[1]
+    pathlib.Path(f"/dev/shm/cairn-{os.getuid()}-{directory}").unlink()
+    cluster.start()
+    wait_for(lambda: "confirm-recovery" in cluster.run("doctor").stdout, "the release's finding")
+
+    cluster.replace_binary(node, CAIRN, "t")
+    cluster.wait_healthy()
+    assert cluster.records("t") == written
+
+
 def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):
     cluster = clusters()
     if cluster.level_max() >= 6:
@@ -282,9 +302,10 @@ def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
     written = source.write("t")
     mirror = Mirror(target, "m", source.bootstrap)
     mirror.wait_for_state("t", "MIRRORING")
+    level = 8 if target.level_max() >= 8 else 1
 
     for node in target.nodes.values():
-        assert target.level() == 1
+        assert target.level() == level
         target.replace_binary(node, CAIRN, "t")
         written += source.write("t")
         source.cairn("consume", "t", "--group", "readers", "--until-end")
@@ -404,10 +425,10 @@ def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(
     node = cluster.nodes[1]
     cluster.create("t")
     cluster.place("alone", "1", "min.insync.replicas=1")
-    written = cluster.write("alone")
+    written, had_level = cluster.write("alone"), cluster.level_max() >= 8
 
     for one in cluster.nodes.values():
-        assert cluster.level() < 8
+        assert (cluster.level() == 8) == had_level
         cluster.replace_binary(one, CAIRN, "t")
     wait_for(lambda: cluster.level() == 8, "the level")
     cluster.wait_healthy()
@@ -425,6 +446,8 @@ def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(
 
 
 def test_an_upgrade_stops_no_node_whose_https_listener_differs(clusters, tmp_path):
+    if clusters(nodes=1).level_max() >= 8:
+        pytest.skip("OTHER refuses such a node itself")
     cluster = clusters(start=False)
     certificates = Certificates(tmp_path, cluster)
 
@@ -451,14 +474,14 @@ def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
     cluster.create("t")
     written, level = cluster.write("t"), cluster.level_max()
     if level < 7:
-        pytest.skip("the manual describes a rollback to 1.1.0")
+        pytest.skip("the manual describes a rollback to 1.1.0 and later")
 
     for binary in CAIRN, OTHER, CAIRN:
-        if binary == OTHER:
+        if binary == OTHER and level == 7:
             cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
         for node in cluster.nodes.values():
             cluster.replace_binary(node, binary, "t")
             written += cluster.write("t")
-        wait_for(lambda binary=binary: cluster.level() == (7 if binary == OTHER else 8), "the level")
+        wait_for(lambda binary=binary: cluster.level() == (level if binary == OTHER else 8), "the level")
         cluster.wait_healthy()
     assert cluster.records("t") == written
