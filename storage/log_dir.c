@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define ENDS_ELSEWHERE_FILE "other-dirs-offset-checkpoint"
+
 static const char *const checkpoint_names[] = {
     "recovery-point-offset-checkpoint",
     "log-start-offset-checkpoint",
@@ -211,6 +213,20 @@ static enum err read_clean_mark(struct log_dir *dir)
     return err == ERR_MISSING ? OK : err;
 }
 
+/* Without the file, a log that was moved from a directory that is gone is blank. */
+static void read_ends_elsewhere(struct log_dir *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct buf text = {0};
+    log_dir_path(dir, ENDS_ELSEWHERE_FILE, path);
+
+    if (!plog_read_file(dir->disk, path, &text)) {
+        buf_put_u8(&text, 0);
+        checkpoint_text_read((char *)text.data, text.size - 1, &dir->ends_elsewhere);
+    }
+    buf_free(&text);
+}
+
 /* A disk that has failed is often readable: found out now, and not with the first record. A full one will do.
  */
 static enum err check_writable(const struct log_dir *dir)
@@ -252,6 +268,8 @@ enum err log_dir_open(struct disk *disk, const struct logger *logger, const char
         err = dir_stamp_read(disk, path, &dir->stamp);
     if (!err)
         err = read_clean_mark(dir);
+    if (!err && dir->clean)
+        read_ends_elsewhere(dir);
     if (!err) {
         log_dir_measure(dir);
         char mark[SEGMENT_PATH_MAX];
@@ -279,6 +297,7 @@ void log_dir_close(struct log_dir *dir)
 {
     for (int i = 0; i < CHECKPOINT_COUNT; i++)
         map_free(&dir->offsets[i]);
+    map_free(&dir->ends_elsewhere);
     mem_free(dir->cluster_id);
     mem_free(dir->path);
     mem_free(dir);
@@ -428,6 +447,19 @@ bool log_dir_is_gone(const struct log_dir *dir)
     char path[SEGMENT_PATH_MAX];
     log_dir_path(dir, "meta.properties", path);
     return path_is_gone(dir->disk, path);
+}
+
+enum err log_dir_save_ends_elsewhere(const struct log_dir *dir, const struct checkpoint_entry *entries,
+                                     size_t count)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct buf text = {0};
+    log_dir_path(dir, ENDS_ELSEWHERE_FILE, path);
+    checkpoint_text_put(entries, count, &text);
+
+    enum err err = plog_write_safely(dir->disk, path, text.data, text.size);
+    buf_free(&text);
+    return err;
 }
 
 enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch)

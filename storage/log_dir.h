@@ -9,6 +9,7 @@
  * log-start-offset-checkpoint        where each log begins, when it is not a segment's first record
  * replication-offset-checkpoint      each high watermark
  * cleaner-offset-checkpoint          up to where each log is compacted
+ * other-dirs-offset-checkpoint       where the logs in the node's other directories ended at a clean shutdown
  * NAME-N/                            a partition, see plog.h; partition.metadata names its topic's id
  */
 #ifndef STORAGE_LOG_DIR_H
@@ -66,6 +67,7 @@ struct log_dir {
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */
     struct map offsets[CHECKPOINT_COUNT]; /* "NAME-N" -> offset plus one, as of the last process. */
+    struct map ends_elsewhere;            /* The same for log_dir_save_ends_elsewhere(), if it is `clean`. */
 };
 
 /*
@@ -116,6 +118,9 @@ void log_dir_end_write(struct log_dir *dir, size_t size);
  */
 NODISCARD enum err log_dir_lend_room(struct log_dir *dir, int64_t size);
 bool log_dir_is_gone(const struct log_dir *dir); /* Somebody has removed it, or unmounted its disk. */
+/* Before the clean mark: the end offsets of the logs in the node's other directories. */
+NODISCARD enum err log_dir_save_ends_elsewhere(const struct log_dir *dir,
+                                               const struct checkpoint_entry *entries, size_t count);
 /* The last thing a node does in good order. */
 NODISCARD enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch);
 

@@ -54,21 +54,52 @@ static const struct log_dir *find_recorded_dir(const struct partition *partition
     return NULL;
 }
 
+/* -1: no directory knows. */
+static int64_t end_in_absent_dir(const struct replicas *replicas, const char *name)
+{
+    intptr_t most = 0;
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        intptr_t end_plus_one = (intptr_t)map_get_str(&replicas->dirs.items[i]->ends_elsewhere, str_of(name));
+        most = end_plus_one > most ? end_plus_one : most;
+    }
+    return most - 1;
+}
+
 bool arrivals_accept(const struct partition *partition)
 {
     if (!partition->log)
         return false;
 
-    const struct log_dir *recorded = find_recorded_dir(partition);
-    if (!recorded)
-        return partition->assignment.arrival == ARRIVAL_UNKNOWN;
+    /* Only an operator can have elected it, and has accepted what it lacks. */
+    if (partition->state.leader == partition->replicas->node_id)
+        return true;
 
     char name[PARTITION_NAME];
     snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
-    int64_t end = checkpointed_end(recorded, name);
+    const struct log_dir *recorded = find_recorded_dir(partition);
+    int64_t end = recorded ? checkpointed_end(recorded, name) : end_in_absent_dir(partition->replicas, name);
+    if (!recorded && (end < 0 || partition->assignment.arrival != ARRIVAL_UNKNOWN))
+        return false;
 
     /* A log that an earlier process has found too short stays blank when those checkpoints are gone. */
     if (end < 0)
         return !ids_has(&partition->state.blank, partition->replicas->node_id);
     return partition_figures(partition).end_offset >= end;
+}
+
+enum err arrivals_save_ends(const struct replicas *replicas, const struct log_dir *dir)
+{
+    VEC(struct checkpoint_entry) ends = {0};
+    const struct partition *partition;
+    if (replicas->dirs.count == 1)
+        return OK;
+
+    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
+        if (partition->dir != dir && partition->log)
+            vec_push(&ends, ((struct checkpoint_entry){partition->home, partition->index,
+                                                       partition_figures(partition).end_offset}));
+
+    enum err err = log_dir_save_ends_elsewhere(dir, ends.items, ends.count);
+    vec_free(&ends);
+    return err == ERR_FULL ? OK : err;
 }

@@ -3,19 +3,20 @@
  *
  * WHY. A replica is blank outside the directory that the metadata has for it, because it may be an old copy.
  * But Kafka's operators move a partition's files to even out disks, or to retire one. So a log that is found
- * elsewhere counts as the replica unless something shows that it is older:
+ * elsewhere counts as the replica if it is not older:
  *
  *   the recorded directory is there   the log has to reach the offsets in that directory's checkpoints
- *   it is not                         the log has to have ARRIVED: it was put into its directory by hand
+ *   it is not                         the log has to have ARRIVED, and to reach the end that the broker's
+ *                                     other directories recorded for it at the last shutdown
  *
- * A directory that is new, or was shut down cleanly, is known to have had no log that its checkpoints lack.
- * An arrived log may still be from a backup, so its broker registers as after a crash, and the controller
- * compares the replicas' logs.
+ * A log has arrived if its directory is new, or was shut down cleanly and has no checkpoint of it.
  *
  * THREAD: the control loop.
  */
 #ifndef BROKER_REPLICA_ARRIVALS_H
 #define BROKER_REPLICA_ARRIVALS_H
+
+#include "common/err.h"
 
 #include <stdbool.h>
 
@@ -35,5 +36,8 @@ enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *d
 
 /* Whether a log that is not in its recorded directory is the replica all the same. */
 bool arrivals_accept(const struct partition *partition);
+
+/* In the job that saves a directory at a shutdown: records the ends of the logs in all the others. */
+NODISCARD enum err arrivals_save_ends(const struct replicas *replicas, const struct log_dir *dir);
 
 #endif

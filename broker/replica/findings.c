@@ -81,7 +81,8 @@ static bool is_current(const struct partition *a, const struct partition *b)
 {
     int64_t epoch_a = a->dir->stamp.stamp >> STAMP_EPOCH_SHIFT,
             epoch_b = b->dir->stamp.stamp >> STAMP_EPOCH_SHIFT;
-    return epoch_a != epoch_b ? epoch_a > epoch_b : knows_more(a->log, b->log);
+    bool has_arrived = a->assignment.arrival != ARRIVAL_NONE || b->assignment.arrival != ARRIVAL_NONE;
+    return epoch_a != epoch_b && !has_arrived ? epoch_a > epoch_b : knows_more(a->log, b->log);
 }
 
 /* A crash at the end of a move left both (move.c), or one began anew while the other's disk was not mounted.

@@ -93,6 +93,8 @@ static void save_work(struct job *job)
     if (saving->err != ERR_IO)
         saving->err = err_worse(saving->err, replicas_checkpoint_dir(saving->replicas, dir));
     if (!saving->err && saving->known)
+        saving->err = arrivals_save_ends(saving->replicas, dir);
+    if (!saving->err && saving->known)
         saving->err = log_dir_mark_clean(dir, saving->replicas->broker_epoch);
 }
 

@@ -118,7 +118,8 @@ def test_deleted_records_stay_deleted_in_the_other_directory(clusters, tmp_path)
         assert read(cluster) == EARLY[2:]
 
 
-def test_an_older_copy_in_the_other_directory_does_not_lead(clusters, tmp_path):
+def with_older_copy(clusters, tmp_path):
+    """Stopped, with the partition's directory as `true` and an earlier copy of it as `old` in tmp_path."""
     cluster = with_topic(clusters, 1)
     node = cluster.nodes[1]
     stop(cluster)
@@ -129,16 +130,47 @@ def test_an_older_copy_in_the_other_directory_does_not_lead(clusters, tmp_path):
 
     home, other = home_of(node), other_disk(node)
     shutil.move(home, tmp_path / "true")
+    return cluster, home, other
+
+
+def assert_offline(cluster):
+    start(cluster.nodes[1])
+    wait_for(lambda: cluster.run("topic", "describe", "t").returncode == 0, "the metadata")
+    assert cluster.run("doctor").returncode == 1
+    assert cluster.partition("t")["leader"] == -1
+
+
+def test_an_older_copy_in_the_other_directory_does_not_lead(clusters, tmp_path):
+    cluster, home, other = with_older_copy(clusters, tmp_path)
     shutil.move(tmp_path / "old", other / "t-0")
     for _ in range(2):
-        start(node)
-        wait_for(lambda: cluster.run("topic", "describe", "t").returncode == 0, "the metadata")
-        assert cluster.run("doctor").returncode == 1
-        assert cluster.partition("t")["leader"] == -1
+        assert_offline(cluster)
         stop(cluster)
 
     shutil.rmtree(other / "t-0")
     shutil.move(tmp_path / "true", home)
+    restart(cluster)
+    assert read(cluster) == EARLY + LATE
+
+
+@pytest.mark.parametrize("is_retired", [False, True])
+def test_an_older_copy_leads_only_when_the_loss_is_accepted(clusters, tmp_path, is_retired):
+    cluster, home, other = with_older_copy(clusters, tmp_path)
+    shutil.move(tmp_path / "old", other / "t-0")
+    if is_retired:
+        for directory in home.parent.glob("*-[0-9]*"):
+            shutil.move(directory, other)
+        cluster.nodes[1].disks = [str(other)]
+
+    assert_offline(cluster)
+    cluster.accept_loss("t")
+    assert read(cluster) == EARLY
+
+
+def test_a_moved_partition_is_preferred_to_an_older_copy_in_its_place(clusters, tmp_path):
+    cluster, home, _ = with_older_copy(clusters, tmp_path)
+    shutil.move(tmp_path / "old", home)
+    shutil.move(tmp_path / "true", add_disk(cluster.nodes[1]) / "t-0")
     restart(cluster)
     assert read(cluster) == EARLY + LATE
 
