@@ -387,6 +387,8 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
     buf_printf(why, "%s: cannot read the cluster metadata (%s).", quorum->dir, err_text(err));
     if ((err != ERR_CORRUPT && err != ERR_MISSING) || !quorum->runtime->roles.controller)
         return err;
+    if (err == ERR_MISSING)
+        buf_printf(why, " If you have moved it, set metadata.log.dir to the directory that has it now.");
     const struct listener *own = &quorum->view->listeners.list[quorum->view->listeners.controller];
     bool asks_several =
         quorum->peers.count > 1 && quorum->peers.items[1]->id < 0; /* For want of a list of voters. */

@@ -223,6 +223,8 @@ def test_a_voter_does_not_start_while_its_metadata_is_still_in_a_log_directory(c
         shutil.rmtree(old)
     else:
         shutil.move(old, place)
+        assert node.start().process.wait(GUARD_S) == 1
+        assert "If you have moved it, set metadata.log.dir" in node.log()
     node.start(metadata_log_dir=place)
     cluster.wait_ready()
     assert_healthy(cluster, EARLY)
