@@ -244,6 +244,13 @@ def test_every_section_of_operations_is_followed():
     assert {block.heading for block in pages.blocks("docs/operate/operations.md")} <= followed
 
 
+def test_deletion_is_told_to_catch_up_with_the_clock(operator):
+    began_ms = int(time.time()) * 1000
+    operator.follow("Wrong clock")
+    wait_for(lambda: int(operator.cluster.ask("config", "get", "clock.confirmed.ms", "--broker", 1)[0]["value"]) >= began_ms,
+             "the config")
+
+
 def test_operations_runs_without_the_links_to_cairn(terminal):
     terminal.hide_kafka_commands()
     assert terminal.attempt("kafka-topics --help").returncode == 127
