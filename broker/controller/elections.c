@@ -6,6 +6,7 @@
 #include "broker/controller/registry_topic.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/large.h"
+#include "broker/metadata/levels.h"
 #include "common/vec.h"
 
 static int16_t elect_one(struct controller *controller, struct str name, int32_t index, bool unclean,
@@ -21,7 +22,10 @@ static int16_t elect_one(struct controller *controller, struct str name, int32_t
         *why = "Leader election not needed for topic partition.";
         return KE_ELECTION_NOT_NEEDED;
     }
-    if (unclean && topic_is_registry_managed(controller->image, name) && next.blank.count == 0) {
+
+    /* Before this level, the registry would not learn that it has to skip ids. */
+    bool may_repeat_ids = !image_checks_nodes(controller->image) && next.blank.count == 0;
+    if (unclean && may_repeat_ids && topic_is_registry_managed(controller->image, name)) {
         *why = REGISTRY_MANAGED_REFUSAL;
         return KE_POLICY_VIOLATION;
     }
