@@ -78,6 +78,11 @@ static bool list_one(struct table *table, const char *path)
 {
     struct aside_manifest manifest;
     enum err err = read_manifest(path, &manifest);
+    if (err == ERR_MISSING && text_ends_with(path, "-stray"))
+        fprintf(stderr,
+                "cairn: note: %s is not part of the cluster, and may have the only copy of acknowledged "
+                "records or of metadata. Read it with `cairn kafka-dump-log` before you delete it\n",
+                path);
     if (err == ERR_MISSING)
         return true;
     if (err) {
