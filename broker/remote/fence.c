@@ -1,6 +1,7 @@
 /* fence.c - see fence.h. */
 #include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/recovery.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/quorum/channel.h"
 #include "broker/remote/task.h"
@@ -10,7 +11,7 @@
 #define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
 enum { PERIODS_IN_INTERVAL = 4, PERIOD_MS_MIN = 250, SOON_MS = 1000, LEASE_MS_MIN = 3000, ASK_MS = 10000 };
-enum { PERIODS_IN_LEASE = 3, PERIODS_ABANDONED = 30 };
+enum { PERIODS_IN_LEASE = 3, PERIODS_ABANDONED = 30, RECENT_MS = 86400000 };
 
 static int64_t now_of(const struct remote_store *remote)
 {
@@ -226,15 +227,30 @@ static void take_listing(struct remote_store *remote)
     remote->hooks.on_writable(remote);
 }
 
+/* Then the unknown claim is most likely one that the lost quorum has made. */
+static bool is_just_recovered(const struct remote_store *remote)
+{
+    int64_t recovered_ms = image_recovery(remote->view->image).ms;
+    return recovered_ms && env_wall(remote->runtime->env) - recovered_ms < RECENT_MS &&
+           !deletes_inherited(remote);
+}
+
 static void describe_problem(const struct remote_store *remote, struct buf *out)
 {
     const struct fence *self = &remote->fence;
     const struct fence_view *view = &self->view;
     char key[STORE_KEY_MAX];
     claims_key(&self->visit, view->generation, view->claim.number >= 0 ? &view->claim : NULL, key);
+    long long abandoned_s = (PERIODS_ABANDONED * view->found.period_ms + 999) / 1000;
 
     if (self->err)
         remote_describe_error(self->err, &self->visit.why, out);
+    else if (view->state == FENCE_OTHER_COPY && is_just_recovered(remote))
+        buf_printf(
+            out,
+            "%s is ahead of the metadata from which the quorum was recovered. Uploads continue in a new "
+            "generation after %lld s. If they do not, stop the former nodes that still use the store",
+            remote->store->url, abandoned_s);
     else if (view->state == FENCE_OTHER_COPY)
         buf_printf(
             out,
@@ -242,7 +258,7 @@ static void describe_problem(const struct remote_store *remote, struct buf *out)
             "backup, writes and deletes nothing there. Stop one of the two%s. This one continues in a new "
             "generation once the other has been stopped for %lld s",
             remote->store->url, deletes_inherited(remote) ? ", and remove " DELETE_RESTORED : "",
-            (long long)(PERIODS_ABANDONED * view->found.period_ms + 999) / 1000);
+            abandoned_s);
     else if (view->state == FENCE_OTHER_STORE)
         buf_printf(
             out,

@@ -3,6 +3,7 @@
 
 #include "broker/metadata/drill.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/recovery.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/replicas.h"
 #include "common/crc32c.h"
@@ -159,10 +160,13 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     bool is_done = !err && !response->error_code && !tables->runtime->closing;
     (void)arena;
 
-    if (is_done && self->visit.is_compared && self->visit.has_foreign)
-        self->lost_ms = now_of(tables);
-    else if (is_done && self->visit.is_compared)
+    /* The lost quorum has renewed a claim from before a recovery, so that shows no other copy. */
+    bool is_before_recovery =
+        self->visit.place.claim.made_offset < image_recovery(tables->view->image).offset;
+    if (is_done && self->visit.is_compared && !self->visit.has_foreign)
         self->made_number = self->visit.place.claim.number + 1;
+    else if (is_done && self->visit.is_compared && !is_before_recovery)
+        self->lost_ms = now_of(tables);
     schedule(tables);
 }
 
