@@ -197,8 +197,8 @@ const struct command commands[] = {
     {"quorum remove", cli_quorum_remove, "ID", "Remove a voter from the metadata quorum"},
     {"quorum recover", cli_quorum_recover, "FILE [--dry-run] [--join] [--override KEY=VALUE]...",
      "Begin a new quorum from the metadata of a stopped node, whose server.properties is FILE, when a\n"
-     "      majority of the voters or the only controller is lost for good. Run it on one controller, or on\n"
-     "      a broker if none is left; it says what may be lost, and what to do next"},
+     "      majority of the voters or the only controller is lost for good. Run it on the node with the\n"
+     "      newest metadata; it says what may be lost, and what to do next"},
     {"import", cli_import,
      "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
      "[--override KEY=VALUE]...",

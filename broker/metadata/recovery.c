@@ -11,12 +11,7 @@
 #define NAME "recovery"
 #define KEY "last" /* Its value is the fields of struct recovery, separated by spaces. */
 
-enum {
-    OFFSET_GAP = 1000000000,
-    EPOCH_GAP = 1000000,
-    PARTITION_EPOCH_GAP = 1000,
-    PRODUCER_ID_GAP = 1000000000
-};
+enum { OFFSET_GAP = 1000000000, PARTITION_EPOCH_GAP = 1000, PRODUCER_ID_GAP = 1000000000 };
 enum { YEAR_2026_S = 1767225600, PRODUCER_IDS_PER_S = 100000 };
 enum { FIELD_COUNT = 8, TEXT_MAX = FIELD_COUNT * 21, DECIMAL = 10 };
 
@@ -144,7 +139,7 @@ struct image *recovery_make_image(const struct image *old, const struct recovery
                                      .kept_offset = old->next_offset,
                                      .kept_epoch = old->epoch,
                                      .offset = old->next_offset + OFFSET_GAP,
-                                     .epoch = epoch + EPOCH_GAP,
+                                     .epoch = epoch + RECOVERY_EPOCH_GAP,
                                      .survivor_id = request->survivor_id,
                                      .voter_id = request->voter_id});
     return image;

@@ -10,6 +10,12 @@
 
 #include "broker/metadata/image.h"
 
+/*
+ * In a replica's directory: its tier_state by the metadata that --join has set aside. That may list remote
+ * segments that the recovered metadata lacks, and whose local copies are deleted.
+ */
+#define RECOVERY_TIER_FILE "former-tier-state"
+
 struct recovery {        /* All zero: there has been none. */
     int64_t ms;          /* When it was made. Of two recoveries the later one counts. */
     int64_t previous_ms; /* The recovery that the survivor's metadata already had. */
@@ -19,6 +25,8 @@ struct recovery {        /* All zero: there has been none. */
     int32_t epoch;
     int32_t survivor_id, voter_id; /* They differ if the survivor is no controller. */
 };
+
+enum { RECOVERY_EPOCH_GAP = 1000000 }; /* Between the epochs of the old quorum and of the new one. */
 
 struct recovery image_recovery(const struct image *image);
 

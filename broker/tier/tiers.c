@@ -1,8 +1,10 @@
 /* tiers.c - the tiered partitions of this broker, and when each gets its turn; see tiers.h. */
 #include "broker/tier/tiers.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/metadata/recovery.h"
 #include "broker/replica/ownership.h"
 #include "broker/tier/work.h"
 
@@ -62,6 +64,55 @@ const char *tiers_readback_problem(const struct tiers *tiers)
     return NULL;
 }
 
+/* ---- after a recovery of the quorum ---- */
+
+/* Returns false if the replica has no RECOVERY_TIER_FILE, or none that it still needs. */
+static bool read_former_state(const struct partition *partition, struct tier_state *former)
+{
+    struct disk *disk = partition->log->disk;
+    char path[SEGMENT_PATH_MAX];
+    struct buf text = {0};
+    snprintf(path, sizeof path, "%s/" RECOVERY_TIER_FILE, partition->log->dir);
+
+    enum err err = plog_read_file(disk, path, &text);
+    if (!err && !tier_state_parse((struct str){(const char *)text.data, (int32_t)text.size}, former))
+        err = ERR_CORRUPT;
+    buf_free(&text);
+
+    bool is_needed = !err && former->head.end > partition->tier->state.head.end;
+    if (!err && !is_needed)
+        err = disk->ops->remove(disk, path);
+    if (err && err != ERR_MISSING)
+        log_event(partition->replicas->logger, LOG_WARN, "tier",
+                  "cannot use the list of remote segments from before the recovery of the quorum",
+                  "path=%s error=\"%s\"", path, err_text(err));
+    return is_needed;
+}
+
+/* A hole before the local log would count as deleted, so the leader serves nothing until it is filled. */
+static void propose_former_state(struct tier_work *work)
+{
+    struct partition *partition = work->base.partition;
+    struct tiered *tier = partition->tier;
+    struct tier_state former;
+    if (!partition->log || !image_recovery(work->tiers->view->image).ms ||
+        !read_former_state(partition, &former))
+        return;
+
+    int64_t local = partition->log->start_offset;
+    bool has_hole = local > tier->state.head.end && local > tier->state.start;
+    if (partition->role != PARTITION_LEADER || !has_hole || !tier_covers(&former, local - 1))
+        return;
+
+    log_event(partition->replicas->logger, LOG_INFO, "tier",
+              "adding remote segments that the recovered metadata lacks",
+              "topic=%s partition=%d end_offset=%lld", partition->topic, partition->index,
+              (long long)former.head.end);
+    former.version = tier->state.version + 1;
+    work->proposed = former;
+    tier->behind = true;
+}
+
 /* ---- the hooks ---- */
 
 static void on_change(void *owner, struct partition *partition)
@@ -77,6 +128,7 @@ static void on_change(void *owner, struct partition *partition)
     }
     if (task_work_is_outdated(&work->base))
         work_reset(work);
+    propose_former_state(work);
     window_review(work);
     if (!work->base.coverage.samples.count)
         task_work_sample(&work->base);

@@ -4,6 +4,7 @@
 
 #include "broker/cli/cli.h"
 #include "broker/cli/restore/restore.h"
+#include "broker/metadata/tiers.h"
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/recovered.h"
@@ -11,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -75,6 +77,44 @@ static bool is_only_voter(const struct recover *run)
     return run->state.voters.count == 1 && self && uuid_eq(self->directory, own_directory(run));
 }
 
+static void note_former_voters(struct recover *run)
+{
+    run->request.lost_ids = run->lost_ids;
+    for (size_t i = 0; i < run->state.voters.count && i < QUORUM_SERVERS_MAX; i++) {
+        const struct quorum_server *place = &run->state.voters.items[i].place;
+        if (place->id == run->node.node_id)
+            continue;
+        vec_push(&run->former, *place);
+        run->lost_ids[run->request.lost_count++] = place->id;
+    }
+}
+
+static const char *stray_path(struct recover *run, int64_t wall_ms)
+{
+    return arena_printf(&run->node.arena, "%s.%032llx-stray", run->metadata, (unsigned long long)wall_ms)
+        .data;
+}
+
+/* It deletes nothing, since the node may have fetched metadata meanwhile. */
+static const char *undo_command(struct recover *run, const char *aside)
+{
+    return arena_printf(&run->node.arena, "mv -T '%s' '%s' && mv -T '%s' '%s'", run->metadata,
+                        stray_path(run, restore_wall_ms() + 1), aside, run->metadata)
+        .data;
+}
+
+/* The names of the directories sort by time. */
+static void refuse_with_undo(struct recover *run)
+{
+    glob_t found = {0};
+    if (glob(arena_printf(&run->node.arena, "%s.*-stray", run->metadata).data, 0, NULL, &found) == 0)
+        findings_refuse(&run->node.findings,
+                        "this node has earlier metadata that was set aside. If no node has newer, put it "
+                        "back: %s",
+                        undo_command(run, found.gl_pathv[found.gl_pathc - 1]));
+    globfree(&found);
+}
+
 static bool check_metadata(struct recover *run, enum err err)
 {
     const struct image *image = run->state.image;
@@ -90,12 +130,15 @@ static bool check_metadata(struct recover *run, enum err err)
     else if (strcmp(image->cluster_id, run->node.cluster_id) != 0)
         fault = "has the metadata of another cluster than meta.properties";
 
-    if (fault)
-        findings_refuse(&run->node.findings,
-                        "%s %s, so the quorum cannot be recovered from it. Run the command on another "
-                        "controller, or on a broker",
-                        run->metadata, fault);
-    return !fault;
+    if (!fault)
+        return true;
+
+    findings_refuse(&run->node.findings,
+                    "%s %s, so the quorum cannot be recovered from it. Run the command on another "
+                    "controller, or on a broker",
+                    run->metadata, fault);
+    refuse_with_undo(run);
+    return false;
 }
 
 /* ---- writes ---- */
@@ -206,15 +249,7 @@ static bool recover(struct recover *run)
     bool was_outdated = is_outdated(run);
     run->is_repeated = run->made.ms && !was_outdated && (is_unused || is_only_voter(run));
 
-    run->request.lost_ids = run->lost_ids;
-    for (size_t i = 0; i < run->state.voters.count && i < QUORUM_SERVERS_MAX; i++) {
-        const struct quorum_server *place = &run->state.voters.items[i].place;
-        if (place->id == run->node.node_id)
-            continue;
-        vec_push(&run->former, *place);
-        run->lost_ids[run->request.lost_count++] = place->id;
-    }
-
+    note_former_voters(run);
     if (!recover_probe(run) || !write_snapshot(run))
         return false;
     if (run->node.dry_run || (run->is_repeated && !is_unused))
@@ -227,25 +262,75 @@ static bool recover(struct recover *run)
 
 /* ---- --join ---- */
 
-/* The node goes on as one whose metadata was corrupt: it votes for nobody until it has caught up. */
-static bool set_aside(struct recover *run, enum err err)
+static bool check_cause(struct recover *run, enum err err)
 {
     struct import *node = &run->node;
     const struct image *image = run->state.image;
+    if (access(join(run, run->metadata, "second-cluster"), F_OK) == 0) {
+        findings_refuse(&node->findings,
+                        "node %d has formed a second cluster, so it cannot join with these directories. "
+                        "Start it with empty ones, while the recovered node runs",
+                        node->node_id);
+        return false;
+    }
+
+    bool is_intact = !err && !run->state.is_partial && image->next_offset > 0;
+    if (!is_intact || is_outdated(run))
+        return true;
+
     bool is_alone = image->brokers.count <= (size_t)(image_broker(image, node->node_id) != NULL);
-    if (!err && is_only_voter(run) && !is_outdated(run) && (is_alone || image_recovery(image).ms)) {
+    if (is_only_voter(run) && (is_alone || image_recovery(image).ms)) {
         findings_refuse(&node->findings, "node %d is the only voter, so it has no quorum to join. Start it",
                         node->node_id);
         return false;
     }
 
-    if (err != ERR_MISSING && (err || image->next_offset > 0))
-        run->aside = arena_printf(&node->arena, "%s.%032llx-stray", run->metadata,
-                                  (unsigned long long)restore_wall_ms())
-                         .data;
+    note_former_voters(run);
+    return recover_probe(run);
+}
+
+static bool keep_tier_state(struct recover *run, const struct topic *topic, int32_t index)
+{
+    struct tier_state state = image_tier_state(run->state.image, str_of(topic->name), index);
+    if (tier_segment_count(&state) == 0)
+        return true;
+
+    struct buf text = {0};
+    bool is_kept = true;
+    tier_state_print(&state, &text);
+    for (size_t i = 0; is_kept && i < run->node.dirs.count; i++) {
+        struct str dir =
+            arena_printf(&run->node.arena, "%s/%s-%d", run->node.dirs.items[i].source, topic->name, index);
+        if (access(dir.data, F_OK) == 0)
+            is_kept = write_file(run, dir.data, RECOVERY_TIER_FILE, &text);
+    }
+    buf_free(&text);
+    return is_kept;
+}
+
+static bool keep_tier_states(struct recover *run)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&run->state.image->topics_by_id, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (!keep_tier_state(run, topic, i))
+                return false;
+    return true;
+}
+
+/* The node goes on as one whose metadata was corrupt: it votes for nobody until it has caught up. */
+static bool set_aside(struct recover *run, enum err err)
+{
+    struct import *node = &run->node;
+    if (err != ERR_MISSING && (err || run->state.image->next_offset > 0))
+        run->aside = stray_path(run, restore_wall_ms());
+    if (run->aside && !is_outdated(run))
+        run->undo = undo_command(run, run->aside);
     if (node->dry_run)
         return true;
 
+    if (!keep_tier_states(run))
+        return false;
     if (run->aside && rename(run->metadata, run->aside) != 0)
         return import_failed(node, "rename", run->metadata);
     if ((mkdir(run->metadata, S_IRWXU) != 0 && errno != EEXIST) || !give_to_owner(run, run->metadata))
@@ -274,7 +359,8 @@ int cli_quorum_recover(const struct args *args)
         struct buf why = {0};
         enum err err = export_state_read(&shell_disk, run.metadata, &run.state, &why);
         buf_free(&why);
-        is_done = run.joins ? set_aside(&run, err) : check_metadata(&run, err) && recover(&run);
+        is_done = run.joins ? check_cause(&run, err) && set_aside(&run, err)
+                            : check_metadata(&run, err) && recover(&run);
     }
 
     verify(is_done == (run.node.findings.refusals.count == 0));

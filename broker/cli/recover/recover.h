@@ -30,9 +30,11 @@ struct recover {
     struct recovery_request request;
     struct recovery made;
     const char *aside; /* Where --join has put the metadata; NULL: there was none. */
+    const char *undo;  /* The command that puts it back; NULL: the node knows of a recovery. */
 };
 
-/* Also sets `voter` to this node's own address, if it is a controller. */
+/* Refuses if the node's own quorum has a leader.
+ * Also sets `voter` to this node's own address, if it is a controller. */
 bool recover_probe(struct recover *run);
 void recover_report(struct recover *run);
 

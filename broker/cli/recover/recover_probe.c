@@ -21,7 +21,7 @@ static struct {
 
     /* Of the current round: */
     int awaited, responses;
-    int32_t leader_id;
+    int32_t leader_id, leader_epoch;
 } probe;
 
 static enum err open_probe(const struct recover *run, struct buf *why)
@@ -57,10 +57,13 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
     if (err || response->topics.count != 1 || response->topics.items[0].partitions.count != 1)
         return;
 
-    int32_t leader_id = response->topics.items[0].partitions.items[0].current_leader.leader_id;
+    const struct fetch_response_partition *partition = response->topics.items[0].partitions.items;
     probe.responses++;
-    if (leader_id >= 0)
-        probe.leader_id = leader_id;
+    if (partition->current_leader.leader_id < 0)
+        return;
+
+    probe.leader_id = partition->current_leader.leader_id;
+    probe.leader_epoch = partition->current_leader.leader_epoch;
 }
 
 /* A fetch without a replica id and an epoch changes nothing in a quorum. */
@@ -116,11 +119,20 @@ bool recover_probe(struct recover *run)
         ask_all(run->node.cluster_id);
     while (probe.responses > 0 && env_now(&probe.shell.env) < end_ms);
 
-    if (probe.leader_id >= 0)
+    bool is_recovered = (int64_t)probe.leader_epoch - run->state.image->epoch > RECOVERY_EPOCH_GAP / 2;
+    if (probe.leader_id < 0 || (run->joins && is_recovered))
+        return true;
+
+    if (run->joins)
+        findings_refuse(&run->node.findings,
+                        "node %d leads this node's own quorum, so there is no recovered one to join. Start "
+                        "this node",
+                        probe.leader_id);
+    else
         findings_refuse(
             &run->node.findings,
             "the quorum is not lost: node %d leads it. Start this node. If it refuses because the "
             "quorum was recovered, add --join",
             probe.leader_id);
-    return probe.leader_id < 0;
+    return false;
 }

@@ -3,6 +3,8 @@
 
 #include "broker/cli/restore/restore.h"
 #include "broker/cli/table.h"
+#include "broker/metadata/tables.h"
+#include "broker/metadata/tiers.h"
 #include "common/sort.h"
 
 #include <stdlib.h>
@@ -137,6 +139,14 @@ static void print_text(struct recover *run, const struct losses *losses)
     print_partitions("Partitions that stay offline, as only former voters had them in sync",
                      &losses->offline);
 
+    if (image_tier_generations(run->state.image).count)
+        printf(
+            "If the remote store is ahead of this metadata, uploads wait for up to 5 minutes. Then they, and "
+            "the backup,\nbegin a new generation: choose it with --from to verify or restore.\n");
+    if (image_table_count(run->state.image))
+        printf("Tables that are ahead of this metadata become before-restore, and new ones begin from the "
+               "topics.\n");
+
     if (!run->node.dry_run)
         print_steps(run, losses);
 }
@@ -152,11 +162,16 @@ static void print_joined(const struct recover *run)
     if (arg_json(run->node.args))
         return;
 
-    printf("Node %d %s the metadata from the recovered quorum, and has no vote until it is added.\n",
-           run->node.node_id, run->node.dry_run ? "would take" : "takes");
+    printf("Node %d %s without metadata until it reaches a quorum that has a leader.\n", run->node.node_id,
+           run->node.dry_run ? "would be" : "is");
     if (run->aside)
-        printf("Its own metadata goes to %s. Records that the cluster lacks will be set aside.\n",
+        printf("Its own metadata goes to %s.\nRecords and topics that the cluster lacks will be kept in "
+               "*-stray directories; `cairn set-aside list` names them.\n",
                run->aside);
+    if (run->undo && !run->node.dry_run)
+        printf(
+            "No recovered quorum has contacted this node. If there is none, put its metadata back:\n  %s\n",
+            run->undo);
     if (!run->node.dry_run)
         print_start(run);
 }

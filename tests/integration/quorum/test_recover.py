@@ -9,7 +9,10 @@ import subprocess
 import pytest
 
 from support.cluster import CAIRN, CONTROLLER_PORT, GUARD_S, OneController, wait_for
+from support.registry_tools import RegistryCluster
+from support.restoring import settings as store_settings
 from support.sasl import guarded  # noqa: F401
+from support.tables import start_table, table_settings
 
 SETTINGS = {"num_io_threads": 3, "controller_quorum_fetch_timeout_ms": 1000}
 RECORDS = [str(number) for number in range(50)]
@@ -138,6 +141,7 @@ def test_the_old_majority_returns_with_a_longer_log(clusters, first):
     fill(cluster)
     survivor.kill()
     cluster.place("newer", "2:3")
+    cluster.cairn("produce", "newer", text="only-on-the-old\n")
     cluster.cairn("produce", "t", "--partition", 0, text="only-on-the-old\n")
     for node in old:
         node.kill()
@@ -165,7 +169,9 @@ def test_the_old_majority_returns_with_a_longer_log(clusters, first):
     cluster.wait_ready()
     cluster.wait_in_sync("t")
     assert voters(cluster) == {1} and records(cluster) == RECORDS
-    assert " lost\n" in subprocess.check_output([CAIRN, "set-aside", "list", old[0].disks[0]], text=True)
+    listed = subprocess.run([CAIRN, "set-aside", "list", old[0].disks[0]], capture_output=True, text=True, check=True)
+    assert " lost\n" in listed.stdout
+    assert sorted(re.findall(r"/(\w+)-0\.\w+-stray .* the only copy", listed.stderr)) == ["__cluster_metadata", "newer"]
 
 
 def test_two_of_five_survive_and_both_are_recovered_by_mistake(clusters):
@@ -248,6 +254,94 @@ def test_a_controller_that_was_rolled_back_returns_to_the_metadata_of_a_broker(c
     assert records(cluster) == RECORDS
 
 
+def test_a_join_without_a_recovery_is_undone_as_printed(clusters):
+    cluster = clusters(**SETTINGS)
+    fill(cluster)
+    for node in cluster.nodes.values():
+        node.kill()
+
+    printed = [recover(node, "--join") for node in cluster.nodes.values()]
+    printed[0] = recover(cluster.nodes[1], status=1)
+    for node, text in zip(cluster.nodes.values(), printed, strict=True):
+        subprocess.check_call(re.search(r"mv -T .*", text)[0], shell=True)
+        restart(node)
+    cluster.wait_ready()
+    assert voters(cluster) == {1, 2, 3} and records(cluster) == RECORDS
+
+
+def test_a_node_joins_a_running_recovered_quorum_before_its_first_contact(clusters):
+    cluster = clusters(**SETTINGS)
+    survivor, old, _ = cluster.nodes.values()
+    for node in cluster.nodes.values():
+        node.kill()
+    recover(survivor)
+    wait_for(restart(survivor).answers, "the survivor")
+
+    recover(old, "--join")
+    wait_for(restart(old).answers, "the node to join")
+
+
+@pytest.mark.parametrize("cluster_class", [RegistryCluster])
+def test_the_printed_election_includes_the_schemas(clusters):
+    def register(node, name):
+        schema = json.dumps({"type": "fixed", "name": name, "size": 1})
+        return node.registry.register(name, schema)
+
+    cluster = clusters(**SETTINGS)
+    survivor, *lost = cluster.nodes.values()
+    register(survivor, "kept")
+    cluster.wait_in_sync("_schemas")
+    assert survivor.stop() == 0
+    lost_id = register(lost[0], "lost")
+    lose(*lost)
+
+    printed = recover(survivor)
+    wait_for(restart(survivor).answers, "the survivor")
+    run_printed(re.search(r"cairn topic elect-leaders .*", printed)[0])
+    for node in lost:
+        restart(node)
+    cluster.wait_in_sync("_schemas")
+    assert register(survivor, "kept") == 1 and register(survivor, "later") > lost_id
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_a_broker_with_newer_metadata_keeps_its_tiered_records(clusters, tmp_path):
+    def upload(start, end):
+        cluster.cairn("produce", "t", text="\n".join(RECORDS[start:end]) + "\n")
+        wait_for(lambda: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", "earliest-local").strip() == f"t:0:{end}",
+                 "the local records to go")
+
+    settings = store_settings(tmp_path / "store", log_retention_check_interval_ms=50, log_initial_task_delay_ms=0)
+    cluster = clusters(2, **{**settings, **table_settings(tmp_path), **SETTINGS})
+    broker, controller = cluster.nodes.values()
+    cluster.place("t", "1", "remote.storage.enable=true", "local.retention.ms=1")
+    start_table(cluster, "table")
+    upload(0, 10)
+    controller.kill()
+    shutil.copytree(controller.disks[0], tmp_path / "older")
+    restart(controller)
+    upload(10, 20)
+    upload(20, 30)
+    claims = set(tmp_path.glob("tables/_claims/*/*"))
+    wait_for(lambda: claims.isdisjoint(tmp_path.glob("tables/_claims/*/*")), "a later claim on the tables")
+
+    lose(controller)
+    shutil.copytree(tmp_path / "older", controller.disks[0])
+    printed = recover(controller)
+    assert "a new generation" in printed and "before-restore" in printed
+    restart(controller)
+    run_printed(assert_kept_out(broker))
+    restart(broker)
+    cluster.wait_ready()
+    assert records(cluster) == RECORDS[:30] and "adding remote segments" in broker.log()
+
+    upload(30, 50)
+    assert records(cluster) == RECORDS and not list(pathlib.Path(broker.disks[0]).glob("t-0/former-*"))
+    assert "is ahead of the metadata" in broker.log() and "Stop one of the two" not in broker.log()
+    wait_for(lambda: "before-restore" in cluster.cairn("table", "list"), "a new table")
+    assert "another copy" not in cluster.run("doctor").stdout
+
+
 def test_it_refuses_and_changes_nothing(clusters):
     cluster = clusters(**SETTINGS)
     node, other, _ = cluster.nodes.values()
@@ -257,9 +351,13 @@ def test_it_refuses_and_changes_nothing(clusters):
     assert node.stop() == 0
     before = files(node.directory)
     assert "the quorum is not lost" in recover(node, status=1)
+    assert "no recovered one to join" in recover(node, "--join", status=1)
     assert "belongs to node 1, but node.id is 2" in recover(node, "--override", "node.id=2", status=1)
     assert "but cluster.id is" in recover(node, "--override", "cluster.id=MkU3OEVBNTcwNTJENDM2Qk", status=1)
     assert files(node.directory) == before
+
+    (metadata_of(node) / "second-cluster").touch()
+    assert "Start it with empty ones" in recover(node, "--join", status=1)
 
     other.kill()
     [segment] = metadata_of(node).glob("*.log")
