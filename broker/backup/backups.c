@@ -324,6 +324,7 @@ bool backups_need_passes(const struct backups *backups)
 void backups_pass(struct backups *backups)
 {
     review_default(backups);
+    checkpoints_review_point(backups);
 
     list_each(&backups->remote->backed_up.all, link) {
         struct backup_work *work = container_of(link, struct backup_work, base.in_all);
@@ -357,7 +358,10 @@ void backups_start_tasks(struct backups *backups)
 static void look_again(struct remote_work *base, enum look_again reason)
 {
     struct backup_work *work = backup_work_of(base);
-    (void)reason;
+    if (reason == LOOK_FOR_UPLOADS) {
+        work->waiting_ms = INT64_MIN / 2;
+        return;
+    }
 
     work->sweep_ms = backup_now(work);
     work->has_garbage = true;

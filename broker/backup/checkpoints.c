@@ -14,11 +14,13 @@
 #include "broker/restore/cut.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 /* In one remote.log.upload.interval.ms: */
 enum { ROUNDS = 4, TICKS = 16 };
 enum { TICK_MS_MIN = 25, ASK_MS = 10000, APPLIED_MS = 10, COMPLAIN_MS = 30000 };
 enum { EXTRA_MS = 250, RETRY_MS = 2000, FINAL_ASK_MS = 750 };
+enum { INTERVALS_OUTDATED = 2, PAUSES_IN_OUTDATED_TIME = 4 };
 
 static int64_t interval_ms(const struct backups *backups)
 {
@@ -365,6 +367,37 @@ static int64_t tick_ms(const struct backups *backups)
     return ms > TICK_MS_MIN ? ms : TICK_MS_MIN;
 }
 
+void checkpoints_review_point(struct backups *backups)
+{
+    struct checkpoints *self = &backups->checkpoints;
+    const struct image *image = backups->view->image;
+    if (!self->tick.fire)
+        return;
+
+    int64_t since_ms = image_backup_since_ms(image);
+    int64_t age_ms = wall_ms(backups) - max_i64(image_restore_point(image).cut_ms, since_ms);
+    bool is_outdated = since_ms && age_ms > INTERVALS_OUTDATED * interval_ms(backups);
+    if (!is_outdated || !fence_may_write(backups->remote)) {
+        self->outdated_ms = 0;
+    } else if (!self->outdated_ms) {
+        self->outdated_ms = env_now(backups->runtime->env) + 1;
+        tasks_look_again(backups->remote, LOOK_FOR_UPLOADS);
+        remote_pass_now(backups->remote);
+        tick_now(backups);
+    }
+}
+
+/* While the restore point is outdated, a tick that comes early begins a round. */
+static int64_t pause_ms(const struct backups *backups)
+{
+    int64_t outdated_ms = backups->checkpoints.outdated_ms;
+    if (!outdated_ms)
+        return tick_ms(backups);
+
+    int64_t waited_ms = env_now(backups->runtime->env) - outdated_ms;
+    return min_i64(EXTRA_MS + waited_ms / PAUSES_IN_OUTDATED_TIME, tick_ms(backups));
+}
+
 /*
  * A restored cluster first uploads the records that it has only locally: its first checkpoint makes later
  * restores prefer it to its source.
@@ -397,7 +430,8 @@ static bool is_round_due(const struct backups *backups)
 {
     const struct checkpoints *self = &backups->checkpoints;
     int64_t now = env_now(backups->runtime->env);
-    bool is_extra = self->is_stopping || (wants_extra_round(self) && now >= self->extra_ms);
+    bool is_wanted = wants_extra_round(self) || pause_ms(backups) < tick_ms(backups);
+    bool is_extra = self->is_stopping || (is_wanted && now >= self->extra_ms);
     return now >= self->due_ms || (is_extra && !has_restored_tail(backups));
 }
 
@@ -406,6 +440,7 @@ static void on_tick(struct timer *timer)
     struct backups *backups = container_of(timer, struct backups, checkpoints.tick);
     struct checkpoints *self = &backups->checkpoints;
     int64_t now = env_now(backups->runtime->env);
+    checkpoints_review_point(backups);
 
     bool may_begin = self->phase == ROUND_IDLE && self->final == FINAL_COLLECTING &&
                      fence_may_write(backups->remote) &&
@@ -416,7 +451,7 @@ static void on_tick(struct timer *timer)
     }
 
     bool asks = may_begin && self->opened && is_round_due(backups);
-    timer_set(&backups->runtime->timers, timer, now + tick_ms(backups));
+    timer_set(&backups->runtime->timers, timer, now + pause_ms(backups));
     if (asks)
         self->asked_ms = wall_ms(backups);
     int64_t count = task_queue_sample(&backups->remote->tiered);

@@ -14,6 +14,9 @@
  * deleted before it. The final one is part of a controlled shutdown; if the quorum has stopped already, it
  * goes without the controller, and repeats the last confirmed time.
  *
+ * OUTDATED POINT. After a downtime or a step of the clocks, the restore point is old. Waiting records are
+ * then uploaded at once, and rounds follow with growing pauses until it is recent again.
+ *
  * OWNER: struct backups. THREAD: the control loop.
  */
 #ifndef BROKER_BACKUP_CHECKPOINTS_H
@@ -47,6 +50,7 @@ struct checkpoints {
     bool lacks_key;      /* The last round went without metadata, which the cluster encrypts. */
     int encryption_said; /* The enum encryption_state that was logged last. */
     int64_t extra_ms;    /* No extra round begins before this time. */
+    int64_t outdated_ms; /* Since when the restore point is known to be outdated; 0: it is not. */
     int64_t stopping_ms; /* When the shutdown began. */
     bool is_stopping, asked_final, has_final;
     enum final_checkpoint final;
@@ -63,6 +67,7 @@ struct checkpoints {
 void checkpoints_refresh(
     struct backups *backups);                    /* The cluster may have a generation, or another interval. */
 void checkpoints_hurry(struct backups *backups); /* An extra round follows. */
+void checkpoints_review_point(struct backups *backups); /* Notices whether the restore point is outdated. */
 /* Does the store have a checkpoint that can restore the partition? If not, one follows. Its loop is paused.
  */
 bool checkpoints_require(struct backups *backups, struct remote_work *work);

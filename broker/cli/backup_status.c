@@ -15,6 +15,8 @@
 #include <time.h>
 
 enum { RESPONSE_MS = 5000, EXCLUDED_PRINTED_MAX = 20, TIME_TEXT = 32 };
+/* For how long, and how often, the brokers are asked again if the backup may just be catching up. */
+enum { SETTLE_MS = 5000, SETTLE_PAUSE_MS = 250 };
 
 struct inquiry {
     struct client *client;
@@ -195,7 +197,8 @@ static void print_text(struct inquiry *self)
                                                        [BACKUP_HEALTH_CURRENT] = "current",
                                                        [BACKUP_HEALTH_BEHIND] = "BEHIND",
                                                        [BACKUP_HEALTH_NOT_EXAMINED] = "NOT EXAMINED",
-                                                       [BACKUP_HEALTH_STORE_ERROR] = "STORE ERROR"};
+                                                       [BACKUP_HEALTH_STORE_ERROR] = "STORE ERROR",
+                                                       [BACKUP_HEALTH_STARTING] = "STARTING"};
     const struct backup_status *status = &self->status;
     const struct describe_node_response_backup *facts = status->facts;
     char size[SIZE_TEXT];
@@ -226,7 +229,14 @@ static void print_text(struct inquiry *self)
 int cli_backup_status(const struct args *args)
 {
     struct inquiry self = {.client = client_open(args)};
+    int64_t until_ms = client_now(self.client) + SETTLE_MS;
     bool is_known = inquire(&self);
+
+    while (is_known && self.status.may_catch_up && client_now(self.client) < until_ms) {
+        self.nodes.count = self.unreachable.count = 0;
+        cluster_pause(self.client, SETTLE_PAUSE_MS);
+        is_known = inquire(&self);
+    }
 
     if (is_known && arg_json(args))
         print_json(&self, args);

@@ -24,7 +24,8 @@ const char *backup_health_name(enum backup_health health)
                                                       [BACKUP_HEALTH_CURRENT] = "current",
                                                       [BACKUP_HEALTH_BEHIND] = "behind",
                                                       [BACKUP_HEALTH_NOT_EXAMINED] = "not_examined",
-                                                      [BACKUP_HEALTH_STORE_ERROR] = "store_error"};
+                                                      [BACKUP_HEALTH_STORE_ERROR] = "store_error",
+                                                      [BACKUP_HEALTH_STARTING] = "starting"};
     return names[health];
 }
 
@@ -75,6 +76,15 @@ static int64_t bounded(int64_t ms)
 static int64_t ms_between(int64_t earlier_ms, int64_t later_ms)
 {
     return bounded(bounded(later_ms) - bounded(earlier_ms));
+}
+
+/* The backup goes by the time that the nodes agree on, which a wrong clock may be ahead of. */
+static int64_t backup_time_of(const struct describe_node_response *node)
+{
+    int64_t ahead_ms = node->backup.ahead_ms;
+    if (ahead_ms >= 0)
+        return bounded(node->now_ms) + bounded(ahead_ms);
+    return bounded(bounded(node->now_ms) + ahead_ms);
 }
 
 static bool is_later(const struct describe_node_response_backup *one,
@@ -324,6 +334,35 @@ static void explain(const struct judging *self)
         status->remedy = STR_NULL;
 }
 
+static bool have_all_just_started(const struct judging *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        const struct describe_node_response *node = self->nodes[i];
+        bool is_new =
+            node->started_ms > 0 && ms_between(node->started_ms, node->now_ms) <= self->status->max_age_ms;
+        if (node->backup.is_known && !is_new)
+            return false;
+    }
+    return true;
+}
+
+/* A downtime ages the point too. That is no fault until the brokers have run for as long as a point may age.
+ */
+static void allow_for_downtime(const struct judging *self)
+{
+    struct backup_status *status = self->status;
+    bool is_old = status->health == BACKUP_HEALTH_BEHIND || status->health == BACKUP_HEALTH_NOT_EXAMINED ||
+                  (status->health == BACKUP_HEALTH_NO_POINT && !status->is_starting);
+    status->may_catch_up = is_old && str_empty(status->problem) && !is_from_future(self);
+    if (!status->may_catch_up || !have_all_just_started(self))
+        return;
+
+    if (status->health == BACKUP_HEALTH_NOT_EXAMINED)
+        status->reason = STR("the brokers have not examined the store since they started");
+    status->health = BACKUP_HEALTH_STARTING;
+    status->remedy = STR("wait for the brokers' next uploads and checkpoints");
+}
+
 bool backup_status_judge(const struct describe_node_response *const *nodes, size_t count, struct arena *arena,
                          struct backup_status *status)
 {
@@ -334,7 +373,7 @@ bool backup_status_judge(const struct describe_node_response *const *nodes, size
         return false;
 
     const struct describe_node_response_backup *facts = &self.latest->backup;
-    self.now_ms = bounded(self.latest->now_ms) + bounded(facts->ahead_ms);
+    self.now_ms = backup_time_of(self.latest);
     status->facts = facts;
     status->limit = facts->examined_ms > 0 ? backup_limit_name(facts->limit) : NULL;
     if (facts->cut_ms > 0)
@@ -345,5 +384,6 @@ bool backup_status_judge(const struct describe_node_response *const *nodes, size
     status->is_starting = status->health == BACKUP_HEALTH_NO_POINT &&
                           ms_between(facts->since_ms, self.now_ms) <= status->max_age_ms;
     explain(&self);
+    allow_for_downtime(&self);
     return true;
 }

@@ -25,6 +25,7 @@ enum backup_health {
     BACKUP_HEALTH_BEHIND,       /* The point is older than max_age_ms. */
     BACKUP_HEALTH_NOT_EXAMINED, /* So is the last look at the store. */
     BACKUP_HEALTH_STORE_ERROR,  /* The point is recent, but a broker cannot use the store. */
+    BACKUP_HEALTH_STARTING,     /* It has no recent point and no error, and all brokers have just started. */
     BACKUP_HEALTHS
 };
 
@@ -41,6 +42,7 @@ struct backup_status {
     const struct describe_node_response_backup *facts; /* Of the broker with the latest point; borrowed. */
     enum backup_health health;
     bool is_starting;   /* It has no point, and began less than max_age_ms ago. */
+    bool may_catch_up;  /* It has no recent point and no error, as for a moment after a downtime. */
     int64_t age_ms;     /* Of the point; -1: there is none. */
     int64_t max_age_ms; /* Beyond this it is behind. */
     struct backup_window window;

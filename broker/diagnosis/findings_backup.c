@@ -28,6 +28,9 @@ static void report_status(struct diagnosis *diagnosis, const struct backup_statu
     else if (status->is_starting)
         vec_push(&diagnosis->unchecked,
                  STR("the backup: it has only just begun, and has no restorable point yet"));
+    else if (status->health == BACKUP_HEALTH_STARTING)
+        vec_push(&diagnosis->unchecked,
+                 STR("the backup: the brokers have just started, and it has no recent restorable point yet"));
     else if (status->health == BACKUP_HEALTH_NO_POINT)
         diagnosis_add(diagnosis, TEXT("the backup has no restorable point: %.*s", STR_ARG(status->reason)),
                       "A restore would lack records, and could break transactions.", cure);
@@ -39,6 +42,9 @@ static void report_status(struct diagnosis *diagnosis, const struct backup_statu
     else if (status->health == BACKUP_HEALTH_NOT_EXAMINED)
         diagnosis_add(diagnosis, TEXT("the backup has not been examined: %.*s", STR_ARG(status->reason)),
                       "It is not known whether a restore would have the records of that time.", cure);
+
+    if (status->may_catch_up && status->health != BACKUP_HEALTH_STARTING)
+        diagnosis->transient++;
 }
 
 /* A backup needs cairn.version 7 on all nodes, so brokers that cannot report one have none. */

@@ -7,7 +7,6 @@
 #include "broker/metadata/remote_deletions.h"
 #include "broker/remote/stuck.h"
 #include "broker/replica/backed_up.h"
-#include "broker/replica/wall_clock.h"
 #include "common/shell_word.h"
 
 static void add_stuck_uploads(const struct admin *admin, struct arena *arena,
@@ -35,7 +34,7 @@ void node_backup_describe(const struct admin *admin, struct arena *arena,
 {
     const char *problem = remote_problem(admin->remote);
     backup_facts_collect(&admin->view->settings, arena, facts);
-    facts->ahead_ms = wall_clock_cut_ahead_ms(admin->replicas);
+    facts->ahead_ms = replicas_cut_time(admin->replicas) - env_wall(admin->runtime->env);
 
     if (problem)
         facts->store_problem = arena_str(arena, str_of(problem));

@@ -296,6 +296,7 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
     if (request->include_tiers && (response->has_store || remote_lacks_store(admin->remote)))
         describe_tiers(admin, arena, response);
     if (request->include_backup) {
+        response->started_ms = response->now_ms - node_report_uptime_ms(admin);
         node_backup_describe(admin, arena, &response->backup);
         backup_facts_list_excluded(&admin->view->settings, arena, &response->backup);
     }

@@ -141,6 +141,12 @@ void node_remote_on_record(struct node_remote *self, const struct meta_record *r
 {
     struct remote_store *remote = &self->remote;
     remote->fence.view.has_changes |= record->type == META_BROKER;
+
+    /* An outdated restore point may have waited for that broker, so the pauses start short again. */
+    if (record->type == META_BROKER && self->backups.checkpoints.outdated_ms) {
+        self->backups.checkpoints.outdated_ms = 0;
+        checkpoints_review_point(&self->backups);
+    }
     if (record->type != META_CONFIG)
         return;
 

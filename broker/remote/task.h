@@ -38,6 +38,7 @@ struct task_failure { /* Of the attempts at one purpose since the last that succ
 enum look_again {
     LOOK_FOR_GARBAGE, /* Inherited or held objects may be deleted from here on. */
     LOOK_FOR_LOSSES,  /* The store lacked the claim, so it may be an empty replacement. */
+    LOOK_FOR_UPLOADS, /* Records that wait for the upload interval are due at once. */
     LOOK_REASONS,
 };
 

@@ -458,6 +458,8 @@ static void look_again(struct remote_work *base, enum look_again reason)
     if (reason == LOOK_FOR_GARBAGE) {
         work->swept_base = 0;
         work->due_ms[TASK_EXPIRED] = now_of(work);
+    } else if (reason == LOOK_FOR_UPLOADS) {
+        work->waiting_ms = INT64_MIN / 2;
     } else {
         work->suspects_newest = true;
         work->idle.holds = false;

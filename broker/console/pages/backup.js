@@ -14,6 +14,7 @@ const STATES = {
     behind: ["Behind", "bad"],
     not_examined: ["Not examined", "bad"],
     store_error: ["Store error", "bad"],
+    starting: ["Starting", "warn"],
 };
 
 const EXCLUSIONS = {

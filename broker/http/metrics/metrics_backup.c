@@ -1,7 +1,9 @@
 /* metrics_backup.c - the status of the continuous backup, which every broker reports; see admin.h. */
 #include "broker/diagnosis/backup_status.h"
 #include "broker/http/metrics/metrics.h"
-#include "broker/replica/wall_clock.h"
+#include "broker/http/node_report.h"
+#include "broker/remote/remote.h"
+#include "broker/replica/replicas.h"
 #include "broker/telemetry/exposition.h"
 
 static void put_state(const struct backup_status *status, struct buf *out)
@@ -65,7 +67,13 @@ void metrics_of_backup(const struct admin *admin, struct buf *out)
     struct backup_status status;
 
     backup_facts_collect(&admin->view->settings, &arena, &node.backup);
-    node.backup.ahead_ms = wall_clock_cut_ahead_ms(admin->replicas);
+    node.backup.ahead_ms = replicas_cut_time(admin->replicas) - node.now_ms;
+    node.started_ms = node.now_ms - node_report_uptime_ms(admin);
+
+    const char *problem = remote_problem(admin->remote);
+    if (problem)
+        node.backup.store_problem = str_of(problem);
+
     if (backup_status_judge(nodes, countof(nodes), &arena, &status))
         put_status(&status, out);
     arena_free(&arena);

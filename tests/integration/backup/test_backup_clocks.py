@@ -1,9 +1,12 @@
 """The backup restores correctly after a clock was ahead (broker/replica/cut_clock.h)."""
+import json
+import re
 import time
 
 import pytest
 from confluent_kafka import Producer
 
+from support.backup_status import status_of
 from support.backup_tools import Counter, backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
 from support.bad_clock import SkewedCluster
 from support.cluster import PATIENT, wait_for
@@ -79,6 +82,72 @@ def test_after_a_downtime_the_backup_goes_by_the_clocks(clusters, tmp_path, node
     cluster.turn_all(0)
     lose_and_restore(cluster)
     assert values_of(cluster, "t") == ["meanwhile"]
+
+
+def states_in_metrics(cluster):
+    return {state for node in cluster.nodes.values()
+            for state in re.findall(r'^cairn_backup_state{state="(\w+)"} 1$', node.get("/metrics"), re.MULTILINE)}
+
+
+def backup_findings(cluster):
+    return [row["finding"] for row in json.loads(cluster.run("doctor", "-o", "json").stdout) if "backup" in row["finding"]]
+
+
+def with_waiting_records(clusters, store, nodes):
+    """A backup at the default interval, so that the last records are not uploaded for minutes."""
+    cluster = clusters(nodes, **{**backup_settings(store, 300000), **PATIENT, "num_io_threads": 3})
+    cluster.create("plain")
+    cluster.create("tiered", remote_storage_enable="true")
+    wait_for(lambda: status_of(cluster)["limit"], "the first examination")
+    for value in "first", "last":
+        write(cluster, "plain", [value])
+        write(cluster, "tiered", [value])
+    return cluster
+
+
+@pytest.mark.parametrize("nodes, event", [(3, "stop"), (3, "kill"), (1, "kill"), (3, "step")])
+def test_after_a_gap_the_backup_is_current_at_once(clusters, tmp_path, nodes, event):
+    cluster = with_waiting_records(clusters, tmp_path, nodes)
+    for node in cluster.nodes.values() if event != "step" else ():
+        getattr(node, event)()
+    cluster.turn_all(MONTH_S)
+    if event != "step":
+        cluster.start()
+        assert states_in_metrics(cluster) <= {"starting", "current"}
+
+    assert not backup_findings(cluster)
+    started = time.monotonic()
+    wait_for(lambda: status_of(cluster)["state"] == "current", "a current backup")
+    assert time.monotonic() - started < 30, "a regular round comes after 75 s"
+    assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > (time.time() + MONTH_S - HOUR_S) * 1000
+    assert len(holding(segments_in(tmp_path), "last")) >= 2
+
+
+def test_a_store_that_fails_after_a_downtime_is_reported(clusters, tmp_path):
+    store = tmp_path / "store"
+    cluster = with_waiting_records(clusters, store, 1)
+    cluster.nodes[1].kill()
+    store.rename(tmp_path / "away")
+    store.write_text("a file, so that no directory is made here")
+    cluster.turn_all(MONTH_S)
+    cluster.start()
+
+    status = status_of(cluster)
+    assert status["state"] == "not_examined" and "cannot use the remote store" in status["problem"]
+    assert backup_findings(cluster) and states_in_metrics(cluster) == {"not_examined"}
+
+
+@pytest.mark.parametrize("seconds", [MONTH_S, -MONTH_S, HOUR_S, -HOUR_S])
+def test_one_wrong_clock_is_no_finding_about_the_backup(clusters, tmp_path, seconds):
+    cluster = clusters(3, **{**backup_settings(tmp_path, 400), **PATIENT, "num_io_threads": 3})
+    cluster.create("t")
+    wait_for(lambda: states_in_metrics(cluster) == {"current"}, "a current backup")
+
+    cluster.turn(cluster.nodes[1], seconds)
+    wait_for(lambda: "the clock of node 1 is" in cluster.run("doctor").stdout, "the finding about the clock")
+
+    assert not backup_findings(cluster)
+    assert status_of(cluster)["state"] == "current" and states_in_metrics(cluster) == {"current"}
 
 
 @pytest.mark.parametrize("tiered", ["false", "true"])

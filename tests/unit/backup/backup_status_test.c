@@ -84,6 +84,20 @@ Test(backup_status, after_the_clocks_were_set_back_it_goes_by_the_time_of_the_ba
     cr_expect_eq(judge(&node, NULL).health, BACKUP_HEALTH_CURRENT);
 }
 
+Test(backup_status, an_old_point_is_no_fault_while_all_brokers_are_new)
+{
+    struct describe_node_response one = current_node(1), other = current_node(2);
+    one.backup.cut_ms = other.backup.cut_ms = 2;
+    one.started_ms = other.started_ms = NOW_MS - MAX_AGE_MS;
+    cr_expect_eq(judge(&one, &other).health, BACKUP_HEALTH_STARTING);
+
+    other.started_ms--;
+    cr_expect_eq(judge(&one, &other).health, BACKUP_HEALTH_BEHIND);
+
+    one.backup.store_problem = STR("denied");
+    cr_expect_eq(judge(&one, NULL).health, BACKUP_HEALTH_BEHIND);
+}
+
 Test(backup_status, only_a_new_backup_may_lack_a_point)
 {
     struct describe_node_response node = current_node(1);
@@ -139,6 +153,7 @@ static struct describe_node_response any_node(struct prng *prng, int32_t id)
     struct describe_node_response node = current_node(id);
     node.backup.is_known = id == 0 || prng_below(prng, 4) > 0;
     node.backup.is_default = prng_below(prng, 16) > 0;
+    node.started_ms = any_time(prng);
     node.backup.since_ms = any_time(prng);
     node.backup.examined_ms = any_time(prng);
     node.backup.cut_ms = any_time(prng);
