@@ -71,17 +71,19 @@ struct controller {
     int64_t rules_ms;            /* When the cluster's rules were last reviewed. */
     int64_t logins_due_ms;       /* When login configs are compared without the missing reports, or 0. */
     bool has_seen_older_node;    /* A node was registered with a release before CAIRN_NODE_CHECKS. */
-    int64_t report_ms;           /* When any broker reported last. */
-    int64_t wall_ms;             /* Stamps the records. */
-    int64_t cut_ahead_ms;        /* Added to that for the times that a restore compares. */
-    bool wall_is_doubted;        /* Other nodes do not confirm that it is so late. */
-    struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
-    struct id_list down_voters;  /* Those that have not fetched for a while. */
-    struct holding {             /* For store_holds.h. */
-        bool has_heartbeat;      /* A broker has told this controller its place. */
-        int64_t agreed_ms;       /* The nodes agree that this time has come; 0: they agree on none. */
-        int64_t move_until_ms;   /* The end of the holds that it can still take back, or 0. */
-        int64_t reviewed_ms;     /* By the monotonic clock. */
+    int64_t restart_ms;     /* When it began, if its node has known no leader since its start; otherwise 0. */
+    bool has_probed_absent; /* See controller_absent_are_due(). */
+    int64_t report_ms;      /* When any broker reported last. */
+    int64_t wall_ms;        /* Stamps the records. */
+    int64_t cut_ahead_ms;   /* Added to that for the times that a restore compares. */
+    bool wall_is_doubted;   /* Other nodes do not confirm that it is so late. */
+    struct id_list voters;  /* Nodes of the quorum: they have settings, and need not be brokers. */
+    struct id_list down_voters; /* Those that have not fetched for a while. */
+    struct holding {            /* For store_holds.h. */
+        bool has_heartbeat;     /* A broker has told this controller its place. */
+        int64_t agreed_ms;      /* The nodes agree that this time has come; 0: they agree on none. */
+        int64_t move_until_ms;  /* The end of the holds that it can still take back, or 0. */
+        int64_t reviewed_ms;    /* By the monotonic clock. */
     } holds;
     struct deleting {        /* For deleted_topics.h. */
         int64_t stamp_ms;    /* The time of a deletion: no node's clock is known to be later. */
@@ -177,6 +179,11 @@ void controller_slept(struct controller *controller, int64_t now_ms);
 int32_t controller_whom_to_ask(struct controller *controller, int64_t now_ms);
 /* He was asked, and will be fenced unless he is heard. */
 bool controller_awaits_answer(const struct controller *controller, int32_t id);
+/* After an outage, is it time to probe the brokers that have not been heard? It says so once. */
+bool controller_absent_are_due(struct controller *controller, int64_t now_ms);
+bool controller_is_absent(const struct controller *controller, int32_t id);
+/* Is this broker to register again later, when the absent ones are fenced? */
+bool controller_defers_registration(struct controller *controller, int32_t id, int64_t now_ms);
 void controller_fence_hanging(struct controller *controller, int64_t now_ms);
 int64_t controller_silence_deadline(const struct controller *controller); /* INT64_MAX: none. */
 

@@ -11,6 +11,10 @@
  * whole session, until it has done well for some minutes. And a controller that slept itself, or is not heard
  * by a majority, accuses nobody: see controller_pardon().
  *
+ * AFTER AN OUTAGE of all nodes, the metadata still has every broker in its ISRs. Those that are fenced last
+ * stay eligible, and their partitions wait for them. So the ABSENT brokers, which the new controller has not
+ * heard from, are fenced first, and the ones that have returned wait briefly with their registrations.
+ *
  * PURE. The question itself is in broker/quorum/watchman.c.
  */
 #include "broker/controller/controller.h"
@@ -18,6 +22,8 @@
 #include <stdio.h>
 
 enum { FORGET_MS = 5 * 60 * 1000 };
+/* A broker fetches metadata twice a second, and a silent one is fenced within the second time by default. */
+enum { ABSENT_PROBE_MS = 600, ABSENT_WAIT_MS = 2000 };
 
 static int64_t patience_of(const struct controller *controller, const struct live_broker *live)
 {
@@ -124,9 +130,43 @@ void controller_fence_hanging(struct controller *controller, int64_t now_ms)
     }
 }
 
+bool controller_is_absent(const struct controller *controller, int32_t id)
+{
+    const struct live_broker *live = map_get_int(&controller->live, id);
+    return live && !live->proved_ms && id != controller->settings.node_id &&
+           image_broker_alive(controller->image, id);
+}
+
+static int64_t absent_due_ms(const struct controller *controller)
+{
+    bool is_pending = controller->restart_ms && !controller->has_probed_absent;
+    return is_pending ? controller->restart_ms + ABSENT_PROBE_MS : INT64_MAX;
+}
+
+bool controller_absent_are_due(struct controller *controller, int64_t now_ms)
+{
+    bool is_due = now_ms >= absent_due_ms(controller);
+    controller->has_probed_absent |= is_due;
+    return is_due;
+}
+
+bool controller_defers_registration(struct controller *controller, int32_t id, int64_t now_ms)
+{
+    bool follows_outage = controller->restart_ms && now_ms < controller->restart_ms + ABSENT_WAIT_MS;
+    if (!follows_outage || !image_broker_alive(controller->image, id))
+        return false;
+
+    controller_hears(controller, id, now_ms);
+    struct live_broker *live;
+    for (size_t at = 0; map_next(&controller->live, &at, &live);)
+        if (controller_is_absent(controller, live->id))
+            return true;
+    return false;
+}
+
 int64_t controller_silence_deadline(const struct controller *controller)
 {
-    int64_t next = INT64_MAX;
+    int64_t next = absent_due_ms(controller);
     struct live_broker *live;
     for (size_t at = 0; map_next(&controller->live, &at, &live);)
         if (is_watched(controller, live) && due_ms(controller, live) < next)

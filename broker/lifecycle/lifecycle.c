@@ -117,7 +117,9 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
         return;
     }
     int64_t now = env_now(registration->runtime->env);
-    if (!err && response->error_code != KE_NOT_CONTROLLER && now >= registration->refusal_ms) {
+    bool may_pass =
+        err || response->error_code == KE_NOT_CONTROLLER || response->error_code == KE_REQUEST_TIMED_OUT;
+    if (!may_pass && now >= registration->refusal_ms) {
         registration->refusal_ms = now + REFUSED_AGAIN_MS;
         log_rejection(registration, response->error_code);
     }

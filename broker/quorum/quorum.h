@@ -172,7 +172,8 @@ struct quorum {
     struct id_holders *holders;
     struct voter_removal *removal;
     struct voter_checks *voter_checks;
-    struct list knocks; /* In watchman.c. */
+    struct list knocks;  /* In watchman.c. */
+    bool has_had_leader; /* This process has followed a leader, or has been the controller. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */
         int64_t agreed_ms;       /* When it was last registered... */

@@ -439,6 +439,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         watermark = partition->high_watermark;
     }
     clocks_on_response(quorum, response, asked_ms);
+    quorum->has_had_leader = true;
     quorum->told_watermark = partition->high_watermark;
     id_claim_on_accepted(quorum);
     raft_on_fetched(raft, now, leader_id, watermark);

@@ -123,6 +123,14 @@ static void knock_at(struct quorum *quorum, const struct meta_broker *broker)
     go_to(quorum, broker, &broker->endpoints[0], REMOTE_PORT, on_answer);
 }
 
+static void knock_at_absent(struct quorum *quorum)
+{
+    struct image_broker *broker;
+    for (size_t at = 0; map_next(&quorum->controller->image->brokers, &at, &broker);)
+        if (controller_is_absent(quorum->controller, broker->info.id))
+            knock_at(quorum, &broker->info);
+}
+
 /* ---- who hangs ---- */
 
 static void on_reaction(struct socket *socket, int events)
@@ -211,6 +219,8 @@ void watchman_listen(struct quorum *quorum, int64_t late_ms)
         controller_pardon(controller, now);
     if (late_ms > SLEPT_MS)
         controller_slept(controller, now);
+    if (controller_absent_are_due(controller, now))
+        knock_at_absent(quorum);
     while ((id = controller_whom_to_ask(controller, now)) >= 0)
         begin_asking(quorum, image_broker(controller->image, id));
 }
@@ -235,6 +245,13 @@ void watchman_conn_closed(struct quorum *quorum, struct conn *conn)
 
 void watchman_look_around(struct quorum *quorum)
 {
+    /* The port of a broker that is starting is closed too, so it is given time to be heard. */
+    if (!quorum->has_had_leader) {
+        quorum->has_had_leader = true;
+        quorum->controller->restart_ms = env_now(quorum->runtime->env);
+        return;
+    }
+
     struct image_broker *broker;
     for (size_t at = 0; map_next(&quorum->controller->image->brokers, &at, &broker);)
         knock_at(quorum, &broker->info);

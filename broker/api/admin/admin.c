@@ -234,6 +234,8 @@ void handle_broker_registration(struct controller_api *api, struct request *requ
         response->error_code = KE_INVALID_CONFIG;
     } else if (directories_are_newer(controller, asked)) {
         response->error_code = KE_OFFSET_OUT_OF_RANGE;
+    } else if (controller_defers_registration(controller, asked->broker_id, env_now(api->runtime->env))) {
+        response->error_code = KE_REQUEST_TIMED_OUT;
     } else {
         response->error_code =
             controller_register(controller, asked, env_now(api->runtime->env), &response->broker_epoch);

@@ -1,6 +1,7 @@
 """Any majority of the voters with intact disks elects a controller and serves, also after reboots."""
 import pathlib
 import shutil
+import signal
 import subprocess
 import uuid
 
@@ -54,6 +55,30 @@ def test_a_bare_majority_returns_from_a_power_failure(clusters, tmp_path, count,
     assert "before" in cluster.cairn("topic", "list")
     assert not any("lacks committed records" in node.log() for node in majority)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("min_isr", [1, 2])
+@pytest.mark.parametrize("absent_id", [1, 2, 3])
+def test_the_partitions_do_not_wait_for_the_node_that_stays_down_after_an_outage(clusters, absent_id, min_isr):
+    cluster = clusters(num_io_threads=3)
+    cluster.place("t", "1:2:3,2:3:1,3:1:2", f"min.insync.replicas={min_isr}")
+    for partition in range(3):
+        cluster.cairn("produce", "t", "--partition", partition, text="one\n")
+    cluster.wait_in_sync("t")
+
+    # A node that outlived another one would take it out of the ISRs.
+    for node in cluster.nodes.values():
+        node.signal(signal.SIGSTOP)
+    for node in cluster.nodes.values():
+        node.kill()
+    majority = [node for node in cluster.nodes.values() if node.id != absent_id]
+    for node in majority:
+        boot(node, is_marked=False)
+
+    wait_for(lambda: all(node.answers() for node in majority), "a quorum")
+    wait_for(lambda: all(len(row["isr"]) == 2 for row in cluster.ask("topic", "describe", "t")), "two replicas in sync")
+    assert cluster.cairn("consume", "t", "--until-end") == "one\n" * 3
+    assert not any("UNCLEAN" in node.log() for node in majority)
 
 
 def test_a_node_starts_with_the_vote_override_of_release_1_2_0(clusters):
