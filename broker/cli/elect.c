@@ -90,7 +90,7 @@ static void name_topics(const struct args *args, struct client *client, struct a
         return;
 
     routes_init(&routes, client);
-    routes.partial = true;
+    routes.needs_no_leaders = true;
     wire_array(arena, &request->topic_partitions, elect_leaders_request_topic_partition, count);
     int at = 0;
     for (int32_t i = 0; i < count; i++)

@@ -255,7 +255,8 @@ static bool is_led(const struct routes *routes, const struct routed_topic *topic
         any |= topic->partitions[i].leader >= 0;
     while (lacking < topic->known && topic->partitions[lacking].leader >= 0)
         lacking++;
-    if (topic->error || topic->known == 0 || lacking == topic->known || (any && routes->writing))
+    if (topic->error || topic->known == 0 || lacking == topic->known || (any && routes->writing) ||
+        routes->needs_no_leaders)
         return !topic->error && topic->known > 0;
     if (client_now(routes->client) - since_ms < ELECTION_MS)
         return false;

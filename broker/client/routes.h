@@ -43,11 +43,12 @@ struct routes {
     struct timer timer; /* The next question. */
     bool asking; /* The last question has no answer yet. If that takes long, the next broker is asked. */
     int64_t pause_ms, answered_ms, answers;
-    int64_t reshapings; /* How often a topic has come or grown. */
-    int64_t age_ms;     /* See routes_refresh(). */
-    int64_t find_ms;    /* So long routes_find() waits. */
-    bool partial;       /* Do without partitions that have no leader and get none: their offsets are -1. */
-    bool fickle;        /* The same with topics that are deleted. */
+    int64_t reshapings;    /* How often a topic has come or grown. */
+    int64_t age_ms;        /* See routes_refresh(). */
+    int64_t find_ms;       /* So long routes_find() waits. */
+    bool partial;          /* Do without partitions that have no leader and get none: their offsets are -1. */
+    bool fickle;           /* The same with topics that are deleted. */
+    bool needs_no_leaders; /* A topic is found as soon as its partitions are known. */
     bool goes_on;       /* An error does not end the process: the offset is -1, and the topic is not found. */
     bool awaits_topics; /* routes_find() returns NULL for a topic that does not exist. */
     struct pattern *include; /* Owned. Topics that come to match it are added; NULL: none. */

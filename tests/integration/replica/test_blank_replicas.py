@@ -127,7 +127,8 @@ def test_a_log_whose_segment_files_are_removed_after_a_crash_stays_offline(clust
         start(node)
         assert_offline(cluster, "corrupt")
 
-    cluster.cairn("topic", "elect-leaders", "--unclean", "t")
+    done = cluster.run("topic", "elect-leaders", "--unclean", "t")
+    assert (done.returncode, done.stderr) == (0, "")
     write(cluster, LATE)
     assert read(cluster) == LATE
 
