@@ -277,6 +277,8 @@ static void start_writing(struct backups *backups)
 
     round->prunes = fence_may_delete(backups->remote);
     round->has_holds = image_store_holds(image) != NULL;
+    round->moved_ms = image_oldest_move_ms(image);
+    round->hold_ms = broker_setting_int(&backups->view->settings, HOLD_DELAY);
     round->now_ms = env_now(env);
     round->delay_ms = backup_delete_delay_ms(&backups->view->settings);
     round->point_ms = image_restore_point(image).cut_ms;

@@ -250,12 +250,43 @@ static bool may_renew_state(const struct checkpoint_writer *writer, const struct
            checkpoint_same_content(&round->state, &writer->last_state);
 }
 
+struct hold_scan {                     /* It goes through the objects from the newest to the oldest. */
+    uint64_t id;                       /* Of the last object. */
+    int64_t written_ms;                /* Of that object, or later: an id has only the time's low bits. */
+    int64_t before_move_ms;            /* Of the newest object from before the move; 0: none was seen. */
+    int before_move[CHECKPOINT_KINDS]; /* Objects from before the move. */
+    int held[CHECKPOINT_KINDS];
+};
+
+/* Frequent reboots make holds follow one another. So what only an earlier hold has kept is not held again. */
+static bool scan_is_held(struct hold_scan *scan, const struct checkpoint_writer *writer,
+                         const struct checkpoint_round *round, const struct checkpoint_name *name)
+{
+    if (name->id % 2 == 0) { /* See checkpoint_make_id(). */
+        scan->written_ms -= (uint32_t)(scan->id - name->id) / 2;
+        scan->id = name->id;
+    }
+    if (name->sequence >= writer->held_sequence)
+        return false;
+
+    if (scan->written_ms <= round->moved_ms) {
+        if (!scan->before_move_ms)
+            scan->before_move_ms = scan->written_ms;
+
+        bool was_kept = scan->before_move[name->kind]++ < kept[name->kind];
+        bool was_recent = scan->before_move_ms - scan->written_ms - round->hold_ms <= round->delay_ms;
+        if (!was_kept && !was_recent)
+            return false;
+    }
+    return scan->held[name->kind]++ < HELD_MAX;
+}
+
 static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_round *round)
 {
     VEC(char *) keys = {0};
     int newer[CHECKPOINT_KINDS] = {0};
     int delayed[CHECKPOINT_KINDS] = {0};
-    int held[CHECKPOINT_KINDS] = {0}; /* Limited, because frequent reboots make holds follow one another. */
+    struct hold_scan scan = {.id = round->id, .written_ms = round->stamp.written_ms};
     int64_t successors[CHECKPOINT_KINDS] = {0};
 
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
@@ -264,7 +295,7 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
         bool is_wanted =
             is_delayed(writer, round, name, successor) || may_prove_point(writer, name, successor);
         bool is_needed = is_wanted && delayed[name->kind]++ < DELAYED_MAX;
-        bool is_held = name->sequence < writer->held_sequence && held[name->kind]++ < HELD_MAX;
+        bool is_held = scan_is_held(&scan, writer, round, name);
         successors[name->kind] = name->sequence;
         if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] || is_needed ||
             is_held || is_current(writer, name) || is_milestone(writer, i))

@@ -65,6 +65,8 @@ struct checkpoint_round {
 
     int64_t now_ms;             /* Monotonic. */
     int64_t delay_ms;           /* For how long a replaced object stays. */
+    int64_t moved_ms;           /* The oldest move that still has a hold; 0: it is not known. */
+    int64_t hold_ms;            /* For how long a hold lasts. */
     int64_t point_ms;           /* The cut of the restore point... */
     int64_t examined_ms;        /* ...which was last examined at this time or later. */
     int32_t fresh_epoch;        /* Of the metadata. It rises when a topic is deleted. */

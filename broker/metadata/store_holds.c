@@ -2,6 +2,8 @@
 #include "broker/metadata/store_holds.h"
 
 #include "broker/metadata/remote_deletions.h"
+#include "broker/metadata/tables.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,4 +68,19 @@ bool image_holds_deletion(const struct image *image, struct uuid topic_id)
 {
     struct store_hold hold = image_store_hold(image, topic_id, HOLD_OF_WHOLE);
     return hold.count > 0 && image_deleted_epoch(image, topic_id) > hold.states[0].topic.deleted_epoch;
+}
+
+int64_t image_oldest_move_ms(const struct image *image)
+{
+    const struct config_set *holds = image_store_holds(image);
+    int64_t oldest_ms = INT64_MAX;
+    struct table_record table;
+    const char *text;
+    struct uuid id;
+    struct str key;
+
+    for (size_t at = 0; holds && map_next_key(&holds->values, &at, &key, (void *)&text);)
+        if (uuid_parse(key, &id) && !image_table(image, id, &table))
+            oldest_ms = min_i64(oldest_ms, store_hold_parse(text).states[0].topic.moved_ms);
+    return oldest_ms == INT64_MAX ? 0 : oldest_ms;
 }

@@ -54,5 +54,7 @@ const struct config_set *image_store_holds(const struct image *image); /* NULL: 
 struct store_hold image_store_hold(const struct image *image, struct uuid id, int32_t index);
 /* Does the topic's deletion (RESOURCE_TIER_DELETED) name objects that are held? */
 bool image_holds_deletion(const struct image *image, struct uuid topic_id);
+/* The oldest move that an uploaded topic has a hold for; 0: there is none, or its time is not known. */
+int64_t image_oldest_move_ms(const struct image *image);
 
 #endif

@@ -1,6 +1,8 @@
 """The backup restores correctly after a clock was ahead (broker/replica/cut_clock.h)."""
 import json
+import os
 import re
+import shutil
 import time
 
 import pytest
@@ -148,6 +150,29 @@ def test_one_wrong_clock_is_no_finding_about_the_backup(clusters, tmp_path, seco
 
     assert not backup_findings(cluster)
     assert status_of(cluster)["state"] == "current" and states_in_metrics(cluster) == {"current"}
+
+
+def test_checkpoints_go_although_holds_follow_one_another(clusters, tmp_path):
+    cluster = clusters(1, **{**backup_settings(tmp_path), **PATIENT, "remote_backup_delete_delay_ms": 100, "num_io_threads": 3})
+    node, disk = cluster.nodes[1], cluster.nodes[1].disks[0]
+    cluster.create("t")
+    write(cluster, "t", ["one"])
+    wait_for_backup(cluster)
+    runs = []
+
+    for hours in range(0, 100, 20):
+        node.stop()
+        runs.append(set(checkpoints(tmp_path, "*")).difference(*runs))
+        shutil.move(disk, f"{disk}.{hours}")
+        shutil.copytree(f"{disk}.{hours}", disk)
+        cluster.turn_all(hours * HOUR_S)
+        cluster.start()
+        wait_for_rounds(cluster, tmp_path)
+        assert "all brokers have rebooted or moved" in cluster.run("doctor").stderr
+        assert all(os.path.exists(path) for run in runs[-2:] for path in run)
+
+    # A few old states stay for a number of rounds, whether or not there is a hold.
+    wait_for(lambda: not [path for path in runs[0] if os.path.exists(path) and not path.endswith(".state")], "the first checkpoints to go")
 
 
 @pytest.mark.parametrize("tiered", ["false", "true"])
