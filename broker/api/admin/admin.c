@@ -19,11 +19,13 @@
 #include "broker/controller/owners.h"
 #include "broker/controller/reachability.h"
 #include "broker/controller/roster.h"
+#include "broker/controller/store_holds.h"
 #include "broker/controller/tables.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/balancing.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000 };
 
@@ -41,6 +43,9 @@ static void watch_session(struct controller_api *api)
     int64_t soon_ms = controller->hang_ms / 2;
     int64_t end = env_now(api->runtime->env) +
                   (soon_ms && soon_ms < controller->session_ms ? soon_ms : controller->session_ms);
+
+    /* The heartbeat may have shown a move, whose holds have to be reviewed. */
+    end = min_i64(end, max_i64(holds_deadline(controller), env_now(api->runtime->env) + 1));
     if (api->quorum->controller_timer.at_ms > end)
         timer_set(&api->runtime->timers, &api->quorum->controller_timer, end);
 }
