@@ -1,6 +1,7 @@
 /* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
 #include "storage/tier.h"
 #include "broker/metadata/backups.h"
+#include "broker/metadata/store_holds.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
@@ -113,12 +114,33 @@ static void check_restore_point(struct str text)
     check_same_and_free(&first, &second);
 }
 
+/* Any text is a hold, and keeps the same states once it has been written again. */
+static void check_store_hold(const uint8_t *data, size_t size)
+{
+    char *text = mem_copy_text((const char *)data, size);
+    struct store_hold hold = store_hold_parse(text);
+    verify(hold.count > 0 && hold.count <= HELD_STATES_MAX);
+    mem_free(text);
+
+    struct buf printed = {0};
+    store_hold_print(&hold, &printed);
+    buf_put_u8(&printed, 0);
+
+    struct store_hold again = store_hold_parse((const char *)printed.data);
+    verify(again.count == hold.count && again.leader_epoch == hold.leader_epoch);
+    for (size_t i = 0; i < hold.count; i++)
+        verify(again.states[i].until_ms == hold.states[i].until_ms &&
+               again.states[i].partition.end == hold.states[i].partition.end);
+    buf_free(&printed);
+}
+
 void fuzz_tier_state(const uint8_t *data, size_t size)
 {
     struct tier_state state;
     struct buf first = {0}, second = {0};
     check_backup_state((struct str){(const char *)data, (int32_t)size});
     check_restore_point((struct str){(const char *)data, (int32_t)size});
+    check_store_hold(data, size);
     if (!tier_state_parse((struct str){(const char *)data, (int32_t)size}, &state))
         return;
     verify(tier_segment_count(&state) >= 0 && tier_size(&state) >= 0);
