@@ -134,6 +134,18 @@ static bool is_fenced(int16_t error)
 static const char *const step_names[] = {"init",        "idle",           "add", "produce",
                                          "add offsets", "commit offsets", "end"};
 
+/*
+ * A healed link can deliver an abandoned request after its transaction has ended. Before KIP-890 the epoch is
+ * still the same, so the request begins a transaction that no client ends. Its timeout fences the producer.
+ */
+static bool may_have_begun_another(struct porter *porter)
+{
+    const struct world *world = world_of(porter);
+    const struct abandoned_add *add = &porter->abandoned;
+    bool is_same_epoch = add->at_us && add->producer_id == porter->producer_id && add->epoch == porter->epoch;
+    return !porter->newer && is_same_epoch && (world->now_us - add->at_us) / 1000 >= world->plan.txn_ms;
+}
+
 /* An answer that ends a producer: did it have to come? */
 static void check_refusal(struct porter *porter, int16_t error)
 {
@@ -144,6 +156,9 @@ static void check_refusal(struct porter *porter, int16_t error)
     if ((porter->step != STEP_INIT || porter->goes_on) &&
         (since_ms >= world->plan.txn_ms || excused(has_lost_output(porter), "T4: its topic may be deleted") ||
          is_out(error) || (is_fenced(error) && reign_may_be_over(world, &porter->claim))))
+        return;
+    if (is_fenced(error) &&
+        excused(may_have_begun_another(porter), "T4: an abandoned add may have come late"))
         return;
     world_fail(world, "T4", "%s (%s, producer %lld, epoch %d) is told %s to %s, %lld ms after it began",
                porter->id, porter->member->client.process.machine->host, (long long)porter->producer_id,
@@ -173,6 +188,8 @@ static bool answered(struct porter *porter, enum err err, int16_t error)
     struct world *world = world_of(porter);
     porter->busy = false;
     porter->repeated |= err && porter->step == STEP_END;
+    if (err && (porter->step == STEP_ADD || porter->step == STEP_ADD_OFFSETS))
+        porter->abandoned = (struct abandoned_add){world->now_us, porter->producer_id, porter->epoch};
     if (porter->member->client.process.dead)
         return false;
     error = err ? KE_NETWORK_EXCEPTION : error;

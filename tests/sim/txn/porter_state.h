@@ -43,6 +43,10 @@ struct porter {
     bool repeated;           /* ...more than once. */
     bool outdated;           /* It was told so, for a reason that is known, and has yet to abort. */
     int64_t begun_us;
+    struct abandoned_add {          /* The last request to add that got no response. */
+        int64_t at_us, producer_id; /* 0, 0: there was none. */
+        int16_t epoch;
+    } abandoned;
     bool busy;
     struct timer timer;
 };
