@@ -92,7 +92,7 @@ def test_a_reassignment_away_from_the_leader_is_no_unclean_election(clusters):
     cluster.cairn("produce", "t", text="a\n")
     for replicas in ([2], [3, 1], [2]):
         cluster.move("t", *replicas)
-        wait_for(lambda: cluster.partition("t")["replicas"] == replicas, "the end of the move")
+        wait_for(lambda replicas=replicas: cluster.partition("t")["replicas"] == replicas, "the end of the move")
         assert cluster.partition("t")["leader"] == replicas[0]
     assert total(cluster, unclean) == 0
     assert not any('"unclean"' in node.get("/v1/cluster") for node in cluster.nodes.values())
