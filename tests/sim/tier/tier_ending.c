@@ -1,4 +1,5 @@
 /* tier_ending.c - what a seed with tiered storage ends with; see tier.h. */
+#include "broker/replica/tiered.h"
 #include "tests/sim/api/feed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
@@ -41,9 +42,32 @@ static bool tail_readers_are_done(const struct world *world, struct buf *why)
     return true;
 }
 
+static bool any_replica_lacks_producers(const struct world *world)
+{
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        const struct partition *partition;
+        for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+            if (partition->role == PARTITION_LEADER && tiered_lacks_producers(partition))
+                return true;
+    }
+    return false;
+}
+
+/* A leader whose producer snapshots were spoiled takes no idempotent batch until it has the store's. */
+static void await_producers(struct world *world)
+{
+    for (int64_t until_us = world->now_us + PATIENCE_US; any_replica_lacks_producers(world);) {
+        if (world->now_us > until_us)
+            world_fail(world, "P15", "a leader does not load its producer state from the store");
+        world_run(world, world->now_us + STEP_US);
+    }
+}
+
 static void lose_store(struct world *world)
 {
     struct buf why = {0};
+    await_producers(world);
     store_set_dead(world, true);
     write_for(world, WRITING_US);
     int64_t until_us = world->now_us + PATIENCE_US, most_read = 0, first_until_us = until_us;
