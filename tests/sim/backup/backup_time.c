@@ -7,6 +7,7 @@
  *
  * These restores leave the world's random stream as it was, so a seed runs as it would without them.
  */
+#include "broker/replica/cluster_time.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
@@ -90,7 +91,16 @@ void backup_check_nothing_later(const struct restored_log *log)
             continue;
 
         int64_t committed_ms = log->noted->batches.items[known - log->history->batches.items].at_ms;
-        if (committed_ms > latest_ms)
+
+        /*
+         * For seconds after a step of all clocks, a broker without a quorum dates its uploads before the
+         * step. A timestamp from after the step is later than its upload, so it does not show when it was
+         * written.
+         */
+        bool is_after_step =
+            world->gap_ms && batch.max_timestamp > log->restoring->cut->cut_ms + CLOCK_TOLERANCE_MS;
+        if (committed_ms > latest_ms &&
+            !excused(is_after_step, "V16: an upload is dated before a step of all clocks"))
             world_fail(world, "V16", "%s: a restore to %lld has the batch at %lld, of the time %lld",
                        log->history->name, (long long)at_ms, (long long)batch.base_offset,
                        (long long)committed_ms);
