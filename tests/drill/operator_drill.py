@@ -10,25 +10,20 @@
 
 A seed fixes the procedures, their nodes and the kills. It does not fix the timing of the processes.
 """
-import itertools
-import math
+import functools
 import os
 import pathlib
 import random
 import re
-import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
-import traceback
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
-from operator_history import Finding  # noqa: E402
 from operator_procedures import PROCEDURES  # noqa: E402
 from operator_run import Run  # noqa: E402
+from seeded import run_seeds, start_drill  # noqa: E402
 from support.cluster import CAIRN, ROOT  # noqa: E402
 
 REST_S_MAX = 30
@@ -87,60 +82,31 @@ def rest(run, end):
         time.sleep(1)
 
 
-def report(drill, seed, steps, directory, error):
-    print("\n" + (directory / "steps").read_text())
-    if not isinstance(error, Finding):
-        traceback.print_exception(error)
-    given = "".join(" %s=%s" % (name, os.environ[name]) for name in ("CAIRN", "OTHER", "STEPS", "KILLS") if os.environ.get(name))
-    print("FAILED: %s\nSeed %d, steps: %s" % (error, seed, ", ".join(steps)))
-    print("Logs and data: %s\nRepeat it: make drill W=%s SEED=%d%s" % (directory, drill, seed, given))
-
-
-def run_seed(seed, steps, binary, end):
-    """Returns whether it has passed."""
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="cairn-operator-%d-" % seed))
-    run, begun = Run(seed, directory), []
-    try:
-        run.set_up(binary)
-        run.check_records()
-        for step in steps:
-            begin = time.monotonic()
-            begun.append(step)
-            run.note("---- " + step)
-            PROCEDURES[step](run)
-            run.check()
-            print("seed %d: %-9s %3.0f s, so far %d records and %d kills, with %.0f%% of a core"
-                  % (seed, step, time.monotonic() - begin, run.load.acknowledged, run.kills, rest(run, end)), flush=True)
-            if time.monotonic() >= end:
-                break
-        run.site.check_alive()
-    except Exception as error:
-        report("operator", seed, begun, directory, error)
-        return False
-    finally:
-        run.close()
-
-    shutil.rmtree(directory)
-    return True
+def follow(binary, steps, run, seed, begun, end):
+    run.set_up(binary)
+    run.check_records()
+    for step in steps or plan(seed):
+        begin = time.monotonic()
+        begun.append(step)
+        run.note("---- " + step)
+        PROCEDURES[step](run)
+        run.check()
+        print("seed %d: %-9s %3.0f s, so far %d records and %d kills, with %.0f%% of a core"
+              % (seed, step, time.monotonic() - begin, run.load.acknowledged, run.kills, rest(run, end)), flush=True)
+        if time.monotonic() >= end:
+            break
+    run.site.check_alive()
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("The drill was stopped."))
-    first = int(os.environ.get("SEED") or random.randrange(1000000))
-    steps = os.environ.get("STEPS", "").replace(",", " ").split()
+    steps = start_drill()
     if set(steps) - set(PROCEDURES) or not is_possible(steps):
         sys.exit("STEPS takes %s. Put add before maintain and before each remove or lose, and tier_on before restore and tier_off."
                  % ", ".join(PROCEDURES))
 
     binary = last_release() if not steps or "roll" in steps else CAIRN
     BEGIN.update(time=time.monotonic(), cpu=sum(os.times()[:4]))
-    end = time.monotonic() + float(os.environ.get("SECONDS") or math.inf)
-    for seed in itertools.count(first):
-        if not run_seed(seed, steps or plan(seed), binary, end):
-            return 1
-        if end == math.inf or time.monotonic() >= end:
-            print("No finding in seeds %d to %d." % (first, seed))
-            return 0
+    return run_seeds("operator", Run, functools.partial(follow, binary, steps))
 
 
 if __name__ == "__main__":

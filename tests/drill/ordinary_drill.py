@@ -7,22 +7,17 @@
 
 A seed fixes the cluster's size, the events and their nodes. It does not fix the timing of the processes.
 """
-import itertools
-import math
-import os
+import functools
 import pathlib
 import random
-import shutil
-import signal
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
-from operator_drill import report  # noqa: E402
 from ordinary_events import EVENTS, pause  # noqa: E402
 from ordinary_run import OrdinaryRun  # noqa: E402
+from seeded import run_seeds, start_drill  # noqa: E402
 from support.cluster import CAIRN  # noqa: E402
 
 
@@ -37,50 +32,30 @@ def plan(seed):
     return steps
 
 
-def run_seed(seed, steps, end):
-    """Returns whether it has passed."""
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="cairn-ordinary-%d-" % seed))
-    run, begun = OrdinaryRun(seed, directory), []
-    try:
-        run.set_up(CAIRN)
-        run.check_records()
-        for step in steps:
-            begin = time.monotonic()
-            begun.append(step)
-            for name in step.split("+"):
-                run.note("---- " + name)
-                EVENTS[name](run)
-                pause(run)
+def follow(steps, run, seed, begun, end):
+    run.set_up(CAIRN)
+    run.check_records()
+    for step in steps or plan(seed):
+        begin = time.monotonic()
+        begun.append(step)
+        for name in step.split("+"):
+            run.note("---- " + name)
+            EVENTS[name](run)
+            pause(run)
 
-            run.check()
-            print("seed %d, %d nodes: %-36s %3.0f s, so far %d records and %d kills"
-                  % (seed, len(run.cluster.nodes), step, time.monotonic() - begin, run.load.acknowledged, run.kills), flush=True)
-            if time.monotonic() >= end:
-                break
-    except Exception as error:
-        report("ordinary", seed, begun, directory, error)
-        return False
-    finally:
-        run.close()
-
-    shutil.rmtree(directory)
-    return True
+        run.check()
+        print("seed %d, %d nodes: %-36s %3.0f s, so far %d records and %d kills"
+              % (seed, len(run.cluster.nodes), step, time.monotonic() - begin, run.load.acknowledged, run.kills), flush=True)
+        if time.monotonic() >= end:
+            break
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("The drill was stopped."))
-    first = int(os.environ.get("SEED") or random.randrange(1000000))
-    steps = os.environ.get("STEPS", "").replace(",", " ").split()
+    steps = start_drill()
     if {name for step in steps for name in step.split("+")} - set(EVENTS):
         sys.exit("STEPS takes %s, joined by + and by commas." % ", ".join(EVENTS))
 
-    end = time.monotonic() + float(os.environ.get("SECONDS") or math.inf)
-    for seed in itertools.count(first):
-        if not run_seed(seed, steps or plan(seed), end):
-            return 1
-        if end == math.inf or time.monotonic() >= end:
-            print("No finding in seeds %d to %d." % (first, seed))
-            return 0
+    return run_seeds("ordinary", OrdinaryRun, functools.partial(follow, steps))
 
 
 if __name__ == "__main__":
