@@ -21,7 +21,12 @@ void moves_on_node_start(struct machine *machine); /* Before it has a process. *
 bool move_watch_on_metadata(struct move_watch *watch, const struct world *world,
                             const struct meta_record *record);
 bool move_watch_is_recent(struct move_watch *watch, const struct world *world); /* By every node's clock. */
-/* Do two clocks differ by up to a day? A hold may then begin by the later one, and end by the earlier. */
+
+/*
+ * Do two clocks differ by more than the delay, and by up to a day? A hold's end is dated by the controller's
+ * own clock or a later one (end_of_new_hold()), and reached by the agreed time or an earlier one
+ * (cluster_time_for_deletion()). So it lasts longer by that difference, for which a run has no time.
+ */
 bool moves_may_outlast_run(const struct world *world);
 
 #endif

@@ -419,7 +419,8 @@ bool tables_are_well(const struct world *world, struct buf *why)
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
         if (record.role == TABLE_DROPPING ||
-            (record.role == TABLE_WAITING && !moves_may_outlast_run(world))) {
+            (record.role == TABLE_WAITING &&
+             !excused(moves_may_outlast_run(world), "P15: clocks that differ prolong the wait of a drop"))) {
             buf_printf(why, "%s is still being dropped", find_table(world, record.id)->prefix);
             return false;
         }

@@ -11,6 +11,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/node/moves.h"
 #include "tests/sim/ordinary/ordinary.h"
@@ -103,9 +104,19 @@ static void forget_move(struct world *world)
     table_on_confirmation(world);
 }
 
+static bool cannot_await_end(const struct world *world)
+{
+    if (!moves_may_outlast_run(world))
+        return false;
+
+    if (image_store_holds(brokers_image(world)))
+        excuses_note("P15: clocks that differ prolong the holds, so the operator confirms the store");
+    return true;
+}
+
 void tier_holds_await_end(struct world *world)
 {
-    bool confirms = !ordinary_is_on(world) && (world_draw(world, 2) == 0 || moves_may_outlast_run(world));
+    bool confirms = !ordinary_is_on(world) && (world_draw(world, 2) == 0 || cannot_await_end(world));
     world_say(world, confirms ? "--- the operator confirms the store" : "--- the holds have to end");
     if (confirms)
         forget_move(world);
