@@ -112,7 +112,9 @@ static void record(struct image *image, const struct recovery *made)
 struct image *recovery_make_image(const struct image *old, const struct recovery_request *request)
 {
     int32_t epoch = request->quorum_epoch > old->epoch ? request->quorum_epoch : old->epoch;
-    if (epoch > INT32_MAX / 2 || old->next_offset > (INT64_MAX >> STAMP_EPOCH_SHIFT) / 2)
+    int64_t previous_ms = image_recovery(old).ms;
+    if (epoch > INT32_MAX / 2 || old->next_offset > (INT64_MAX >> STAMP_EPOCH_SHIFT) / 2 ||
+        previous_ms == INT64_MAX)
         return NULL;
 
     struct image *image = image_clone(old);
@@ -133,7 +135,6 @@ struct image *recovery_make_image(const struct image *old, const struct recovery
         for (int32_t i = 0; i < topic->partition_count; i++)
             recover_partition(image, request, topic->partitions[i]);
 
-    int64_t previous_ms = image_recovery(old).ms;
     record(image, &(struct recovery){.ms = request->now_ms > previous_ms ? request->now_ms : previous_ms + 1,
                                      .previous_ms = previous_ms,
                                      .kept_offset = old->next_offset,

@@ -44,7 +44,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"registry_calls", fuzz_registry_calls},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
-    {"tier_state", fuzz_tier_state},   /* Remote segments, backups and the restore point in the metadata. */
+    {"tier_state", fuzz_tier_state},   /* Remote segments, backups, holds and the last recovery. */
     {"signers", fuzz_signers},         /* A node's keys in the metadata. */
     {"tier_claim", fuzz_tier_claim},   /* A claim on the object store. */
     {"tier_key", fuzz_tier_key},       /* Keys in a listing of the object store. */

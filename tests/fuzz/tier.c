@@ -1,6 +1,7 @@
 /* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
 #include "storage/tier.h"
 #include "broker/metadata/backups.h"
+#include "broker/metadata/recovery.h"
 #include "broker/metadata/store_holds.h"
 #include "broker/metadata/tier_claim.h"
 #include "common/crc32c.h"
@@ -134,6 +135,26 @@ static void check_store_hold(const uint8_t *data, size_t size)
     buf_free(&printed);
 }
 
+/* Any text is a recovery. The next one names it and is later, even by a clock that says otherwise. */
+static void check_recovery(struct str text)
+{
+    struct image *old = image_new();
+    image_apply(old,
+                &(struct meta_record){.type = META_CONFIG,
+                                      .config = {RESOURCE_CONTROLLER, STR("recovery"), STR("last"), text}});
+    struct recovery last = image_recovery(old);
+
+    struct image *image = recovery_make_image(old, &(struct recovery_request){.now_ms = 1, .voter_id = 1});
+    if (image) {
+        struct recovery next = image_recovery(image);
+        verify(next.ms > last.ms && next.previous_ms == last.ms);
+        verify(next.offset == image->next_offset && next.epoch == image->epoch && next.voter_id == 1);
+    }
+
+    image_free(image);
+    image_free(old);
+}
+
 void fuzz_tier_state(const uint8_t *data, size_t size)
 {
     struct tier_state state;
@@ -141,6 +162,7 @@ void fuzz_tier_state(const uint8_t *data, size_t size)
     check_backup_state((struct str){(const char *)data, (int32_t)size});
     check_restore_point((struct str){(const char *)data, (int32_t)size});
     check_store_hold(data, size);
+    check_recovery((struct str){(const char *)data, (int32_t)size});
     if (!tier_state_parse((struct str){(const char *)data, (int32_t)size}, &state))
         return;
     verify(tier_segment_count(&state) >= 0 && tier_size(&state) >= 0);
