@@ -181,7 +181,8 @@ static void derive_in_force(struct review *review, const struct cluster_rule *ru
         derive_kept(review, rule);
 
     const char *value = safest_value(review, rule);
-    if (!value)
+    bool is_suspended = image_feature(review->image, CAIRN_FEATURE) < rule_level(rule);
+    if (!value && !is_suspended)
         return;
 
     if (rule->effect == RULE_VETOED && is_same(value, "true"))

@@ -28,7 +28,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 2, 2},
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_NODE_CHECKS, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_JOURNAL, 0}, /* Raised by a first use, or by node_checks_review(). */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -273,10 +273,10 @@ void controller_update_features(struct controller *controller, struct voter_ids 
         log_event(controller->logger, LOG_INFO, "controller", "updating a finalized feature level",
                   "feature=%s from=%d to=%d", range->name, image_feature(controller->image, range->name),
                   record.feature.level);
-        bool had_node_checks = image_checks_nodes(controller->image);
+        int32_t former_level = image_feature(controller->image, CAIRN_FEATURE);
         controller_decide(controller, &record);
-        if (had_node_checks != image_checks_nodes(controller->image))
-            node_checks_on_request(controller);
+        if (str_is(asked->feature, CAIRN_FEATURE))
+            node_checks_on_request(controller, former_level);
         if (str_is(asked->feature, "eligible.leader.replicas.version"))
             controller_review_leaders(controller);
     }

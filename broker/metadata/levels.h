@@ -34,6 +34,12 @@ static inline bool image_checks_nodes(const struct image *image)
     return image_feature(image, CAIRN_FEATURE) >= CAIRN_NODE_CHECKS;
 }
 
+/*
+ * The level at which log directories have a journal, which an older release would not replay, and at which
+ * the nodes compare log.write.caching. The controller sets it in the same way.
+ */
+enum { CAIRN_JOURNAL = 9 };
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

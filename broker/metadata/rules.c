@@ -1,6 +1,7 @@
 /* rules.c - the table of the rules, and their values; see rules.h. */
 #include "broker/metadata/rules.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/levels.h"
 
 #include "common/sort.h"
 #include "common/vec.h"
@@ -40,6 +41,7 @@ const struct cluster_rule cluster_rules[RULE_COUNT] = {
      RULE_COMPARED},
 
     {"min.insync.replicas", "min.insync.replicas", "1", RULE_LARGEST, RULE_ON_BROKERS, RULE_SHARED},
+    {LOG_WRITE_CACHING, WRITE_CACHING, "false", RULE_FLAG, RULE_ON_BROKERS, RULE_SHARED},
     {"log.flush.interval.messages", "flush.messages", LONG_MAX_TEXT, RULE_SMALLEST, RULE_ON_BROKERS,
      RULE_SHARED},
     {"log.flush.interval.ms", "flush.ms", LONG_MAX_TEXT, RULE_SMALLEST, RULE_ON_BROKERS, RULE_SHARED},
@@ -54,6 +56,11 @@ const struct cluster_rule *rule_named(struct str name)
         if (str_is(name, cluster_rules[i].name))
             return &cluster_rules[i];
     return NULL;
+}
+
+int32_t rule_level(const struct cluster_rule *rule)
+{
+    return strcmp(rule->name, LOG_WRITE_CACHING) == 0 ? CAIRN_JOURNAL : 0;
 }
 
 /* ---- lists ---- */

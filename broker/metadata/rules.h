@@ -36,6 +36,8 @@
 #define AUTHORIZER_CONFIG "authorizer.class.name"
 #define SUPER_USERS_CONFIG "super.users"
 #define ALLOW_EVERYONE_CONFIG "allow.everyone.if.no.acl.found"
+#define WRITE_CACHING "write.caching"
+#define LOG_WRITE_CACHING "log.write.caching"
 
 /* A longer list of super users is reported without its last entries. */
 enum { RULE_VALUE_MAX = 32000 };
@@ -71,10 +73,12 @@ struct cluster_rule {
     enum rule_effect effect;
 };
 
-enum { RULE_COUNT = 21 };
+enum { RULE_COUNT = 22 };
 extern const struct cluster_rule cluster_rules[RULE_COUNT];
 
 const struct cluster_rule *rule_named(struct str name); /* NULL: there is none. */
+/* Below this cairn.version some nodes may not know the config, so each one uses its own value. */
+int32_t rule_level(const struct cluster_rule *rule);
 
 /* ---- values ---- */
 
@@ -91,6 +95,7 @@ struct rule_node {
     int32_t id;
     bool is_broker, is_controller;
     bool has_authorizer; /* In its file. */
+    int32_t level;       /* The cluster's cairn.version. */
 };
 
 struct rule_nodes {

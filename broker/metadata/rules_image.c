@@ -1,6 +1,7 @@
 /* rules_image.c - reads the nodes' reports and the cluster's rules from the image; see rules.h. */
 #include "broker/metadata/rules.h"
 
+#include "broker/metadata/levels.h"
 #include "broker/metadata/reach.h"
 #include "common/bugs.h"
 
@@ -50,8 +51,12 @@ bool node_report_is_current(const struct image *image, int32_t id, const char *r
 {
     struct arena arena = {0};
     bool is_current = str_is(str_of(reported_roles(image, id)), roles);
+    int32_t level = image_feature(image, CAIRN_FEATURE);
+
+    /* An older controller drops what it does not know, however often that is reported. */
     for (size_t i = 0; is_current && i < RULE_COUNT; i++)
-        is_current = str_is(str_of(rule_reported(image, &cluster_rules[i], id)),
+        is_current = level < rule_level(&cluster_rules[i]) ||
+                     str_is(str_of(rule_reported(image, &cluster_rules[i], id)),
                             rule_in_file(&cluster_rules[i], config, &arena));
 
     arena_free(&arena);
@@ -82,7 +87,8 @@ struct rule_nodes rule_nodes_of(const struct image *image, struct arena *arena)
                 (struct rule_node){.id = id,
                                    .is_broker = strstr(roles, "broker") != NULL,
                                    .is_controller = strstr(roles, "controller") != NULL,
-                                   .has_authorizer = rule_reported(image, authorizer, id) != NULL};
+                                   .has_authorizer = rule_reported(image, authorizer, id) != NULL,
+                                   .level = image_feature(image, CAIRN_FEATURE)};
 
     qsort(nodes.items, nodes.count, sizeof *nodes.items, compare_ids);
     return nodes;
@@ -90,6 +96,9 @@ struct rule_nodes rule_nodes_of(const struct image *image, struct arena *arena)
 
 bool rule_applies(const struct cluster_rule *rule, const struct rule_node *node)
 {
+    if (node->level < rule_level(rule))
+        return false;
+
     switch (rule->scope) {
     case RULE_ON_BROKERS: return node->is_broker;
     case RULE_ON_CONTROLLERS: return node->is_controller;

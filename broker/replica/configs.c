@@ -39,6 +39,7 @@ enum config_key {
     KEY_SEGMENT_INDEX_BYTES,
     KEY_SEGMENT_JITTER_MS,
     KEY_SEGMENT_MS,
+    KEY_WRITE_CACHING,
     KEY_COUNT
 };
 _Static_assert((int)KEY_COUNT == (int)REPLICA_CONFIG_COUNT,
@@ -115,6 +116,7 @@ static const struct {
     [KEY_SEGMENT_INDEX_BYTES] = {"segment.index.bytes", parse_number},
     [KEY_SEGMENT_JITTER_MS] = {"segment.jitter.ms", parse_number},
     [KEY_SEGMENT_MS] = {"segment.ms", parse_number},
+    [KEY_WRITE_CACHING] = {WRITE_CACHING, parse_bool},
 };
 
 /* No topic has the empty name, so that name has only defaults. */
@@ -169,6 +171,8 @@ static int64_t jitter_of(const struct partition *partition)
 }
 
 /*
+ * Records are flushed before they are committed, unless the topic has write.caching. Even then:
+ *
  * A power failure must not take a tombstone from this replica after the others have removed it. So a
  * compacted log is flushed within half of delete.retention.ms. If the other half is too short to rely on the
  * disk, records are flushed before they are committed. So are the registry's, or a power failure could make
@@ -179,14 +183,16 @@ static void configure_flushes(struct partition *partition, const union config_va
     enum { TIMED_FLUSH_RETENTION_MIN_MS = 60000 };
     bool is_compacted = values[KEY_CLEANUP_POLICY].number & POLICY_COMPACT;
     int64_t tombstone_ms = values[KEY_DELETE_RETENTION_MS].number;
+    bool caches = values[KEY_WRITE_CACHING].number && values[KEY_FLUSH_MESSAGES].number != 1 &&
+                  !partition->registry_managed &&
+                  !(is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
 
-    partition->flush_messages = values[KEY_FLUSH_MESSAGES].number;
-    partition->flush_after_ms = values[KEY_FLUSH_MS].number;
-    if (is_compacted && tombstone_ms / 2 < partition->flush_after_ms)
+    partition->flush_messages = caches ? values[KEY_FLUSH_MESSAGES].number : INT64_MAX;
+    partition->flush_after_ms = caches ? values[KEY_FLUSH_MS].number : INT64_MAX;
+    if (caches && is_compacted && tombstone_ms / 2 < partition->flush_after_ms)
         partition->flush_after_ms = tombstone_ms / 2;
 
-    partition->flush_marker.is_wanted = partition->flush_messages == 1 || partition->registry_managed ||
-                                        (is_compacted && tombstone_ms < TIMED_FLUSH_RETENTION_MIN_MS);
+    partition->flush_marker.is_wanted = !caches;
     bool durable = partition->flush_marker.is_wanted || partition->flush_marker.state != FLUSH_MARKER_ABSENT;
     if (durable && !partition->durable && partition->log)
         partition->flushed_end = partition->log->recovery_point;

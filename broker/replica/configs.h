@@ -10,7 +10,7 @@
 
 #include "broker/replica/partition.h"
 
-enum { REPLICA_CONFIG_COUNT = 25 };
+enum { REPLICA_CONFIG_COUNT = 26 };
 
 union config_value {
     int64_t number;

@@ -23,7 +23,7 @@ KNOWN = [
     Difference("broker-api-versions", "GetTelemetrySubscriptions(71): UNSUPPORTED", "GetTelemetrySubscriptions(71): 0 [usable: 0]", TELEMETRY, 3),
     Difference("broker-api-versions", "PushTelemetry(72): UNSUPPORTED", "PushTelemetry(72): 0 [usable: 0]", TELEMETRY, 3),
     Difference("features", "Feature: eligible.leader.replicas.version ",
-               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 8 FinalizedVersionLevel: 8 Epoch: #\n"
+               "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 9 FinalizedVersionLevel: 9 Epoch: #\n"
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
     Difference("topic-configs", " delete.retention.ms=", "".join(
         f" confluent.{part}.schema.validation=false sensitive=false synonyms={{}}\n confluent.{part}.subject.name.strategy="

@@ -361,7 +361,7 @@ def test_a_cluster_begins_with_the_levels_of_its_format(jvm, clusters):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", on.ask("kafka-features", "describe")))
 
     first = {"metadata.version": "4.0-IV3", "kraft.version": "1", "transaction.version": "2", "group.version": "1", "eligible.leader.replicas.version": "0",
-             "share.version": "0", "streams.version": "0", "cairn.version": "8"}
+             "share.version": "0", "streams.version": "0", "cairn.version": "9"}
     assert levels() == first
     cluster.cairn("config", "set", "cordoned.log.dirs=*", "--broker", 1, status=1)
     on.ask("kafka-features", "upgrade", "--feature", "metadata.version=30", "--feature", "eligible.leader.replicas.version=1")

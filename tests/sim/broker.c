@@ -139,6 +139,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     schemas_settings(machine, out);
     balancer_plan_settings(machine, out);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
+    buf_printf(out, "log.write.caching=true\n");
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
     tier_plan_settings(&plan->tier, out);

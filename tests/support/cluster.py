@@ -229,7 +229,7 @@ class Cluster:
 
     def allow_rollback(self):
         """The manual's step before a return to an older release, for a cluster that uses no newer feature."""
-        wait_for(lambda: re.search(r"cairn.version.*FinalizedVersionLevel: 8", self.cairn("kafka-features", "describe")), "the level")
+        wait_for(lambda: re.search(r"cairn.version.*FinalizedVersionLevel: 9", self.cairn("kafka-features", "describe")), "the level")
         self.cairn("kafka-features", "disable", "--feature", "cairn.version")
 
     def accept_loss(self, *topics):

@@ -69,7 +69,7 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     written = cluster.write("t")
     cluster.wait_offloaded("t")
     released_objects = set(cluster.objects("t"))
-    level = max(used for used in (2, 4, 8) if used <= cluster.level_max())  # Of tiers, claims and node checks.
+    level = max(used for used in (2, 4, 8, 9) if used <= cluster.level_max())  # Of tiers, claims, node checks, journals.
 
     for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
         assert cluster.level() == level
@@ -78,7 +78,7 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
         cluster.wait_offloaded("t", len(written) - 100)
         assert cluster.records("t") == written
 
-    wait_for(lambda: cluster.level() == 8, "the store to be fenced")
+    wait_for(lambda: cluster.level() == 9, "the store to be fenced")
     cluster.wait_healthy()
 
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
@@ -293,7 +293,7 @@ def test_checkpoints_are_encrypted_during_a_rolling_upgrade(clusters):
     for node in others:
         upgrade(node)
     wait_for(lambda: "all brokers encrypt their checkpoints" in first.log(), "the encryption")
-    assert cluster.level() == 8
+    assert cluster.level() == 9
 
 
 def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
@@ -302,7 +302,7 @@ def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
     written = source.write("t")
     mirror = Mirror(target, "m", source.bootstrap)
     mirror.wait_for_state("t", "MIRRORING")
-    level = 8 if target.level_max() >= 8 else 1
+    level = target.level_max() if target.level_max() >= 8 else 1
 
     for node in target.nodes.values():
         assert target.level() == level
@@ -348,7 +348,7 @@ def test_the_balancer_is_refused_until_the_last_node_is_upgraded(clusters):
     check_balancer_refused(cluster)
 
     cluster.replace_binary(last, CAIRN, "t")
-    assert (cluster.level(), cluster.partition("t")["replicas"]) == (8, replicas)
+    assert (cluster.level(), cluster.partition("t")["replicas"]) == (9, replicas)
     assert call(last, "describe_balancer", 0)["state"] == "off"
 
     cluster.cairn("topic", "set-replication", "t", 2)
@@ -405,7 +405,7 @@ def test_the_backup_waits_for_the_last_node_of_an_upgrade(clusters):
 
     wait_for_backup(cluster)
     lose_and_restore(cluster)
-    assert cluster.level() == 8 and cluster.records("t") == written
+    assert cluster.level() == 9 and cluster.records("t") == written
 
 
 def test_backup_status_tells_a_release_without_backups_from_one_that_is_off(clusters):
@@ -428,9 +428,9 @@ def test_replicas_are_known_by_their_directories_once_the_last_node_is_upgraded(
     written, had_level = cluster.write("alone"), cluster.level_max() >= 8
 
     for one in cluster.nodes.values():
-        assert (cluster.level() == 8) == had_level
+        assert (cluster.level() >= 8) == had_level
         cluster.replace_binary(one, CAIRN, "t")
-    wait_for(lambda: cluster.level() == 8, "the level")
+    wait_for(lambda: cluster.level() == 9, "the level")
     cluster.wait_healthy()
 
     assert node.stop() == 0
@@ -465,7 +465,7 @@ def test_an_upgrade_stops_no_node_whose_https_listener_differs(clusters, tmp_pat
         start(node)
 
     cluster.wait_ready()
-    assert cluster.level() == 8
+    assert cluster.level() == 9
     assert not any("has to shut down" in node.log() for node in cluster.nodes.values())
 
 
@@ -477,11 +477,11 @@ def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
         pytest.skip("the manual describes a rollback to 1.1.0 and later")
 
     for binary in CAIRN, OTHER, CAIRN:
-        if binary == OTHER and level == 7:
-            cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
+        if binary == OTHER and level < 9:
+            cluster.cairn("kafka-features", "downgrade", "--feature", f"cairn.version={level}")
         for node in cluster.nodes.values():
             cluster.replace_binary(node, binary, "t")
             written += cluster.write("t")
-        wait_for(lambda binary=binary: cluster.level() == (level if binary == OTHER else 8), "the level")
+        wait_for(lambda binary=binary: cluster.level() == (level if binary == OTHER else 9), "the level")
         cluster.wait_healthy()
     assert cluster.records("t") == written

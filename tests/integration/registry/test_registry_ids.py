@@ -23,7 +23,7 @@ def create_again(cluster):
 
 def start(clusters):
     cluster = start_registry(clusters(1))
-    wait_for(lambda: cairn_level(cluster) == 8, "the level")
+    wait_for(lambda: cairn_level(cluster) == 9, "the level")
     return cluster, cluster.nodes[1]
 
 
@@ -58,7 +58,7 @@ def test_ids_go_on_after_the_records_of_the_topic_are_deleted(clusters):
 
 def test_ids_go_on_after_the_only_replica_is_lost(clusters):
     cluster = start_registry(clusters(3), "3")
-    wait_for(lambda: cairn_level(cluster) == 8, "the level")
+    wait_for(lambda: cairn_level(cluster) == 9, "the level")
     assert register(cluster.nodes[1], "a", avro("Lost")) == 1
 
     cluster.nodes[3].kill()

@@ -232,7 +232,7 @@ def test_a_registry_that_no_checkpoint_knows_repeats_no_id(clusters, tmp_path, n
     assert all(register(node, subject, avro("New")) in after_gap(ID_GAP) for subject in ("new", ":.later:new"))
     assert len(cluster.partition("_schemas")["replicas"]) == nodes
     assert own_configs(cluster, "_schemas")["flush.messages"] == "1"
-    assert cairn_level(cluster) == 8
+    assert cairn_level(cluster) == 9
 
 
 # ---- cairn export and cairn import ----
@@ -265,7 +265,7 @@ def test_export_leaves_out_what_kafka_lacks_and_import_carries_confluents_config
     start_imported(node)
     cluster.wait_ready()
 
-    assert cairn_level(cluster) == 8
+    assert cairn_level(cluster) == 9
     assert accept(cluster, "orders", framed(ids[0])) == 2
     assert reject(cluster, "orders", framed(highest))[0] == [0]
 

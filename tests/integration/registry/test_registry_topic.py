@@ -71,7 +71,7 @@ def test_the_first_change_creates_a_topic_that_nobody_else_changes(unused):
     assert [one.register("a", record(1)), other.register("a", record(2))] == [1, 2]
     assert one.ok("GET", "/subjects/a/versions") == other.ok("GET", "/subjects/a/versions") == [1, 2]
     assert sorted(cluster.partition(TOPIC)["replicas"]) == [1, 2]
-    assert level(cluster) == 8
+    assert level(cluster) == 9
 
     assert "only the built-in schema registry writes" in cluster.cairn("produce", TOPIC, "--key-separator", ":", text="k:v\n", status=1)
     assert MANAGED in cluster.cairn("topic", "delete", TOPIC, status=1)

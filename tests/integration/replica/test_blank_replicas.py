@@ -278,7 +278,7 @@ def test_the_level_stays_lowered_for_a_rollback_and_protects_again_once_raised(c
     node = cluster.nodes[1]
     cluster.place("t", "1")
     write(cluster, EARLY)
-    assert level(cluster) == 8
+    assert level(cluster) == 9
 
     cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=7")
     for one in cluster.nodes.values():

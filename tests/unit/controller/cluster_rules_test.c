@@ -85,6 +85,26 @@ Test(cluster_rules, other_spellings_are_no_difference)
                          expected[i][1]);
 }
 
+Test(cluster_rules, write_caching_is_compared_only_while_all_nodes_know_it)
+{
+    enum { SAFE_DOWNGRADE = 2 };
+    begin(3, LOG_WRITE_CACHING, "true");
+    const struct image *image = cluster.controller->image;
+    REPORT(2, LOG_WRITE_CACHING, NULL);
+    cr_expect_null(rules_value(image, RULES_IN_FORCE, LOG_WRITE_CACHING));
+    cr_expect_null(broker_differs_in(image, 2));
+
+    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_JOURNAL, 1), KE_NONE);
+    cr_expect_str_eq(rules_value(image, RULES_IN_FORCE, LOG_WRITE_CACHING), "false");
+    cr_expect_str_eq(broker_differs_in(image, 2), LOG_WRITE_CACHING);
+
+    REPORT(2, LOG_WRITE_CACHING, "true");
+    cr_expect_str_eq(in_force(WRITE_CACHING), "true");
+
+    cr_assert_eq(cluster_level(CAIRN_FEATURE, CAIRN_NODE_CHECKS, SAFE_DOWNGRADE), KE_NONE);
+    cr_expect_null(rules_value(image, RULES_IN_FORCE, LOG_WRITE_CACHING));
+}
+
 /* Each list begins with the safest value. The default is in it too, at `missing`. */
 static const struct {
     const char *name, *topic_name, *values[4];

@@ -125,25 +125,6 @@ Test(replica, a_log_gets_the_configured_retention_of_tombstones)
     lab_end();
 }
 
-static void expect_flushes(const char *configs, bool before_commit, int64_t after_ms)
-{
-    lab_begin_with(1, configs);
-    create((int32_t[]){1}, 1);
-
-    const struct partition *partition = replicas_peek_named(&lab_node(1)->replicas, STR("t"), 0);
-    cr_expect_eq(partition->durable, before_commit, "%s", configs);
-    cr_expect_eq(partition->flush_after_ms, after_ms, "%s", configs);
-    lab_end();
-}
-
-Test(replica, a_tombstone_is_flushed_before_other_replicas_can_remove_it)
-{
-    expect_flushes("log.cleanup.policy=compact\nlog.cleaner.delete.retention.ms=0\n", true, 0);
-    expect_flushes("log.cleanup.policy=compact\nlog.cleaner.delete.retention.ms=59999\n", true, 29999);
-    expect_flushes("log.cleanup.policy=compact\nlog.cleaner.delete.retention.ms=60000\n", false, 30000);
-    expect_flushes("log.cleaner.delete.retention.ms=0\n", false, INT64_MAX);
-}
-
 /* ---- damage in fresh records ---- */
 
 static void take_fetched_size(const void *body)
@@ -366,7 +347,7 @@ Test(replica, recovery_points_outlive_a_power_failure)
 {
     int32_t one[] = {1};
     for (uint64_t seed = 0; seed < 20; seed++) {
-        lab_begin(1);
+        lab_begin_with(1, "log.write.caching=true\n");
         create(one, 1);
         produce(1, 10, NOW_MS);
         lab_stop(1);

@@ -44,7 +44,7 @@ Test(saving, what_was_not_synced_is_not_noted_as_such)
 {
     struct create_topics_request_topic topic = {
         .name = STR("t"), .num_partitions = PARTITIONS, .replication_factor = 1};
-    lab_begin(1);
+    lab_begin_with(1, "log.write.caching=true\n");
     struct disk_ops ops = *lab_disk(1)->ops;
     lab_ask(1, API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&topic, 1}}, take_created);
     lab_wait_ms(100);
