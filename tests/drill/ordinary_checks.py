@@ -61,7 +61,10 @@ def check_alerts(cluster):
 
 def check_files(node):
     require(not node.stray_files(), "%s has written outside its directories: %s" % (node, node.stray_files()))
+    check_nothing_lost(node)
 
+
+def check_nothing_lost(node):
     alarms = [line for line in (node.directory / "log").read_text(errors="replace").splitlines() if FALSE_ALARMS.search(line)]
     require(not alarms, "%s has logged: %s" % (node, alarms[:3]))
 
