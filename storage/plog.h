@@ -113,9 +113,10 @@ struct plog {
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */
     VEC(struct empty_run) empty_runs;
+    int64_t marked_start;         /* What the file of start_marker.h says; 0: there is none. */
     struct segment_range range;   /* What the file of segment_range.h says. */
-    bool keeps_range;             /* It creates that file. */
-    bool lacks_segments;          /* It was opened with fewer segments than that file said. */
+    bool keeps_range;             /* It creates those two files. */
+    bool lacks_segments;          /* It was opened with fewer segments than the range said. */
     struct plog_changes *changes; /* See plog_changes.h. NULL: there has been none. */
     /* These four are explained in plog_rolling.h. */
     struct file *prepared; /* The next segment's file, once it exists. */
@@ -135,7 +136,8 @@ struct plog_how {
     int64_t start_offset;   /* From the checkpoint; 0: the first segment's. */
     int64_t committed_end;  /* From the checkpoint; 0: it is not known. */
     bool clean;             /* The node ended in order: nothing needs to be checked. */
-    bool keeps_range;       /* It is a replica, which gets the file of segment_range.h. */
+    bool keeps_range;       /* It is a replica, which gets the files of segment_range.h and start_marker.h. */
+    bool lacks_start;       /* No checkpoint has its log start offset, so the start marker counts. */
 };
 
 /* ERR_CORRUPT: damage below the recovery point. ERR_IO, ERR_FULL: the directory cannot be used. */

@@ -5,6 +5,7 @@
 #include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
 #include "storage/plog_tiered.h"
+#include "storage/start_marker.h"
 
 enum err plog_set_aside(struct plog *log, const char *path)
 {
@@ -172,6 +173,7 @@ enum err plog_begin_restart(struct plog *log, int64_t offset)
     end_at(log, offset);
     log->recovery_point = 0; /* Not even the names are on the platter. */
     log->start_offset = offset;
+    start_marker_save(log);
     epochs_free(&log->epochs);
     plog_save_epochs(log);
 
@@ -345,6 +347,7 @@ void plog_cut_start(struct plog *log, int64_t offset)
         vec_remove(&log->segments, 0);
         plog_discard_later(log, segment, false);
     }
+    start_marker_save(log);
     if (log->rotten.count)
         forget_deleted_rot(log);
     if (log->segments.count != before)

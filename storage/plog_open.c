@@ -15,6 +15,7 @@
 #include "storage/epochs_text.h"
 #include "storage/plog_holes.h"
 #include "storage/plog_rolling.h"
+#include "storage/start_marker.h"
 
 #include <stdio.h>
 
@@ -49,6 +50,7 @@ static void sort_name(void *context, const char *name)
     listing->has_digests |= strcmp(ending, ".digest") == 0;
     listing->has_gaps_file |= strcmp(name, plog_gaps_name) == 0;
     segment_range_take(log, name);
+    start_marker_take(log, name);
     if (strcmp(ending, ".log") == 0)
         vec_push(&listing->bases, base);
     else if (strcmp(ending, ".index") == 0)
@@ -538,10 +540,11 @@ static enum err load(struct plog *log, struct plog_how *how)
     enum err err = how->clean || has_bug(BUG_FAILURE_FORGOTTEN) ? OK : plog_doubt_read(log);
     if (!err)
         err = add_segments(log, how, &bare);
+    if (how->lacks_start)
+        how->start_offset = log->marked_start;
     if (!err)
         err = plog_take_back_start(log, &how->start_offset);
-    /* What lies in front of the start is needed no more: of a log that began anew there may be old remains.
-     */
+    /* Nothing before the start is needed: a log that began anew may have old remains there. */
     int64_t recovery_point = how->recovery_point > how->start_offset ? how->recovery_point : 0;
     log->start_offset = how->start_offset;
     if (!err)
@@ -587,6 +590,7 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
         return err;
     }
     segment_range_save(log, segment_range_of(log, 0, log->segments.count));
+    start_marker_save(log);
     log->may_be_truncated = !how->clean && log->end_offset > 0;
     log->saved_end = how->clean ? log->end_offset : -1;
     plog_check(log);

@@ -13,18 +13,37 @@ static int64_t checkpointed_end(const struct log_dir *dir, const char *name)
     return dir->clean && committed > flushed ? committed : flushed;
 }
 
+static bool is_gone_from(const struct log_dir *dir, const char *name)
+{
+    char path[SEGMENT_PATH_MAX];
+    log_dir_path(dir, name, path);
+    return path_is_gone(dir->disk, path);
+}
+
 /* Other checkpoints may be of an earlier topic with that name, and must not decide where the log starts. */
 static bool has_just_left(const struct log_dir *origin, const struct log_dir *dir, const char *name)
 {
-    char path[SEGMENT_PATH_MAX];
-    snprintf(path, sizeof path, "%s/%s", origin->path, name);
-
     bool is_of_last_process = origin->clean && (dir->is_new || origin->broker_epoch == dir->broker_epoch);
-    return is_of_last_process && path_is_gone(origin->disk, path);
+    return is_of_last_process && is_gone_from(origin, name);
+}
+
+/* Then the entries of `dir` may be of an earlier topic with that name, and the log does without them. */
+static bool was_elsewhere_since(const struct replicas *replicas, const struct log_dir *dir, const char *name)
+{
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *other = replicas->dirs.items[i];
+        bool is_as_recent = other->stamp.stamp >> STAMP_EPOCH_SHIFT >= dir->stamp.stamp >> STAMP_EPOCH_SHIFT;
+        if (other != dir && is_as_recent && checkpointed_end(other, name) >= 0 && is_gone_from(other, name))
+            return true;
+    }
+    return false;
 }
 
 enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *dir, const char *name)
 {
+    if (was_elsewhere_since(replicas, dir, name))
+        log_dir_forget(dir, name);
+
     bool lists_all_logs = dir->clean || dir->is_new;
     if (!lists_all_logs || checkpointed_end(dir, name) >= 0)
         return ARRIVAL_NONE;

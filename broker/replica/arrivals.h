@@ -9,7 +9,8 @@
  *   it is not                         the log has to have ARRIVED, and to reach the end that the broker's
  *                                     other directories recorded for it at the last shutdown
  *
- * A log has arrived if its directory is new, or was shut down cleanly and has no checkpoint of it.
+ * A log has arrived if its directory is new, or was shut down cleanly and has no checkpoint of it. Its log
+ * start offset comes with it in any case: see storage/start_marker.h.
  *
  * THREAD: the control loop.
  */

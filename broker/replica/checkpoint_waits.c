@@ -74,13 +74,16 @@ static void on_timer(struct timer *timer)
     struct replicas *replicas = container_of(timer, struct replicas, checkpoint_waits.timer);
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
-        if (!checkpoint_waits_are_due(replicas, dir, UINT64_MAX))
+        bool is_awaited = checkpoint_waits_are_due(replicas, dir, UINT64_MAX);
+
+        /* A reused name leaves all directories at once, since its new log may be moved to any of them. */
+        if (!is_awaited && replicas->gone.count == 0)
             continue;
 
         bool is_closed = __atomic_load_n(&dir->failed, __ATOMIC_RELAXED) || dir->is_final;
         if (!is_closed && !dir->preparing)
             offset_checkpoints_begin_in(replicas, dir);
-        else if (is_closed && !loops_defer_timer(replicas->loops, ALL_LOOPS, timer))
+        else if (is_closed && is_awaited && !loops_defer_timer(replicas->loops, ALL_LOOPS, timer))
             complete(replicas, dir, UINT64_MAX, ERR_IO);
     }
 }

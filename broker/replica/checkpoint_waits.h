@@ -42,7 +42,7 @@ void checkpoint_waits_check(const struct replicas *replicas);
 /* Waits until the offsets of this moment are durable in `dir`. A pending wait begins again. */
 void checkpoint_await(struct replicas *replicas, struct log_dir *dir, struct checkpoint_wait *wait);
 
-/* The same for a new log start offset. It also waits until the segments before that have lost their names. */
+/* The same for a new log start offset. It also waits until the log's own directory shows it durably. */
 void checkpoint_await_start(struct partition *partition, struct checkpoint_wait *wait);
 
 static inline bool checkpoint_is_awaited(const struct checkpoint_wait *wait)

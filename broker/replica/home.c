@@ -89,9 +89,9 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
                            .clean = clean,
-                           .keeps_range = true};
-    if (log_dir_offset(dir, CHECKPOINT_START, name, -1) >=
-        0) /* Otherwise all records may have been deleted. */
+                           .keeps_range = true,
+                           .lacks_start = log_dir_offset(dir, CHECKPOINT_START, name, -1) < 0};
+    if (!how.lacks_start) /* Otherwise all records may have been deleted. */
         how.committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0);
     if (has_bug(BUG_DAMAGE_CUT))
         how.recovery_point = 0;

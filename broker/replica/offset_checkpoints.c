@@ -87,11 +87,23 @@ static void on_prepared(struct job *job)
     submit(round, adopt, end_round);
 }
 
+/* A partition's own directory has to show its log start offset, since it may be moved after a crash. */
+static enum err sync_changed_logs(const struct checkpoint_round *round)
+{
+    struct disk *disk = round->dir->disk;
+    for (size_t i = 0; i < round->changing.count; i++)
+        disk_finish(disk, round->changing.items[i]);
+
+    for (size_t i = 0; i < round->changing.count; i++)
+        if (disk->ops->sync_dir(disk, round->changing.items[i]) == ERR_IO)
+            return ERR_IO;
+    return OK;
+}
+
 static void prepare(struct job *job)
 {
     struct checkpoint_round *round = round_of(job);
-    for (size_t i = 0; i < round->changing.count; i++)
-        disk_finish(round->dir->disk, round->changing.items[i]);
+    round->err = sync_changed_logs(round);
 
     for (enum checkpoint which = 0; which < CHECKPOINT_COUNT && round->err != ERR_IO; which++) {
         struct buf text = {0};

@@ -2,6 +2,7 @@
 #include "broker/cli/migrate/export_log.h"
 
 #include "storage/plog_rolling.h"
+#include "storage/start_marker.h"
 
 #include <stdio.h>
 
@@ -30,7 +31,7 @@ bool export_log_needs(const char *name)
            (segment_name_offset(name) >= 0 && strstr(name, ".digest") && !text_ends_with(name, ".deleted")) ||
            strcmp(name, "leader-epoch-checkpoint") == 0 || strcmp(name, plog_tally_name) == 0 ||
            strcmp(name, plog_gaps_name) == 0 || segment_range_parse(name).count > 0 ||
-           plog_is_prepared_name(name);
+           start_marker_parse(name) > 0 || plog_is_prepared_name(name);
 }
 
 /* Closes the files that wait for a sync. A log may have more of them than a process may open. */
@@ -120,7 +121,8 @@ enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean, s
                                                 .config = &config,
                                                 .recovery_point = exported->offsets[CHECKPOINT_RECOVERY],
                                                 .start_offset = exported->offsets[CHECKPOINT_START],
-                                                .clean = is_clean},
+                                                .clean = is_clean,
+                                                .lacks_start = exported->offsets[CHECKPOINT_START] <= 0},
                              &log);
     if (err)
         return err;

@@ -105,17 +105,102 @@ def test_a_partition_can_be_moved_after_a_crash(clusters):
     assert read(cluster) == EARLY
 
 
+def delete_before(cluster, tmp_path, offset):
+    plan = tmp_path / "delete.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": offset}]}))
+    cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+
+
+def crash(cluster):
+    for node in cluster.nodes.values():
+        node.kill()
+
+
+def markers(node):
+    return [int(path.stem) for path in home_of(node).glob("*.start")]
+
+
 def test_deleted_records_stay_deleted_in_the_other_directory(clusters, tmp_path):
     cluster = with_topic(clusters, 1)
-    plan = tmp_path / "delete.json"
-    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 2}]}))
-    cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+    delete_before(cluster, tmp_path, 2)
 
     for _ in range(2):
         stop(cluster)
         move(cluster.nodes[1])
         restart(cluster)
         assert read(cluster) == EARLY[2:]
+
+
+@pytest.mark.parametrize("nodes, end, change", [(1, crash, move), (3, crash, move), (1, crash, move_to_new_disk),
+                                                (1, stop, retire_disk), (3, stop, retire_disk)])
+def test_deleted_records_stay_deleted_without_the_old_checkpoint(clusters, tmp_path, nodes, end, change):
+    cluster = with_topic(clusters, nodes)
+    for offset in (1, 2):
+        delete_before(cluster, tmp_path, offset)
+
+    end(cluster)
+    for node in cluster.nodes.values():
+        assert markers(node) == [2]
+        change(node)
+    restart(cluster)
+    assert read(cluster) == EARLY[2:]
+
+
+@pytest.mark.parametrize("disks", [1, 2])
+def test_deleted_records_stay_deleted_when_no_directory_knows_the_log(clusters, tmp_path, disks):
+    cluster = with_topic(clusters, 1, disks=disks)
+    node = cluster.nodes[1]
+    delete_before(cluster, tmp_path, 2)
+    crash(cluster)
+
+    new = pathlib.Path(node.directory, "new")
+    new.mkdir()
+    for disk in node.disks:
+        for directory in pathlib.Path(disk).glob("*-[0-9]*"):
+            shutil.move(directory, new)
+    node.disks = [str(new)]
+
+    assert_offline(cluster)
+    cluster.accept_loss("t")
+    assert read(cluster) == EARLY[2:]
+
+
+@pytest.mark.parametrize("deleted", [0, 1])
+@pytest.mark.parametrize("end", [stop, crash])
+def test_the_checkpoint_of_an_earlier_topic_deletes_no_records(clusters, tmp_path, end, deleted):
+    cluster = with_topic(clusters, 1)
+    node = cluster.nodes[1]
+    delete_before(cluster, tmp_path, 3)
+    stop(cluster)
+    outdated = {path.name: path.read_bytes() for path in home_of(node).parent.glob("*-offset-checkpoint")}
+
+    restart(cluster)
+    cluster.cairn("topic", "delete", "t")
+    cluster.create("t")
+    write(cluster, LATE)
+    delete_before(cluster, tmp_path, deleted)
+    end(cluster)
+
+    for name, content in outdated.items():
+        (other_disk(node) / name).write_bytes(content)
+    move(node)
+    restart(cluster)
+    assert read(cluster) == LATE[deleted:]
+
+
+@pytest.mark.parametrize("left", [None, 1, 3])
+def test_a_start_corrects_the_marker_that_an_earlier_release_has_left(clusters, tmp_path, left):
+    cluster = with_topic(clusters, 1)
+    node = cluster.nodes[1]
+    delete_before(cluster, tmp_path, 2)
+    stop(cluster)
+
+    (home_of(node) / f"{2:020}.start").unlink()
+    if left:
+        (home_of(node) / f"{left:020}.start").touch()
+    restart(cluster)
+    assert read(cluster) == EARLY[2:]
+    wait_for(lambda: markers(node) == [2], "the marker")
 
 
 def with_older_copy(clusters, tmp_path):
