@@ -3,6 +3,7 @@
 
 #include "broker/controller/registry_ids.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/rules.h"
 
 #include <stdlib.h>
 
@@ -38,8 +39,8 @@ static const char *why_less_durable(const struct image *image, const struct topi
         return NULL;
 
     if (number_before(image, flush) == 1 && number_of(configs->get(configs, flush)) != 1)
-        return "keeps flush.messages=1, because a power failure could lose a schema id. To change it anyway, "
-               "first delete " REGISTRY_MANAGED;
+        return "keeps flush.messages=1, without which an older release could lose a schema id in a power "
+               "failure. To change it anyway, first delete " REGISTRY_MANAGED;
 
     bool has_spare_replica = topic->partitions[0].replicas.count > 2;
     if (has_spare_replica && number_before(image, min_isr) > 1 &&
@@ -66,6 +67,8 @@ static const char *why_unfit(const struct controller *controller, const struct t
         return "needs the topic config cleanup.policy=compact, because retention would delete schemas";
     if (is_true(configs, "unclean.leader.election.enable"))
         return "needs unclean.leader.election.enable=false, because a schema id could be given twice";
+    if (is_true(configs, WRITE_CACHING))
+        return "needs " WRITE_CACHING "=false, because a power failure could lose a schema id";
     return why_less_durable(controller->image, configs);
 }
 

@@ -42,14 +42,15 @@ static void describe_slice(struct sync_task *task);
 
 /* ---- configs ---- */
 
-/* The others are about the brokers of one cluster, its tiered storage, or its schema registry. */
+/* The others are about the brokers and disks of one cluster, its tiered storage, or its schema registry. */
 static bool is_copied(const struct topic_option *option)
 {
     return !option_is_inert(&option->option) && !text_ends_with(option->name, ".throttled.replicas") &&
            strncmp(option->name, "remote.", 7) != 0 && strncmp(option->name, "local.retention.", 16) != 0 &&
            strcmp(option->name, "min.insync.replicas") != 0 && strcmp(option->name, REGISTRY_MANAGED) != 0 &&
            strcmp(option->name, "unclean.leader.election.enable") != 0 &&
-           strcmp(option->name, DELETE_PROTECTION) != 0 && !is_table_config(option->name);
+           strcmp(option->name, DELETE_PROTECTION) != 0 && strcmp(option->name, WRITE_CACHING) != 0 &&
+           !is_table_config(option->name);
 }
 
 static bool decides_deletion(const struct topic_option *option)

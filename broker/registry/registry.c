@@ -211,8 +211,8 @@ const char *registry_why_read_only(const struct registry *registry)
 
     if (registry_has_topic(registry) && !registry->topic.is_managed)
         return "The registry is read-only because another registry may be writing " REGISTRY_TOPIC ". Stop "
-               "any other registry, and then run `cairn config set cleanup.policy=compact "
-               "flush.messages=1 " REGISTRY_MANAGED "=true --topic " REGISTRY_TOPIC
+               "any other registry, and then run `cairn config set cleanup.policy=compact " REGISTRY_MANAGED
+               "=true --topic " REGISTRY_TOPIC
                "`. If its properties have schema.compatibility.level, set that on the brokers first.";
     return NULL;
 }

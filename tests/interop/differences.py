@@ -40,6 +40,10 @@ KNOWN = [
                "Cairn can back up every topic to the remote store."),
     Difference("topic-configs", " segment.bytes=", " schema.registry.managed=false sensitive=false synonyms={}\n segment.bytes=",
                "Cairn has a schema registry built in."),
+    Difference("topic-configs", "DEFAULT_CONFIG:unclean.leader.election.enable=false}\n",
+               "DEFAULT_CONFIG:unclean.leader.election.enable=false}\n"
+               " write.caching=false sensitive=false synonyms={DEFAULT_CONFIG:log.write.caching=false}\n",
+               "Cairn flushes records before it acknowledges them, unless a topic caches."),
     Difference("broker-configs", "\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", "", MIN_ISR),
     Difference("topic-configs", "DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2, ", "", MIN_ISR),
     *(Difference("metadata-quorum", '{"id": %d, ' % node, '{"id": %d, "directoryId": "DIRECTORY%d", ' % (node, node), VOTERS) for node in (1, 2, 3)),

@@ -20,3 +20,8 @@ def lose_end(node, partition, size):
     """Nothing counts as flushed, and the log keeps only its first bytes."""
     pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint").unlink(missing_ok=True)
     os.truncate(first_segment(node, partition), size)
+
+
+def flushing(cluster, topic):
+    """For each node, whether its replica of partition 0 confirms only what it has flushed."""
+    return [pathlib.Path(node.disks[0], f"{topic}-0/.flushed").exists() for node in cluster.nodes.values()]

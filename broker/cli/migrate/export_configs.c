@@ -6,6 +6,7 @@
 #include "broker/metadata/delete_protection.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/registry_topic.h"
+#include "broker/metadata/rules.h"
 #include "broker/metadata/share_waits.h"
 #include "broker/metadata/tables.h"
 #include "broker/metadata/validation.h"
@@ -43,6 +44,7 @@ static const char *const not_in_kafka[] = {
     "inter.broker.protocol.version",
     "leader.imbalance.per.broker.percentage",
     "log.format",
+    "log.journal.bytes",
     "log.level",
     "log.message.downconversion.enable",
     "log.message.format.version",
@@ -200,6 +202,8 @@ const char *export_config_fault(const struct image *image, int32_t type, const c
         return "Kafka writes no tables; the files of existing ones stay";
     if (strcmp(key, DELETED_RETENTION) == 0)
         return "Kafka cannot undelete a topic";
+    if (strcmp(key, WRITE_CACHING) == 0 || strcmp(key, LOG_WRITE_CACHING) == 0)
+        return "Kafka caches writes, unless a topic has flush.messages=1";
     if (strcmp(key, BACKUP_ENABLE) == 0)
         return "Kafka has no backup";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)

@@ -320,6 +320,10 @@ void export_properties_build(struct export_properties *properties)
     set_quorum(properties, roles);
     set_internal_topics(properties);
     export_security(properties);
+    if (roles.broker)
+        findings_differ(properties->findings,
+                        "Kafka acknowledges records before it flushes them; for records that survive a power "
+                        "failure of all replicas, set log.flush.interval.messages=1");
 }
 
 /* ---- the file ---- */

@@ -500,6 +500,10 @@ void import_config_convert(struct import *import)
     if (import->plan.image && import->plan.image->tokens.count > 0 && !(key && *key))
         findings_differ(&import->findings,
                         "delegation tokens work only once delegation.token.secret.key is set to Kafka's");
+    if (import->roles.broker && !config_bool(&config, "log.write.caching"))
+        findings_differ(&import->findings,
+                        "acks=all waits until the replicas have flushed the records; for Kafka's behaviour, "
+                        "set log.write.caching=true");
     if (getenv("KAFKA_LOG_DIRS") || getenv("KAFKA_METADATA_LOG_DIR"))
         findings_differ(&import->findings, "KAFKA_LOG_DIRS and KAFKA_METADATA_LOG_DIR would override the new "
                                            "server.properties: unset them for `cairn server`");

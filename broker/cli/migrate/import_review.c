@@ -180,7 +180,7 @@ static void review_registry(struct review *review)
             "topic " REGISTRY_TOPIC " still belongs to the schema registry that wrote it, and "
             "schema.registry.listeners serves it read-only. To take it over with the same ids, stop "
             "that registry and run `cairn config set --topic " REGISTRY_TOPIC
-            " cleanup.policy=compact flush.messages=1 " REGISTRY_MANAGED
+            " cleanup.policy=compact " REGISTRY_MANAGED
             "=true`. If its properties have schema.compatibility.level, set that on the brokers first");
     if (validates)
         set_level(review, STR(CAIRN_FEATURE), CAIRN_SCHEMAS);

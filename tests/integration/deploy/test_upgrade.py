@@ -14,6 +14,7 @@ from support.backup_tools import lose_and_restore, wait_for_backup
 from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, Node, wait_for
 from support.feature_levels import UNSUPPORTED_VERSION, levels
 from support.mirror_tools import Mirror
+from support.power_failure import flushing
 from support.restoring import lose, offsets_of, restore, wait_for_cut
 from support.schemas import call
 from support.tiered_tools import EARLIEST, TieredCluster, wait_claims
@@ -484,4 +485,30 @@ def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
             written += cluster.write("t")
         wait_for(lambda binary=binary: cluster.level() == (level if binary == OTHER else 9), "the level")
         cluster.wait_healthy()
+    assert cluster.records("t") == written
+
+
+def test_write_caching_can_be_set_during_a_rolling_upgrade(clusters):
+    cluster = clusters(log_write_caching="true")
+    cluster.create("t")
+    written, released = cluster.write("t"), cluster.nodes[1]
+    if cluster.level_max() != 8:
+        pytest.skip("OTHER is not the last release without write.caching")
+
+    for number in 3, 2:
+        cluster.replace_binary(cluster.nodes[number], CAIRN, "t")
+    if cluster.controller() is released:
+        cluster.replace_binary(released, OTHER, "t")
+    cluster.create("durable", write_caching="false")
+    cluster.write("durable")
+
+    # The released node restarts with the config in its metadata, and changes that topic as the active controller.
+    cluster.replace_binary(released, OTHER, "durable")
+    wait_for(lambda: cluster.controller() is released or cluster.replace_binary(cluster.controller(), CAIRN, "t"), "its election")
+    cluster.cairn("config", "set", "retention.ms=-1", "--topic", "durable")
+
+    cluster.replace_binary(released, CAIRN, "t")
+    wait_for(lambda: cluster.level() == 9, "the level")
+    wait_for(lambda: flushing(cluster, "durable") == [True] * 3 and flushing(cluster, "t") == [False] * 3, "the configs to apply")
+    cluster.wait_healthy()
     assert cluster.records("t") == written

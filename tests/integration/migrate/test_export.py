@@ -43,7 +43,7 @@ def marker_of(node, directory="data"):
 def original():
     """A stopped node that tests copy. Its export is for Kafka 4.3; test_export_44.py has what differs for 4.4."""
     cluster = start_at(Cluster(1, authorizer_class_name=STANDARD, super_users="User:ANONYMOUS"), "4.3")
-    cluster.create("t", segment_bytes=300, compression_type="none")
+    cluster.create("t", segment_bytes=300, compression_type="none", write_caching="false")
     kcat(cluster, "-P", "-t", "t", "-X", "acks=all", "-X", "batch.num.messages=1", text="".join("%d\n" % i for i in range(10)))
     cluster.cairn("config", "set", "log.scrub.on.read=all", "log.retention.ms=86400000", "--all-brokers")
     cluster.cairn("acl", "add", "bob", "read", "--topic", "t", "--host", "10.1.0.0/16", "--host", "::1")
@@ -90,6 +90,7 @@ def test_kafka_gets_only_files_and_directories_that_it_knows(node):
 def test_what_kafka_rejects_is_left_out_and_listed(node):
     said = export(node)
     for line in ("config segment.bytes of topic t is left out", "config log.scrub.on.read of all brokers is left out",
+                 "config write.caching of topic t is left out", "Kafka acknowledges records before it flushes them",
                  "admin.listeners is left out", "from 10.1.0.0/16 allows nothing"):
         assert line in said
     import_and_start(node.cluster)

@@ -317,7 +317,7 @@ def test_only_the_final_state_counts_and_differences_are_listed(node):
     differences = "\n".join(imported(node)["differences"])
     for message in ("message.format.version of topic plain is not carried",
                     "metadata.version is at level 33 instead of 34", "future.version is not carried", "unfinished transaction",
-                    "replica unordered-1 is in none of the log directories"):
+                    "replica unordered-1 is in none of the log directories", "set log.write.caching=true"):
         assert message in differences
     assert re.findall(r'"retention.bytes".*"(\d+)"', "\n".join(metadata_records(node))) == ["111"]
     assert "\nssl.client.auth=required\n" in Path(new_dir(node), "server.properties").read_text()

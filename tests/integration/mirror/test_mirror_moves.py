@@ -299,7 +299,8 @@ def test_values_outside_kafkas_ranges_keep_their_meaning(clusters, foreign):
     target = clusters(1, **SMALL)
     values = {"delete.retention.ms": ("-1", INT64_MAX), "segment.ms": ("-1", INT64_MAX), "max.compaction.lag.ms": ("-1", INT64_MAX),
               "retention.bytes": (str(2 ** 64 - 1), "-1"), "retention.ms": ("-2", "-1"), "segment.bytes": (str(2 ** 32), str(2 ** 31 - 1)),
-              "cleanup.policy": ("none", ""), "min.cleanable.dirty.ratio": ("-1", None), "min.compaction.lag.ms": ("-1", None)}
+              "cleanup.policy": ("none", ""), "min.cleanable.dirty.ratio": ("-1", None), "min.compaction.lag.ms": ("-1", None),
+              "write.caching": ("true", None)}
     foreign.logs["t"].configs = {name: theirs for name, (theirs, _) in values.items()}
     mirror(target, foreign, "t")
     wait_for(lambda: status(target)["synced"], "the first sync")

@@ -73,9 +73,9 @@ def wait_until_healthy(cluster):
     wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to pass")
 
 
-@pytest.mark.parametrize("flush", [1, 1000])
-def test_a_crash_that_loses_nothing_is_no_unclean_election(written, flush):
-    written.cairn("config", "set", f"flush.messages={flush}", "--topic", "t")
+@pytest.mark.parametrize("caching", ["false", "true"])
+def test_a_crash_that_loses_nothing_is_no_unclean_election(written, caching):
+    written.cairn("config", "set", f"write.caching={caching}", "--topic", "t")
     for expected in EARLY + LATE, EARLY + LATE + LATE:
         write(written, LATE)
         crash(written)
@@ -92,22 +92,22 @@ def has_flush_marker(node):
 
 @pytest.mark.parametrize("flush", ["always", "until before the crash", "since after the crash"])
 def test_replicas_that_had_flushed_all_do_not_wait_for_one_that_stays_down(clusters, flush):
-    def set_flush(messages):
-        cluster.cairn("config", "set", f"flush.messages={messages}", "--topic", "t")
+    def set_caching(value):
+        cluster.cairn("config", "set", f"write.caching={value}", "--topic", "t")
 
     cluster = clusters(4, **QUICK)
     *returning, absent = (cluster.nodes[number] for number in (1, 2, 3))
-    cluster.place("t", "1:2:3", "min.insync.replicas=2", f"flush.messages={1000 if flush.startswith('since') else 1}")
+    cluster.place("t", "1:2:3", "min.insync.replicas=2", f"write.caching={flush.startswith('since')}")
     write(cluster, EARLY)
     if flush.startswith("until"):
         wait_for(lambda: all(map(has_flush_marker, returning)), "the markers")
-        set_flush(1000)
+        set_caching("true")
         wait_for(lambda: not any(map(has_flush_marker, returning)), "the markers to go")
 
     for node in (*returning, absent):
         node.kill()
         wait_for(lambda node=node: node.id not in cluster.partition("t")["isr"], "the ISR to shrink")
-    set_flush(1)
+    set_caching("false")
     start(*returning)
 
     if flush != "always":

@@ -193,9 +193,9 @@ def test_old_records_go_everywhere_by_time_and_by_size(clusters):
 
 
 def test_records_get_to_disk_by_number_and_by_time(cluster):
-    cluster.create("by-number", flush_messages=40)
-    cluster.create("by-time", flush_ms=100)
-    cluster.create("neither")
+    cluster.create("by-number", write_caching="true", flush_messages=40)
+    cluster.create("by-time", write_caching="true", flush_ms=100)
+    cluster.create("neither", write_caching="true")
     for topic in ("neither", "by-number", "by-time"):
         writer = Writer(cluster, topic, batch_num_messages=1)
         for i in range(100):

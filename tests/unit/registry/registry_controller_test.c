@@ -108,6 +108,7 @@ Test(registry_controller, the_topic_stays_durable_until_the_config_is_removed)
 
     begin_durable(3);
     cr_expect_eq(set("min.insync.replicas", "2"), KE_NONE);
+    cr_expect_eq(set("write.caching", "TRUE"), KE_INVALID_CONFIG);
     for (size_t i = 0; i < countof(weaker); i++) {
         cr_expect_eq(set(weaker[i][0], weaker[i][1]), KE_INVALID_CONFIG);
         cr_expect_eq(cluster_config(RESOURCE_TOPIC, REGISTRY_TOPIC, weaker[i][0], CONFIG_DELETE, ""),
