@@ -306,6 +306,10 @@ build/release/generator: $(wildcard tests/bench/generator*.[ch])
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -O2 $(WARNINGS) -I. -o $@ $(filter %.c,$^) -lssl -lcrypto -lisal
 
+build/release/slow_syncs.so: tests/support/slow_syncs.c
+	@mkdir -p $(@D)
+	$(CC) -O2 $(WARNINGS) -shared -fPIC -o $@ $<
+
 build/release/baseline: build/release/tests/bench/baseline.o
 	$(CC) $(LDFLAGS) -o $@ $^
 
@@ -351,6 +355,7 @@ build-time: ## Build this tree and a commit from nothing, side by side, and comp
 BENCH_TOOLS_apps := build/release/clients build/bench/classes/App.class
 BENCH_TOOLS_latency := build/release/clients build/release/baseline
 BENCH_TOOLS_append := build/release/generator build/release/baseline
+BENCH_TOOLS_durable := $(addprefix build/release/,generator load clients slow_syncs.so) $(if $(filter none,$(PEER)),,build/interop/jars/done)
 BENCH_TOOLS_backup := build/release/load
 BENCH_TOOLS_undelete := build/release/load
 BENCH_TOOLS_tables := build/release/load
@@ -361,7 +366,7 @@ BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/connect-moved.jar))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=scaling, apps, latency, append, heal, tail, large, backup, undelete, tables or queues; ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=durable, scaling, apps, latency, append, heal, tail, large, backup, undelete, tables or queues; ROWS=help)
 	@deploy/deps.sh bench
 	@deploy/progress.sh $(MAKE) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py

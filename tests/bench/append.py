@@ -12,7 +12,7 @@ import itertools
 from intervals import Options, appended_bytes, baseline, judge, print_table, profile, select_rows
 from machine import Theft
 from scaling import figures_of, ratio
-from scaling_run import (CONNECTION_WARM_UP_S, INTERVAL_MB_MAX, INTERVAL_S, MEMORY_WARM_UP_S, SETTINGS, Load, Sample,
+from scaling_run import (CACHING, CONNECTION_WARM_UP_S, INTERVAL_MB_MAX, INTERVAL_S, MEMORY_WARM_UP_S, Load, Sample,
                          create_topic, delete_topic, generator, in_turns, measure_interval)
 from support.cluster import Cluster
 
@@ -75,7 +75,7 @@ def main():
     with contextlib.ExitStack() as stack:
         systems = {MINIMAL: minimal_interval} if options.peer else {}
         for label, loops in rows.items():
-            cluster = stack.enter_context(contextlib.closing(Cluster(1, num_io_threads=loops, **SETTINGS))).start()
+            cluster = stack.enter_context(contextlib.closing(Cluster(1, num_io_threads=loops, **CACHING))).start()
             systems[label] = functools.partial(cairn_interval, cluster, itertools.count())
 
         for interval in systems.values():

@@ -25,6 +25,7 @@ and the report says where the time went.
     W=latency   an acks=all write to three replicas beside a bare relay, with its system calls (latency.py)
     W=tail      a small producer's and consumer's p99 beside a busy disk, bulk traffic, a repair and others (tail.py)
     W=append    batches of 1 MB beside a minimal program that only receives and appends (append.py)
+    W=durable   what syncing before each acknowledgement costs, beside write caching and Apache Kafka (durable.py)
 """
 import contextlib
 import csv
@@ -40,6 +41,7 @@ import append  # noqa: E402
 import apps  # noqa: E402
 import backup  # noqa: E402
 import charts  # noqa: E402
+import durable  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
 import iceberg  # noqa: E402
@@ -57,13 +59,16 @@ import stall  # noqa: E402
 import tail  # noqa: E402
 import tiered  # noqa: E402
 import undelete  # noqa: E402
-from report import write_report  # noqa: E402
+from report import DEFAULT_MODE, write_report  # noqa: E402
 from support.cluster import ROOT, Cluster  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
 from workloads import WORKLOADS, wait_ready  # noqa: E402
 
 OUT = os.path.join(ROOT, "build", "bench")
 COLUMNS = ("workload", "figure", "cairn", "kafka", "ratio", "least", "most", "aim", "reached", "stolen %", "profile")
+# These leave the disk out: they are about threads, or compare with a program that does not sync.
+CACHING_TABLES = ("scaling", "threads", "shards", "latency", "append")
+CACHING_MODE = "Cairn runs with log.write.caching=true, and does not sync before it acknowledges."
 # For both systems. Fixed buffers would slow Apache Kafka down, and old segments have to go soon: see FLOWING.
 SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
             "replica.socket.receive.buffer.bytes": -1, "log.retention.check.interval.ms": 300,
@@ -159,11 +164,14 @@ def main():
     pairs, peer = int(os.environ.get("PAIRS") or 1), os.environ.get("PEER") or "kafka"
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
+    if wanted != ["durable"]:
+        print(CACHING_MODE if wanted[0] in CACHING_TABLES else DEFAULT_MODE, flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
     tables["tables"] = iceberg.main
+    tables["durable"] = durable.main
     tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main, queues=queues.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()

@@ -5,7 +5,8 @@
  * Here each client is a thread that sends one request at a time and checks the response.
  *
  * Client N of workload W uses the topic W-N, which must be empty, the group W-group-N and the transactional
- * id txn-N. The broker at the address must lead all partitions.
+ * id txn-N. W may have a suffix, as in txn.2, for other names. The clients take the addresses in turn, and a
+ * client's broker must lead all partitions of its topic.
  *
  * Each line on standard input is "MILLISECONDS RATE". Each client repeats its step for that long, RATE times
  * a second, or without a pause if RATE is 0. The program then prints one line of JSON, and is idle until the
@@ -19,7 +20,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-static const char USAGE[] = "usage: clients txn|share|commit|login|write|waiting COUNT IPV4:PORT [CA_FILE]";
+static const char USAGE[] =
+    "usage: clients txn|share|commit|login|write|waiting COUNT IPV4:PORT[,...] [CA_FILE]";
 
 enum { CLIENTS_MAX = 64, NS_PER_S = 1000000000, NS_PER_MS = 1000000, NS_PER_US = 1000 };
 
@@ -153,16 +155,22 @@ int main(int argc, char **argv)
 
     if (argc < 4)
         wire_fail("%s", USAGE);
-    run.workload = find_workload(argv[1]);
+    run.workload = find_workload(arena_printf(&names, "%.*s", (int)strcspn(argv[1], "."), argv[1]).data);
     run.count = strtol(argv[2], NULL, 10);
     if (run.count < 1 || run.count > CLIENTS_MAX)
         wire_fail("COUNT must be from 1 to %d\n%s", CLIENTS_MAX, USAGE);
+
+    const char *addresses[CLIENTS_MAX];
+    int address_count = 0;
+
+    for (char *rest = argv[3]; address_count == 0 || (rest && address_count < CLIENTS_MAX);)
+        addresses[address_count++] = strsep(&rest, ",");
 
     signal(SIGPIPE, SIG_IGN);
     for (int i = 0; i < run.count; i++) {
         run.runners[i].run = &run;
         run.runners[i].client = (struct client){
-            .address = argv[3],
+            .address = addresses[i % address_count],
             .tls = argc > 4 ? client_socket_tls(argv[4]) : NULL,
             .topic = arena_printf(&names, "%s-%d", argv[1], i),
             .group = arena_printf(&names, "%s-group-%d", argv[1], i),

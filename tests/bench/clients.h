@@ -23,6 +23,8 @@ struct client {
 
     /* As in Java, a producer has one connection, and a consumer has a second one for its coordinator. */
     struct client_socket producer, consumer, coordinator;
+    /* These are copies of `producer` if its broker is the coordinator. */
+    struct client_socket txn_coordinator, txn_group_coordinator;
     int32_t correlation_id;
     struct buf out, in;
     struct arena arena; /* It is freed after each step. */

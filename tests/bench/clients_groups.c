@@ -14,8 +14,8 @@ enum { SHARE_BATCH_RECORDS = 10, ACKNOWLEDGE_ACCEPT = 1, NS_PER_MS = 1000000 };
 
 /* ---- membership ---- */
 
-/* There is only one broker, but this request makes it create the internal topic. */
-static void find_coordinator(struct client *client, int8_t key_type, struct str key)
+/* Returns the coordinator's address, which lasts as long as the process. */
+static const char *find_coordinator(struct client *client, int8_t key_type, struct str key)
 {
     struct find_coordinator_request request = {.key = key, .key_type = key_type};
     const struct find_coordinator_response *response;
@@ -23,6 +23,17 @@ static void find_coordinator(struct client *client, int8_t key_type, struct str 
     do
         response = call(client, &client->producer, API_FIND_COORDINATOR, 3, &request);
     while (must_retry(client, "FindCoordinator", response->error_code));
+
+    struct buf address = {0};
+
+    buf_printf(&address, "%.*s:%d", STR_ARG(response->host), response->port);
+    buf_put_u8(&address, 0);
+    return (const char *)address.data;
+}
+
+static struct client_socket producer_connection_to(const struct client *client, const char *address)
+{
+    return strcmp(address, client->address) == 0 ? client->producer : connection_open(address, NULL);
 }
 
 /* Returns whether the response assigns partitions. */
@@ -81,10 +92,9 @@ static void expect_end_offsets(struct client *client, int64_t offset)
 static void join_group(struct client *client, bool (*heartbeat)(struct client *))
 {
     client->producer = connection_open(client->address, NULL);
-    client->coordinator = connection_open(client->address, NULL);
     fetch_metadata(client, &client->producer);
     expect_end_offsets(client, 0);
-    find_coordinator(client, KEY_GROUP, client->group);
+    client->coordinator = connection_open(find_coordinator(client, KEY_GROUP, client->group), NULL);
 
     while (!heartbeat(client))
         must_retry(client, "waiting for an assignment", KE_COORDINATOR_LOAD_IN_PROGRESS);
@@ -152,12 +162,14 @@ static void txn_start(struct client *client)
 
     client->transactional_id = client->topic;
     join_group(client, consumer_heartbeat);
-    find_coordinator(client, KEY_TRANSACTION, client->transactional_id);
+    client->txn_group_coordinator = producer_connection_to(client, client->coordinator.address);
+    client->txn_coordinator =
+        producer_connection_to(client, find_coordinator(client, KEY_TRANSACTION, client->transactional_id));
 
     request->transactional_id = client->transactional_id;
     request->transaction_timeout_ms = 60000;
     do
-        response = call(client, &client->producer, API_INIT_PRODUCER_ID, 5, request);
+        response = call(client, &client->txn_coordinator, API_INIT_PRODUCER_ID, 5, request);
     while (must_retry(client, "InitProducerId", response->error_code));
 
     client->producer_id = response->producer_id;
@@ -184,7 +196,7 @@ static void txn_send_offset(struct client *client)
 
     do {
         const struct txn_offset_commit_response *response =
-            call(client, &client->producer, API_TXN_OFFSET_COMMIT, 5, &request);
+            call(client, &client->txn_group_coordinator, API_TXN_OFFSET_COMMIT, 5, &request);
 
         results = only_item(client, response->topics);
     } while (must_retry(client, "TxnOffsetCommit", only_item(client, results->partitions)->error_code));
@@ -199,7 +211,7 @@ static void txn_commit(struct client *client)
     const struct end_txn_response *response;
 
     do
-        response = call(client, &client->producer, API_END_TXN, 5, &request);
+        response = call(client, &client->txn_coordinator, API_END_TXN, 5, &request);
     while (must_retry(client, "EndTxn", response->error_code));
 
     client->producer_id = response->producer_id;

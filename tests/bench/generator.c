@@ -4,8 +4,8 @@
  * WHY. A stock client needs about one core for a gigabyte a second, which hides the broker on a
  * small machine. This one builds each request once and runs on one thread.
  *
- * Each line on standard input is a number of milliseconds. The generator sends requests for that
- * long, waits for the outstanding responses and prints one line of JSON. It is idle between lines,
+ * Each line on standard input begins with a number of milliseconds. The generator sends requests for
+ * that long, waits for the outstanding responses and prints one line of JSON. It is idle between lines,
  * so the caller can read the broker's CPU time for exactly the requests that were counted.
  *
  * It checks every response: correlation id, error codes and offsets. At the end of its input it
@@ -38,7 +38,7 @@ static const char USAGE[] =
 
 enum {
     CONNECTIONS_MAX = 256,
-    PARTITION_ID_MAX = 1023,
+    PARTITION_ID_MAX = 4095,
     IN_FLIGHT_MAX = 5,
     /* Smaller requests share a write. Copies of larger ones would only push each other out of the
      * CPU cache. */
@@ -449,7 +449,7 @@ int main(int argc, char **argv)
     for (int i = optind; i < argc; i++)
         add_connection(&generator, argv[i]);
     while (fgets(line, sizeof line, stdin)) {
-        line[strcspn(line, "\n")] = '\0';
+        line[strcspn(line, " \n")] = '\0';
         run_and_report(&generator, (double)parse_number(line, 1, 3600000) / 1e3);
     }
     for (int i = 0; i < generator.connection_count; i++)

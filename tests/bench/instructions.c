@@ -243,9 +243,16 @@ static void metadata(void)
     count("metadata of 1,000 topics", 1);
 }
 
+static void cache_writes(int node, struct buf *properties)
+{
+    (void)node;
+    buf_printf(properties, "log.write.caching=true\n");
+}
+
 int main(int argc, char **argv)
 {
     kind = argc > 1 ? argv[1] : "";
+    lab_hooks.configure = cache_writes;
     lab_begin(NODES);
     lab_wait_ms(1); /* The brokers' first directory stamps are still being recorded. */
     struct api_versions_request *versions = wire_new(&arena, api_versions_request);

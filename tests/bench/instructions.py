@@ -2,6 +2,7 @@
 
 Counts hardly depend on the machine, so a change of a few percent is one of the code. Fails when a kind of request
 has become more than TOLERANCE dearer. With KEEP=1 the new counts are written to the table: say in the commit why.
+The nodes run with log.write.caching=true, so the counts have no syncs.
 """
 import glob
 import os
@@ -43,6 +44,7 @@ def read_table():
 
 def main():
     now, known = measure(sys.argv[1]), read_table()
+    print("The nodes run with log.write.caching=true.")
     good = bad = 0
     for name, count in now.items():
         change = count / known[name] - 1 if name in known else 0

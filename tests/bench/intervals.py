@@ -1,4 +1,4 @@
-"""What apps.py, latency.py and append.py share: options, clients that run in intervals, and the output.
+"""What apps.py, latency.py, append.py and durable.py share: options, clients that run in intervals, and the output.
 
     ROWS=REGEX    only the rows whose name matches; ROWS=help lists them
     LOOPS=1,4     the values of num.io.threads
@@ -65,7 +65,7 @@ def select_rows(rows, about):
 
 @contextlib.contextmanager
 def client_process(command):
-    """Yields a function that runs one interval of clients.c or App.java. The end of the block verifies their work."""
+    """Yields a function that runs one interval of clients.c, generator.c or App.java. The end of the block verifies their work."""
     with tempfile.NamedTemporaryFile(prefix="cairn-clients-") as errors:
         process = subprocess.Popen(command, text=True, bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
 
@@ -135,7 +135,7 @@ class Sample:
             self.threads.update(thread_times(pid) - times)
             for (_, kind), count in (context_switches(pid) - switches).items():
                 self.switches[kind] += count
-        self.latencies_us += counts.pop("latencies_us")
+        self.latencies_us += counts.pop("latencies_us", [])
         self.counts.update(counts)
         return self
 

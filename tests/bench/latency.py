@@ -14,7 +14,7 @@ import syscalls
 from intervals import CLIENTS, Options, appended_bytes, baseline, client_process, judge, print_table, profile, select_rows, take_turns
 from machine import Theft
 from scaling import ratio
-from scaling_run import SETTINGS
+from scaling_run import CACHING
 from support.cluster import Cluster
 
 RELAY, RELAY_WITH_FILES, TOPIC = "relay", "relay with files", "write-0"
@@ -29,7 +29,7 @@ wake-ups, switches    voluntary and all context switches of the three nodes, per
 
 def start_cairn(stack, loops):
     """With min.insync.replicas=3, a write fails unless all replicas have it."""
-    cluster = stack.enter_context(contextlib.closing(Cluster(REPLICAS, num_io_threads=loops, **SETTINGS))).start()
+    cluster = stack.enter_context(contextlib.closing(Cluster(REPLICAS, num_io_threads=loops, **CACHING))).start()
     cluster.place(TOPIC, "1:2:3", f"min.insync.replicas={REPLICAS}")
     cluster.wait_in_sync(TOPIC)
     return cluster

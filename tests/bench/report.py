@@ -5,6 +5,7 @@ import time
 import machine
 from targets import TRIED
 
+DEFAULT_MODE = "Cairn runs in its default mode, and syncs before it acknowledges acks=all. Kafka at its defaults does not sync."
 STYLE = """
 body { font: 16px/1.5 system-ui, sans-serif; max-width: 52rem; margin: 3rem auto; padding: 0 1rem; color: #1c2430; background: #fbfbf9 }
 h1 { font-size: 1.8rem; margin-bottom: 0 } h2 { font-size: 1rem; margin: 2rem 0 .3rem; font-weight: 600 }
@@ -48,7 +49,8 @@ def write_report(path, rows, pairs):
     parts = ["<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content='width=device-width'><title>Cairn, measured</title>",
              "<style>%s</style><h1>Cairn, measured</h1>" % STYLE,
              "<p>%s, %s. Each figure is the median of %d run%s; a ratio is that of runs side by side.</p>" % (
-                 time.strftime("%Y-%m-%d"), html.escape(machine.describe()), pairs, "s" if pairs > 1 else "")]
+                 time.strftime("%Y-%m-%d"), html.escape(machine.describe()), pairs, "s" if pairs > 1 else ""),
+             "<p>%s</p>" % DEFAULT_MODE]
     last = None
     missed = {row["workload"] for row in rows if row["reached"] is False}
     for row in rows:

@@ -1,6 +1,7 @@
 """One measurement of `make bench W=scaling`: fresh clusters, the generator, and the CPU time of each broker thread.
 
-The disk stays out of it. Consumers read the same cached records again and again. Producers write in short intervals,
+The brokers cache writes, so the disk stays out of it.
+Consumers read the same cached records again and again. Producers write in short intervals,
 each to a new topic that is deleted before a segment rolls or the kernel writes it back. Each interval thus reuses the
 memory of the one before. That matters on a virtual machine that returns idle memory to its host: the first write to
 such a page costs several times as much, and counts as the broker's CPU time.
@@ -25,7 +26,9 @@ MEMORY_WARM_UP_S, WARM_UP_S, CONNECTION_WARM_UP_S, INTERVAL_S = 1.5, 0.2, 0.05, 
 INTERVAL_MB_MAX = {1: 1000, 3: 500}  # By replication factor. Less than a segment, and 1.5 GB of page cache at most.
 FETCHED_BYTES, FETCHED_BATCHES_MAX = 192 << 20, 4096  # Of the topic; of one partition.
 SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
-            "replica.socket.receive.buffer.bytes": -1, "log.segment.delete.delay.ms": 0, **PATIENT}
+            "replica.socket.receive.buffer.bytes": -1, "log.segment.delete.delay.ms": 0, "deleted.topic.retention.ms": 0,
+            **PATIENT}
+CACHING = {**SETTINGS, "log.write.caching": "true"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -238,7 +241,7 @@ def measure_consumers(clusters, load, samples, seconds):
 def measure(load, setups, seconds):
     """{setup: Sample}. Each setup has a cluster of its own. They take turns, so a machine whose speed drifts affects all alike."""
     with contextlib.ExitStack() as stack:
-        clusters = {setup: stack.enter_context(contextlib.closing(Cluster(load.replicas, **SETTINGS))) for setup in setups}
+        clusters = {setup: stack.enter_context(contextlib.closing(Cluster(load.replicas, **CACHING))) for setup in setups}
         samples = {setup: Sample([collections.Counter() for _ in range(load.replicas)]) for setup in setups}
         for setup, cluster in clusters.items():
             start_brokers(cluster, load, setup)
