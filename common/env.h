@@ -38,6 +38,8 @@ struct file_ops {
     /* Is it known that this byte would have to come from a disk? See disk.may_wait. */
     bool (*is_cold)(struct file *file, int64_t pos);
     const uint8_t *(*bytes)(struct file *file); /* Of one that is only in memory. NULL: it is on a disk. */
+    /* As the disk's, and it reports each write error there since the file was opened. May be NULL. */
+    enum err (*sync_all)(struct file *file);
 };
 
 struct file {
@@ -52,6 +54,11 @@ enum {
     FILE_FRESH = 4, /* What others have read of it is forgotten, so that reading shows what is on the disk. */
     FILE_PASSING = 8, /* Nobody will want it soon: reading leaves in memory only what was there before. */
     FILE_DIRECT = 16, /* The same for large reads by one thread: they bypass the page cache where they can. */
+    /*
+     * A new file that is only written, in whole blocks from aligned memory, with a sync after each write.
+     * ERR_UNSUPPORTED: sync_all() cannot be relied on in its file system.
+     */
+    FILE_JOURNAL = 32,
 };
 
 struct disk;
@@ -182,6 +189,7 @@ struct job {
      * held up by it. There must not be many of them. NULL: it can wait, and nobody waits for it.
      */
     const void *lane;
+    bool is_serial; /* The jobs of its lane run one at a time. They all say so. */
 };
 
 struct loop_body { /* What a data loop runs. */

@@ -4,6 +4,7 @@
  * meta.properties                    the cluster, the node and the directory's own id (KIP-858)
  * .kafka_cleanshutdown               the node ended in order; gone while it runs
  * directory-stamp                    shows whether the directory has gone back in time: see dir_stamp.h
+ * journal                            small appends that may not be flushed yet: see journal.h
  * .ballast                           room for when there is none: see log_dir_room.c
  * recovery-point-offset-checkpoint   up to where each log is on the platter
  * log-start-offset-checkpoint        where each log begins, when it is not a segment's first record
@@ -32,6 +33,8 @@ enum checkpoint {
 };
 
 enum ballast { BALLAST_UNKNOWN, BALLAST_HELD, BALLAST_DROPPED, BALLAST_IMPOSSIBLE };
+
+struct dir_journal;
 
 struct log_dir {
     struct disk *disk;
@@ -63,6 +66,7 @@ struct log_dir {
     unsigned superseded;    /* A bit for each file that log_dir_checkpoint() has written during the round. */
     unsigned adopting;      /* A bit for each file that another thread may be renaming. */
     uint64_t saved_round;   /* The last round that has made all four files durable. */
+    struct dir_journal *journal; /* See broker/replica/journaling.h. NULL: there can be none. */
     enum ballast ballast;
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */

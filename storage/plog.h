@@ -89,6 +89,9 @@ struct plog {
     int64_t truncated_end; /* The highest end offset that a truncation took away: see sync_truncation()... */
     bool may_be_truncated; /* ...or the previous process may have truncated it, and no flush has ended since.
                             */
+    int64_t
+        unflushed_cut; /* From here on a power failure may bring other records back; INT64_MAX: nowhere. */
+    bool was_flushed;  /* Its directory is on the platter, with all that it had at some time. */
     int64_t last_append_ms;
     struct fresh fresh[2]; /* The older one first. */
     struct recent_snapshot recent[2];

@@ -85,6 +85,8 @@ static void end_at(struct plog *log, int64_t offset)
     log->saved_end = -1;
     if (log->cut_since_flush > offset)
         log->cut_since_flush = offset;
+    if (log->unflushed_cut > offset)
+        log->unflushed_cut = offset;
     if (log->clean_offset > offset)
         log->clean_offset = offset;
     plog_keep_snapshots(log, 0, has_bug(BUG_STALE_SNAPSHOT) ? INT64_MAX : offset);

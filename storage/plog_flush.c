@@ -149,8 +149,11 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush)
     if (!log || flush->err)
         return;
     log->may_be_truncated &= !flush->is_new; /* The first flush after recovery has all unflushed segments. */
-    if (flush->has_active && flush->cuts == log->cuts)
+    if (flush->has_active && flush->cuts == log->cuts) {
         log->truncated_end = 0;
+        log->unflushed_cut = INT64_MAX;
+        log->was_flushed = true;
+    }
     /* What was cut meanwhile may have been written anew since. */
     int64_t end = flush->end_offset < log->cut_since_flush ? flush->end_offset : log->cut_since_flush;
     if (end > log->recovery_point)

@@ -572,13 +572,12 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     enum err err = how->disk->ops->make_dir(how->disk, how->dir);
     if (err)
         return err;
-    struct plog *log = mem_zalloc(sizeof *log);
-    log->disk = how->disk;
-    log->logger = how->logger;
+    struct plog *log = mem_alloc(sizeof *log);
+    *log = (struct plog){.disk = how->disk, .logger = how->logger, .was_flushed = how->clean};
     log->dir = mem_copy_text(how->dir, strlen(how->dir));
     log->config = *how->config;
     log->keeps_range = how->keeps_range;
-    log->cut_since_flush = log->closed_from = INT64_MAX;
+    log->cut_since_flush = log->unflushed_cut = log->closed_from = INT64_MAX;
     /* Perhaps: nothing tells whether the last process got to a flush. */
     log->is_new = log->epochs_unsynced = !how->clean;
     struct plog_how found = *how;
@@ -592,6 +591,8 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     segment_range_save(log, segment_range_of(log, 0, log->segments.count));
     start_marker_save(log);
     log->may_be_truncated = !how->clean && log->end_offset > 0;
+    if (log->may_be_truncated)
+        log->unflushed_cut = log->recovery_point;
     log->saved_end = how->clean ? log->end_offset : -1;
     plog_check(log);
     *out = log;

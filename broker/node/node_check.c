@@ -22,6 +22,7 @@ void node_check(const struct node *node)
     migration_check(&node->server);
     local_calls_check(&node->server);
     ownership_check(&node->replicas);
+    journaling_check(&node->replicas);
     view_check(&node->view);
     dirs_check(&node->log_dirs);
     peers_check(&node->peers);

@@ -138,6 +138,7 @@ static void tell_components(struct node *node, const struct meta_record *record,
     case META_FEATURE:
         if (str_is(record->feature.name, CAIRN_FEATURE))
             assignments_on_level(&node->replicas);
+        journals_review(&node->replicas);
         break;
     case META_CONFIG:
         if (record->config.type == RESOURCE_TOPIC)

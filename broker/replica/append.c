@@ -50,7 +50,7 @@ static int16_t write_batch(struct partition *partition, const struct append_how 
     batch_stamp(data, log->end_offset, partition->state.leader_epoch);
     enum err err = log_dir_begin_write(partition->dir, size);
     if (!err) {
-        err = plog_append(log, data, size, how->now_ms);
+        err = journaling_append(partition, data, size, how->now_ms);
         log_dir_end_write(partition->dir, size);
     }
     result->disk = err;

@@ -51,6 +51,7 @@ static void store_end(const struct partition *partition, struct partition_figure
     STORE(high_watermark, partition->isr.high_watermark);
     STORE(stable_offset, partition_stable_offset(partition));
     STORE(recovery_point, log->recovery_point);
+    STORE(safe_watermark, partition_safe_watermark(partition));
     STORE(corrupt_ranges, (int64_t)log->rotten.count);
     store_oldest_txn(&log->producers, &out->oldest_txn);
 }
@@ -118,6 +119,7 @@ struct partition_figures partition_figures(const struct partition *partition)
     verify(partition->loop != CONTROL_LOOP);
     LOAD(start_offset);
     LOAD(local_start_offset);
+    LOAD(safe_watermark);
     LOAD(recovery_point);
     LOAD(stable_offset);
     LOAD(high_watermark);

@@ -26,6 +26,7 @@ struct partition_figures {
     int64_t start_offset, local_start_offset; /* Of both tiers, and of the local log. */
     int64_t stable_offset, high_watermark, end_offset;
     int64_t recovery_point, clean_offset;
+    int64_t safe_watermark;                    /* See partition_safe_watermark(). */
     int64_t size, segments;                    /* Of the local log. */
     int64_t copy_lag_bytes, copy_lag_segments; /* Closed segments that are not in the remote store. */
     int64_t corrupt_ranges;

@@ -160,8 +160,9 @@ static void note_name(void *context, const char *name)
 /* ---- on other threads ---- */
 
 /* false: it is no use to go on in this directory. */
-static bool open_found(const struct log_dir *dir, const struct logger *logger, struct found *found)
+static bool open_found(const struct shelf *shelf, const struct logger *logger, struct found *found)
 {
+    const struct log_dir *dir = shelf->dir;
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", dir->path, found->name);
     enum err err = partition_metadata_read(dir->disk, path, logger, &found->topic_id);
@@ -172,7 +173,11 @@ static bool open_found(const struct log_dir *dir, const struct logger *logger, s
     if (uuid_is_zero(found->topic_id))
         return !found->unseen;
     bool is_clean = dir->clean && found->arrival == ARRIVAL_NONE;
-    found->opened = replica_open_log(dir, found->name, is_clean, logger);
+    found->opened = replica_open_log(shelf->replicas, dir,
+                                     &(struct log_to_open){.name = found->name,
+                                                           .key = {found->topic_id, found->index},
+                                                           .clean = is_clean,
+                                                           .logger = logger});
     found->done = !err_may_pass(found->opened.err);
     /* There may be more logs than descriptors. One that needs no flush can do without until it is wanted. */
     if (found->opened.log && is_clean)
@@ -185,7 +190,7 @@ static void open_work(struct job *job)
     struct opener *opener = container_of(job, struct opener, job);
     struct shelf *shelf = opener->shelf;
     for (size_t i; (i = __atomic_fetch_add(&shelf->next, 1, __ATOMIC_RELAXED)) < shelf->found.count;)
-        if (!open_found(shelf->dir, &opener->logger, &shelf->found.items[i]))
+        if (!open_found(shelf, &opener->logger, &shelf->found.items[i]))
             __atomic_store_n(&shelf->next, shelf->found.count, __ATOMIC_RELAXED);
 }
 
@@ -216,11 +221,11 @@ static void open_all(struct replicas *replicas, struct shelf *shelves)
     vec_free(&jobs);
 }
 
-static void take_found(struct finding *finding, struct found *found)
+static void take_found(struct finding *finding, const struct shelf *shelf, struct found *found)
 {
     struct replicas *replicas = finding->replicas;
     if (!found->done)
-        open_found(finding->dir, replicas->logger, found);
+        open_found(shelf, replicas->logger, found);
     if (found->unseen)
         note_unseen(finding, found->unseen);
     struct str topic = {found->name, found->topic_size};
@@ -250,7 +255,7 @@ static void take_shelf(struct finding *finding, struct shelf *shelf)
     for (size_t i = 0; i < shelf->found.count; i++) {
         struct found *found = &shelf->found.items[i];
         if (!finding->err && !shelf->dir->failed)
-            take_found(finding, found);
+            take_found(finding, shelf, found);
         else if (found->opened.log)
             plog_close(found->opened.log);
         mem_free(found->name);
@@ -302,7 +307,9 @@ static void find_all(struct finding *finding)
         shelves[i] = (struct shelf){.replicas = replicas, .dir = dir};
         finding->trusted &= dir->clean;
         expect_logs(replicas, dir);
-        enum err err = dir->failed ? OK : dir->disk->ops->list(dir->disk, dir->path, note_name, &shelves[i]);
+        enum err err = dir->failed ? OK : journals_open(replicas, dir);
+        if (!err && !dir->failed)
+            err = dir->disk->ops->list(dir->disk, dir->path, note_name, &shelves[i]);
         if (err)
             note_unseen(finding, err);
     }
@@ -374,4 +381,5 @@ void replicas_drop_strays(struct replicas *replicas)
             partition_start_move(partition, dir);
     }
     replicas_drop_futures(replicas);
+    journals_review(replicas);
 }

@@ -2,6 +2,7 @@
 #include "broker/replica/flush_marker.h"
 
 #include "broker/replica/replicas.h"
+#include "storage/plog_changes.h"
 
 #include <stdio.h>
 
@@ -43,6 +44,27 @@ bool flush_marker_holds(const struct partition *partition)
 {
     const struct flush_marker *marker = &partition->flush_marker;
     return partition->log && marker->is_wanted && marker->state != FLUSH_MARKER_ABSENT;
+}
+
+void flush_marker_add_to_new(struct partition *partition)
+{
+    char path[SEGMENT_PATH_MAX];
+    bool is_new = partition->created && partition->log->end_offset == 0 && partition->log->cuts == 0;
+    if (partition->flush_marker.state != FLUSH_MARKER_ABSENT || !is_new || !flush_marker_is_due(partition))
+        return;
+
+    locate(partition->log->dir, path);
+    partition->flush_marker.state = FLUSH_MARKER_PRESENT;
+    plog_change_later(partition->log, &(struct plog_change){.work = change_write_file, .path = path});
+}
+
+enum err flush_marker_remove(struct disk *disk, const char *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    locate(dir, path);
+
+    enum err err = disk->ops->remove(disk, path);
+    return err == ERR_MISSING ? OK : err;
 }
 
 struct flush_marker_change flush_marker_begin(struct partition *partition)

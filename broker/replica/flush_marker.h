@@ -36,6 +36,11 @@ bool flush_marker_exists(struct disk *disk, const char *dir);
 bool flush_marker_is_due(const struct partition *partition); /* A flush of the whole log would change it. */
 bool flush_marker_holds(const struct partition *partition);  /* For the control loop. */
 
+/* A new log has nothing to flush, so it gets the file at once. The sync of its directory covers that. */
+void flush_marker_add_to_new(struct partition *partition);
+NODISCARD enum err flush_marker_remove(struct disk *disk,
+                                       const char *dir); /* Of a log that is being opened. */
+
 /* The steps of a flush of the whole log. The partition is NULL if it has another log by then, or is gone. */
 struct flush_marker_change flush_marker_begin(struct partition *partition);
 void flush_marker_work(struct disk *disk, struct flush_marker_change *change);

@@ -126,7 +126,7 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
     if (!err && whole)
         err = begin_with_batch(partition, data, whole);
     if (!err && whole)
-        err = plog_append(log, data, whole, now_ms);
+        err = journaling_append(partition, data, whole, now_ms);
     if (log->end_offset < end) /* The batch was not written, and an in-sync replica must not end earlier. */
         err = return_to_end(partition, end, err);
     if (writes)

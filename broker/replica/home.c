@@ -47,12 +47,14 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
 
 /*
  * After a crash, records that were cut for others may be back in their place. What was flushed is what it
- * was; of the rest the leader tells again how much is committed.
+ * was; of the rest the leader tells again how much is committed. With the flush marker, all below the
+ * checkpoint's high watermark was durable: see partition_safe_watermark().
  */
-static int64_t known_watermark(const struct log_dir *dir, const char *name, const struct plog *log)
+static int64_t known_watermark(const struct log_dir *dir, const char *name, const struct plog *log,
+                               bool has_flush_marker)
 {
     int64_t watermark = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0);
-    if (watermark > log->recovery_point)
+    if (watermark > log->recovery_point && !has_flush_marker)
         watermark = log->recovery_point;
     if (watermark < log->start_offset)
         watermark = log->start_offset;
@@ -76,11 +78,21 @@ struct plog *replica_open_new_log(struct disk *disk, const char *path)
     return plog_open(&how, &log) ? NULL : log;
 }
 
-struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
-                                   const struct logger *logger)
+static enum err replay_journals(const struct replicas *replicas, const struct log_dir *dir,
+                                struct journal_key key, struct plog *log)
 {
+    bool is_complete;
+    enum err err = journals_replay(replicas, dir, key, log, &is_complete);
+    return err || is_complete ? err : flush_marker_remove(dir->disk, log->dir);
+}
+
+struct opened_log replica_open_log(const struct replicas *replicas, const struct log_dir *dir,
+                                   const struct log_to_open *wanted)
+{
+    const struct logger *logger = wanted->logger;
+    const char *name = wanted->name;
     char path[SEGMENT_PATH_MAX];
-    struct plog *log;
+    struct plog *log = NULL;
     snprintf(path, sizeof path, "%s/%s", dir->path, name);
     struct plog_how how = {.disk = dir->disk,
                            .logger = logger,
@@ -88,7 +100,7 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
                            .config = &initial_config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
-                           .clean = clean,
+                           .clean = wanted->clean,
                            .keeps_range = true,
                            .lacks_start = log_dir_offset(dir, CHECKPOINT_START, name, -1) < 0};
     if (!how.lacks_start) /* Otherwise all records may have been deleted. */
@@ -96,8 +108,16 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
     if (has_bug(BUG_DAMAGE_CUT))
         how.recovery_point = 0;
     enum err err = plog_open(&how, &log);
-    int64_t watermark = err ? 0 : known_watermark(dir, name, log);
-    if (!err && (err = plog_find_unreplicated(log, watermark)))
+    if (!err)
+        log->producers_provisional = true;
+    if (!err && !wanted->clean)
+        err = replay_journals(replicas, dir, wanted->key, log);
+
+    bool has_flush_marker = !err && flush_marker_exists(dir->disk, path);
+    int64_t watermark = err ? 0 : known_watermark(dir, name, log, has_flush_marker);
+    if (!err)
+        err = plog_find_unreplicated(log, watermark);
+    if (err && log)
         plog_close(log);
     if (err) {
         log_event(logger, LOG_ERROR, "replica", "cannot open the log of a partition", "dir=%s error=\"%s\"",
@@ -105,11 +125,10 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
         return (struct opened_log){.err = err};
     }
     int64_t compacted = log_dir_offset(dir, CHECKPOINT_CLEANER, name, 0);
-    log->producers_provisional = true;
     log->clean_offset = compacted <= log->end_offset ? compacted : 0;
     return (struct opened_log){.log = log,
                                .watermark = watermark,
-                               .has_flush_marker = flush_marker_exists(dir->disk, path),
+                               .has_flush_marker = has_flush_marker,
                                .old_watermark = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0)};
 }
 
@@ -128,7 +147,7 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     partition->old_watermark = opened.old_watermark;
     partition->flush_marker.state = opened.has_flush_marker ? FLUSH_MARKER_PRESENT : FLUSH_MARKER_ABSENT;
     partition->looked_base = plog_active(partition->log)->base;
-    partition->flushed_end = partition->log->recovery_point;
+    journaling_begin_log(partition);
     return OK;
 }
 
@@ -136,9 +155,12 @@ enum err partition_open_log(struct partition *partition)
 {
     char name[PARTITION_NAME];
     const struct log_dir *dir = partition->dir;
-    bool clean = dir->clean && !partition->damaged;
+    struct log_to_open wanted = {.name = name,
+                                 .key = {partition->topic_id, partition->index},
+                                 .clean = dir->clean && !partition->damaged,
+                                 .logger = partition->replicas->logger};
     snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
-    return partition_take_log(partition, replica_open_log(dir, name, clean, partition->replicas->logger));
+    return partition_take_log(partition, replica_open_log(partition->replicas, dir, &wanted));
 }
 
 static void skip_name(void *context, const char *name)
@@ -375,7 +397,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     partition->flushing = false;
     if (partition->flush_marker.state == FLUSH_MARKER_PRESENT)
         partition->flush_marker.state = FLUSH_MARKER_CHANGING;
-    partition->flushed_end = log->recovery_point;
+    journaling_begin_log(partition);
     replicas_checkpoint(replicas); /* Until then only the old one knows what was deleted: keep_one(). */
     if (!replicas_set_aside(replicas, left, name,
                             false)) /* The metadata is about to name the new one alone. */

@@ -185,7 +185,7 @@ static enum err write_run(struct partition *partition, const uint8_t *data, size
             return err_worse(err, plog_restart(log, start));
         plog_cut_start(log, start);
     } else if (!err) {
-        err = plog_append(log, data, size, now_ms);
+        err = journaling_append(partition, data, size, now_ms);
     }
     if (err)
         return err;

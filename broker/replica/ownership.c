@@ -231,8 +231,8 @@ static bool is_busy(const struct partition *partition)
     for (int kind = 0; kind < WARMTH_KINDS; kind++)
         if (partition->warmth[kind].at_work)
             return true;
-    return partition->pins || partition->flushing || partition->report.link.next ||
-           !list_empty(&partition->waits);
+    return partition->pins || partition->flushing || journaling_is_pending(partition) ||
+           partition->report.link.next || !list_empty(&partition->waits);
 }
 
 static int wanted_loop(const struct partition *partition)

@@ -12,6 +12,24 @@ int64_t partition_own_end(const struct partition *partition)
                                                              : partition->log->end_offset;
 }
 
+int64_t partition_sync_began_ms(const struct partition *partition)
+{
+    if (!partition->durable || !partition->log || partition->flushed_end >= partition->log->end_offset)
+        return INT64_MAX;
+    if (journaling_covers(partition))
+        return partition->journal_run.waits_since_ms;
+    return partition->flushing ? partition->flushing_ms : INT64_MAX;
+}
+
+int64_t partition_safe_watermark(const struct partition *partition)
+{
+    int64_t limit = partition->log->unflushed_cut;
+    if (partition->durable && partition->flushed_end < limit)
+        limit = partition->flushed_end;
+
+    return partition->isr.high_watermark < limit ? partition->isr.high_watermark : limit;
+}
+
 int64_t partition_stable_offset(const struct partition *partition)
 {
     int64_t unstable = producers_first_unstable(&partition->log->producers);
@@ -204,9 +222,9 @@ void partition_look_for_joiners(struct partition *partition)
 
 bool partition_waits_in_vain(const struct partition *partition)
 {
-    return partition->durable && partition->flushing && partition->role == PARTITION_LEADER &&
-           partition->log && partition->flushed_end < partition->log->end_offset &&
-           env_now(partition->replicas->env) - partition->flushing_ms > partition->replicas->lag_ms;
+    int64_t began_ms = partition_sync_began_ms(partition);
+    return began_ms != INT64_MAX && partition->role == PARTITION_LEADER &&
+           env_now(partition->replicas->env) - began_ms > partition->replicas->lag_ms;
 }
 
 struct plog *partition_release_log(struct partition *partition)
@@ -271,6 +289,10 @@ void partition_settle(struct partition *partition)
         partition_fail_waits(partition, KE_KAFKA_STORAGE_ERROR);
         return;
     }
+    if (partition->durable && partition->log->end_offset == 0)
+        flush_marker_add_to_new(partition);
+    if (partition->durable || partition->journal_run.number || partition->journal_run.has_stale_entries)
+        journaling_settle(partition);
     if (partition->role == PARTITION_LEADER) {
         if (partition->isr.awaits)
             look_at_awaited(partition);
@@ -282,7 +304,7 @@ void partition_settle(struct partition *partition)
         partition_publish(partition);
     int64_t unflushed = partition->log->end_offset - partition->log->recovery_point;
     if (partition->durable
-            ? partition->flushed_end < partition->log->end_offset
+            ? partition->flushed_end < partition->log->end_offset && !journaling_covers(partition)
             : (unflushed > 0 || has_bug(BUG_NOTHING_FLUSHED)) && unflushed >= partition->flush_messages)
         replicas_flush(partition->replicas, partition, true);
     if (partition->role == PARTITION_LEADER) {

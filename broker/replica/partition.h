@@ -18,6 +18,7 @@
 #include "broker/replica/figures.h"
 #include "broker/replica/flush_marker.h"
 #include "broker/replica/isr.h"
+#include "broker/replica/journaling.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "protocol/kafka_error.h"
@@ -127,9 +128,9 @@ struct partition_assignment { /* See assignment.h. */
     struct list link;         /* In one of the lists of struct assignments, or in none. */
     bool
         is_absent; /* The metadata has a directory for it, and no log was found. None is created meanwhile. */
-    bool is_durable;      /* Its own directory and topic id are. */
-    bool is_told;         /* Its directory was reported, and the metadata does not show that yet. */
-    enum arrival arrival; /* As of the start, until the metadata has its directory. */
+    _Atomic bool is_durable; /* Its own directory and topic id are. */
+    bool is_told;            /* Its directory was reported, and the metadata does not show that yet. */
+    enum arrival arrival;    /* As of the start, until the metadata has its directory. */
 };
 
 struct partition {
@@ -195,6 +196,7 @@ struct partition {
     bool owes_roll; /* Its leader has deleted all of its records, and they still share a segment with the
                        next. */
     struct flush_marker flush_marker;
+    struct journal_run journal_run;
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */
@@ -227,6 +229,10 @@ struct partition {
 
 /* What a leader may count on of its own log. */
 int64_t partition_own_end(const struct partition *partition);
+/* Since when its records have waited for a sync that is under way; INT64_MAX: they wait for none. */
+int64_t partition_sync_began_ms(const struct partition *partition);
+/* The high watermark for the checkpoint: no power failure puts other records below it. */
+int64_t partition_safe_watermark(const struct partition *partition);
 /* First offset that readers of committed transactions may not see. */
 int64_t partition_stable_offset(const struct partition *partition);
 /* Where the latest log of all living replicas begins. The leader knows. */

@@ -49,6 +49,7 @@ void replicas_free(struct replicas *replicas)
     replicas->on_role = NULL;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
+    journals_free(replicas);
     backlog_free(replicas);
     renames_free(replicas);
     checkpoint_waits_free(replicas);

@@ -113,6 +113,7 @@ struct replicas {
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
+    uint64_t journal_runs; /* That have begun: see journaling.h. Atomic. */
     _Atomic int64_t
         silence_ms; /* After which producers are forgotten, as there are too many; 0: there are not. */
     int64_t silence_since_ms;
@@ -269,10 +270,15 @@ struct opened_log {
     bool has_flush_marker;
     enum err err;
 };
-/* The log in `dir` that is called TOPIC-NUMBER; `clean`: as in struct plog_how. On any thread, while the
- * node's own stands still. */
-struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
-                                   const struct logger *logger);
+struct log_to_open {
+    const char *name; /* TOPIC-NUMBER. */
+    struct journal_key key;
+    bool clean; /* As in struct plog_how. */
+    const struct logger *logger;
+};
+/* On any thread, while the node's own stands still. */
+struct opened_log replica_open_log(const struct replicas *replicas, const struct log_dir *dir,
+                                   const struct log_to_open *wanted);
 /* An empty log in the new directory `path`. On any thread, at any time. NULL: it failed; nothing is logged.
  */
 struct plog *replica_open_new_log(struct disk *disk, const char *path);

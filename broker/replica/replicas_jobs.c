@@ -73,7 +73,7 @@ static void flush_done(struct job *job)
         else if (err)
             partition->flush_ms = env_now(done->replicas->env) + REGULAR_MS;
         else if (partition->log)
-            partition->flushed_end = partition->log->recovery_point;
+            journaling_advance(partition);
         partition_touch(partition);
         if (done->replicas->on_flushed)
             done->replicas->on_flushed(done->replicas, partition);
@@ -112,7 +112,7 @@ static int64_t published_value(const struct partition *partition, enum checkpoin
     case CHECKPOINT_RECOVERY: return figures.recovery_point;
     case CHECKPOINT_START: return figures.local_start_offset;
     case CHECKPOINT_CLEANER: return figures.clean_offset;
-    default: return figures.high_watermark;
+    default: return figures.safe_watermark;
     }
 }
 
@@ -136,7 +136,7 @@ static int64_t checkpoint_value(struct partition *partition, enum checkpoint whi
     case CHECKPOINT_RECOVERY: return partition->log->recovery_point;
     case CHECKPOINT_START: return partition->log->start_offset;
     case CHECKPOINT_CLEANER: return partition->log->clean_offset;
-    default: return partition->isr.high_watermark;
+    default: return partition_safe_watermark(partition);
     }
 }
 
@@ -317,6 +317,8 @@ static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now
     collect_from_loops(replicas);
     expiry_measure(replicas, pass->producers, now);
     aside_review(replicas);
+    journals_review(replicas);
+    journals_trim(replicas, CONTROL_LOOP);
     replicas_remove_garbage(replicas, now);
     if (is_checkpoint_due(replicas, now)) {
         replicas->checkpoint_due = false;

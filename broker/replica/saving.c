@@ -7,6 +7,8 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "storage/journal.h"
+
 enum { MANY_LOGS = 16 };
 
 struct saving {
@@ -92,6 +94,8 @@ static void save_work(struct job *job)
     vec_free(&list);
     if (saving->err != ERR_IO)
         saving->err = err_worse(saving->err, replicas_checkpoint_dir(saving->replicas, dir));
+    if (!saving->err && saving->known)
+        saving->err = journal_remove(dir);
     if (!saving->err && saving->known)
         saving->err = arrivals_save_ends(saving->replicas, dir);
     if (!saving->err && saving->known)

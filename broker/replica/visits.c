@@ -64,9 +64,10 @@ static void look_for_slow_disk(struct partition *partition, int64_t now)
 {
     enum { SLOW_MS = 5000, AGAIN_MS = 60000 };
     struct replicas *replicas = partition->replicas;
-    if (!partition->flushing || !partition->durable)
+    int64_t began_ms = partition_sync_began_ms(partition);
+    if (began_ms == INT64_MAX)
         return;
-    bool in_vain = partition_waits_in_vain(partition), is_slow = now - partition->flushed_ms >= SLOW_MS;
+    bool in_vain = partition_waits_in_vain(partition), is_slow = now - began_ms >= SLOW_MS;
     if (!in_vain && !is_slow)
         return;
     if (partition_defers(partition)) {
@@ -81,7 +82,7 @@ static void look_for_slow_disk(struct partition *partition, int64_t now)
     log_event(replicas->logger, LOG_WARN, "replica",
               "a log flush is stalled, and records are waiting for it; check the disk",
               "dir=%s topic=%s partition=%d ms=%lld", partition->dir->path, partition->topic,
-              partition->index, (long long)(now - partition->flushed_ms));
+              partition->index, (long long)(now - began_ms));
 }
 
 /* An empty log has nothing to lose, and syncing thousands of new ones would hold up every other flush. */
@@ -112,8 +113,7 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     bool late = partition->log->recovery_point < partition->log->end_offset &&
                 now - partition->flushed_ms >= partition->flush_after_ms;
     late |= plog_roll_needs_flush(partition->log);
-    /* A power failure would bring truncated records back, below the checkpoint's later high watermark. */
-    late |= partition->log->truncated_end > 0;
+    late |= partition->log->unflushed_cut != INT64_MAX; /* It holds the checkpoint's high watermark back. */
     if (late || has_files_to_sync(partition) || flush_marker_is_due(partition))
         replicas_flush(replicas, partition, partition->durable || late);
     else if (partition->durable && partition->flushed_end < partition->log->end_offset)
@@ -206,6 +206,7 @@ static void on_regular(struct timer *timer)
     }
 
     int64_t next_ms = visits->pass.start_ms + REGULAR_MS;
+    journals_trim(visits->replicas, visits->loop->number);
     __atomic_store_n(&visits->loop->producers, visits->pass.producers, __ATOMIC_RELAXED);
     timer_set(visits->timers, timer, next_ms > now ? next_ms : now + REGULAR_MS);
 }

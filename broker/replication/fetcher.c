@@ -4,8 +4,8 @@
  *
  * A fetch session (KIP-227) remembers the partitions, so a request names only what has changed since the
  * last one, and an idle cluster exchanges a few bytes twice a second. The next request leaves as soon as
- * the last answer is written: its offsets are what the leader counts as acknowledged. With flush.messages=1
- * it therefore waits for the flush, but not for a disk that is slow: its partitions pause.
+ * the last answer is written: its offsets are what the leader counts as acknowledged. Without write.caching
+ * it therefore waits for the sync, but not for a disk that is slow: its partitions pause.
  *
  * A request may wait at the leader for half a second. News for it does not, be it a partition that is to be
  * followed now or an offset: that goes into a second request, and the leader answers the first when it
@@ -261,7 +261,8 @@ void fetcher_flushed(struct replicas *replicas, struct partition *partition)
     fetched->awaits_flush = false;
     if (partition->log && fetched->start_offset != follower_saved_start(partition))
         fetched_set_rest(fetched, false);
-    fetch(fetched->fetcher);
+    /* At the end of the turn, since one sync may have served many partitions. */
+    wake_by(fetched->fetcher, env_now(fetched->fetcher->replication->runtime->env));
 }
 
 /* ---- answers ---- */
@@ -431,8 +432,9 @@ static int64_t flush_limit_ms(const struct partition *partition, int64_t now)
 {
     if (!partition->durable || !partition->log || partition->flushed_end >= partition->log->end_offset)
         return 0;
-    if (partition->flushing)
-        return partition->flushed_ms + FLUSH_MS;
+    int64_t began_ms = partition_sync_began_ms(partition);
+    if (began_ms != INT64_MAX)
+        return began_ms + FLUSH_MS;
     if (partition->flush_ms > now) /* There was no room for it. */
         return now;
     return now + FLUSH_MS; /* It begins soon. */

@@ -5,6 +5,7 @@
 #include "broker/shell/dir_tasks.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/file_jobs.h"
+#include "broker/shell/journal_file.h"
 #include "broker/shell/last_write.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/prefetch.h"
@@ -58,6 +59,11 @@ static enum err err_of(int error)
     if (err == ERR_FULL)
         __atomic_add_fetch(&shell_disk.denials, 1, __ATOMIC_RELAXED);
     return err;
+}
+
+enum err shell_file_error(int error)
+{
+    return err_of(error);
 }
 
 struct cached_file *shell_file_cached(struct file *file)
@@ -303,18 +309,20 @@ static enum err direct_read(struct file *file, int64_t pos, void *data, size_t s
 
 static const struct file_ops file_ops = {file_read,    file_write,      file_truncate, file_sync,
                                          file_size,    file_changed_ms, file_close,    file_peek,
-                                         file_reserve, file_is_cold,    NULL};
+                                         file_reserve, file_is_cold,    NULL,          NULL};
 static const struct file_ops passing_ops = {passing_read, file_write,      file_truncate, file_sync,
                                             file_size,    file_changed_ms, file_close,    file_peek,
-                                            file_reserve, file_is_cold,    NULL};
+                                            file_reserve, file_is_cold,    NULL,          NULL};
 static const struct file_ops direct_ops = {direct_read,  file_write,      file_truncate, file_sync,
                                            file_size,    file_changed_ms, file_close,    file_peek,
-                                           file_reserve, file_is_cold,    NULL};
+                                           file_reserve, file_is_cold,    NULL,          NULL};
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {
     (void)disk;
     dir_tasks_await(path);
+    if (flags & FILE_JOURNAL)
+        return journal_file_open(path, file);
     int mode = (flags & FILE_READ_ONLY ? O_RDONLY : O_RDWR) | (flags & FILE_CREATE ? O_CREAT : 0);
     struct cached_file *cached = file_cache_open(path, mode);
     if (!cached)

@@ -167,8 +167,9 @@ static void grow_to(struct workers *workers, size_t count)
         vec_push(&workers->threads, thread);
 }
 
-static struct lane *lane_of(struct workers *workers, const struct job_pool *pool, const void *key)
+static struct lane *lane_of(struct workers *workers, const struct job_pool *pool, const struct job *job)
 {
+    const void *key = job->lane;
     for (size_t i = 0; i < workers->lanes.count; i++)
         if (workers->lanes.items[i]->key == key)
             return workers->lanes.items[i];
@@ -177,6 +178,8 @@ static struct lane *lane_of(struct workers *workers, const struct job_pool *pool
     int cores = key == &job_lane_cpu ? shell_cores("") : 0;
     lane->key = key;
     lane->running_max = cores > pool->running_max ? cores : pool->running_max;
+    if (job->is_serial)
+        lane->running_max = 1;
     list_init(&lane->waiting);
     vec_push(&workers->lanes, lane);
     return lane;
@@ -187,7 +190,7 @@ static bool put(struct job_pool *pool, enum priority priority, struct job *job)
 {
     struct workers *workers = &pool->workers->of[priority];
     pthread_mutex_lock(&workers->lock);
-    struct lane *lane = lane_of(workers, pool, job->lane);
+    struct lane *lane = lane_of(workers, pool, job);
     bool may_start = lane->task_count < lane->running_max;
     if (may_start)
         grow_to(workers, workers->demand + 1);

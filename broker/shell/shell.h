@@ -57,6 +57,7 @@ int shell_cores(const char *root); /* The same for processors. */
 
 /* files.c */
 extern struct disk shell_disk;
+enum err shell_file_error(int error);                     /* For an errno of a call on a file. */
 struct cached_file *shell_file_cached(struct file *file); /* See file_cache.h. */
 /* A small file into `text`, and a properties file. On an error `why` says what is wrong and where. */
 NODISCARD enum err shell_read_text(const char *path, struct buf *text, struct buf *why);

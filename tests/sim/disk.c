@@ -179,7 +179,7 @@ static bool file_is_cold(struct file *file, int64_t pos)
 
 static const struct file_ops file_ops = {file_read, file_write,      file_truncate, file_sync,
                                          file_size, file_changed_ms, file_close,    NULL,
-                                         NULL,      file_is_cold,    NULL};
+                                         NULL,      file_is_cold,    NULL,          NULL};
 
 const struct inode *sim_disk_inode_of(struct file *file)
 {

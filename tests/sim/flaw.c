@@ -125,7 +125,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
 {
     static const struct file_ops ops = {file_read, file_write,      file_truncate, file_sync,
                                         file_size, file_changed_ms, file_close,    NULL,
-                                        NULL,      file_is_cold,    NULL};
+                                        NULL,      file_is_cold,    NULL,          NULL};
     struct flaw *self = own(disk);
     struct file *below = NULL;
     enum err there = self->below->ops->open(self->below, path, flags & ~FILE_CREATE, &below);

@@ -113,7 +113,7 @@ static void file_close(struct file *file)
 
 static const struct file_ops file_ops = {
     file_read,  file_write, file_truncate, file_sync, file_size, file_changed_ms,
-    file_close, NULL,       NULL,          NULL,      NULL};
+    file_close, NULL,       NULL,          NULL,      NULL,      NULL};
 
 static enum err disk_open(struct disk *base, const char *path, int flags, struct file **file)
 {

@@ -1,0 +1,69 @@
+/*
+ * journaling.h - how the appends to a durable partition reach the disk: by the journal, or by a flush.
+ *
+ * A small append is copied to its loop's queue for the log directory's journal (storage/journal.h). Any other
+ * leaves a gap, which only a flush of the log closes. So a journal that is full, absent or not yet allowed
+ * makes a partition slower, and never unsafe.
+ *
+ *     recovery point ...... gap ...... start ...... written ...... end ...... gap ...... log end offset
+ *                                        | in the journal  | on its way |
+ *
+ * The journal's records count towards partition->flushed_end once the recovery point has reached `start`.
+ *
+ * A RUN is the entries of one log between two truncations. It begins only when the log's directory and its
+ * last truncation are on the disk, and makes all earlier entries of the partition void.
+ *
+ * INVARIANTS (journaling_check). start <= written <= end, and flushed_end never passes the log end offset.
+ *
+ * THREAD: the partition's owner, or the control loop while that is paused.
+ */
+#ifndef BROKER_REPLICA_JOURNALING_H
+#define BROKER_REPLICA_JOURNALING_H
+
+#include "storage/journal_replay.h"
+#include "storage/log_dir.h"
+
+struct partition;
+struct replicas;
+
+struct journal_run {
+    uint64_t number;        /* 0: none has begun. */
+    uint32_t cuts;          /* The log's, when this was last looked at. */
+    bool has_stale_entries; /* A journal may have entries of an earlier run, and none of a later one. */
+    int64_t start, written, end;
+    int64_t waits_since_ms; /* When `written` last moved, or `end` left it behind. */
+};
+
+/* ---- a partition ---- */
+
+/* As plog_append(). The caller touches the partition. */
+NODISCARD enum err journaling_append(struct partition *partition, const uint8_t *data, size_t size,
+                                     int64_t now_ms);
+
+void journaling_advance(struct partition *partition); /* Updates flushed_end. */
+void journaling_settle(struct partition *partition);  /* The same, and it begins to write what is queued. */
+
+bool journaling_covers(const struct partition *partition); /* All of its log gets durable without a flush. */
+bool journaling_is_pending(const struct partition *partition);
+void journaling_begin_log(struct partition *partition); /* It has another log. */
+void journaling_check(const struct replicas *replicas);
+
+/* ---- the log directories: journals.c ---- */
+
+/* At the start: reads the journal that a crash has left. ERR_IO, and those that may pass. */
+NODISCARD enum err journals_open(struct replicas *replicas, struct log_dir *dir);
+
+/*
+ * For a log in `dir` that was just opened after a crash, on any thread. *is_complete is false if a corrupt
+ * journal may have had records of it.
+ */
+NODISCARD enum err journals_replay(const struct replicas *replicas, const struct log_dir *dir,
+                                   struct journal_key key, struct plog *log, bool *is_complete);
+
+/* After the start, and once a second: retires the journals that were replayed, or are no longer allowed. */
+void journals_review(struct replicas *replicas);
+
+void journals_trim(struct replicas *replicas, int loop); /* Once a second: frees an idle loop's buffers. */
+void journals_free(struct replicas *replicas);
+
+#endif

@@ -1,0 +1,164 @@
+/* journals.c - the journals of the log directories, from the start to the end; see journaling.h. */
+#include "broker/replica/journals.h"
+
+#include "broker/metadata/levels.h"
+
+/* A small disk is left to the records. */
+static int64_t capacity_of(const struct replicas *replicas, const struct log_dir *dir)
+{
+    int64_t capacity = config_int(replicas->settings->config, "log.journal.bytes") - JOURNAL_BLOCK;
+    int64_t total, free_bytes;
+    if (!dir->disk->ops->space(dir->disk, dir->path, &total, &free_bytes) && total / 32 < capacity)
+        capacity = total / 32;
+
+    return capacity > JOURNAL_CAPACITY_MIN ? capacity / JOURNAL_BLOCK * JOURNAL_BLOCK : JOURNAL_CAPACITY_MIN;
+}
+
+enum err journals_open(struct replicas *replicas, struct log_dir *dir)
+{
+    if (!dir->disk->ops->sync_all)
+        return OK;
+
+    struct dir_journal *self = mem_zalloc(sizeof *self);
+    struct journal *journal = &self->journal;
+    self->replicas = replicas;
+    journal->dir = dir;
+    journal->capacity = capacity_of(replicas, dir);
+    replicas->env->ops->random(replicas->env, &journal->salt, sizeof journal->salt);
+    dir->journal = self;
+
+    /* A round that was under way at a controlled shutdown can leave a file, all of which is flushed. */
+    enum err err = dir->clean ? journal_remove(dir) : journal_read(dir->disk, dir->path, &self->left);
+    journal->is_left = journal->has_file = self->left.file != NULL;
+    journal->is_corrupt = self->left.is_corrupt;
+    if (journal->is_corrupt)
+        log_event(replicas->logger, LOG_ERROR, "replica",
+                  "the journal is corrupt, so the replicas in this log directory may lack their last records "
+                  "and fetch them from their leaders. The file is kept as journal.corrupt; check the disk",
+                  "dir=%s", dir->path);
+    return err;
+}
+
+/* A partition's directory may have been moved by hand since the crash, so any journal may have its records.
+ */
+enum err journals_replay(const struct replicas *replicas, const struct log_dir *dir, struct journal_key key,
+                         struct plog *log, bool *is_complete)
+{
+    int64_t end = log->end_offset;
+    enum err err = dir->journal ? journal_replay(&dir->journal->left, key, log) : OK;
+    *is_complete = !dir->journal || !dir->journal->left.is_corrupt;
+
+    bool has_own_entries = dir->journal && map_get(&dir->journal->left.runs, &key, sizeof key);
+    for (size_t i = 0; i < replicas->dirs.count && !err && !has_own_entries; i++) {
+        const struct dir_journal *other = replicas->dirs.items[i]->journal;
+        if (!other || !map_get(&other->left.runs, &key, sizeof key))
+            continue;
+
+        /* That journal's retirement does not sync this disk. */
+        *is_complete &= !other->left.is_corrupt;
+        err = journal_replay(&other->left, key, log);
+        if (!err)
+            err = plog_flush_now(log, true);
+    }
+
+    if (!err && log->end_offset > end)
+        log_event(log->logger, LOG_INFO, "replica", "recovered records from the journal",
+                  "dir=%s from=%lld to=%lld", log->dir, (long long)end, (long long)log->end_offset);
+    return err;
+}
+
+/* ---- retiring ---- */
+
+static void retire_work(struct job *job)
+{
+    struct dir_journal *self = container_of(job, struct dir_journal, retirement);
+    self->retirement_err = journal_retire(&self->journal);
+}
+
+static void retire_done(struct job *job)
+{
+    struct dir_journal *self = container_of(job, struct dir_journal, retirement);
+    self->is_retiring = false;
+    if (self->retirement_err == ERR_IO)
+        replicas_dir_failed(self->replicas, self->journal.dir, ERR_IO);
+}
+
+static void retire(struct dir_journal *self)
+{
+    if (self->is_retiring || !self->journal.has_file)
+        return;
+
+    self->is_retiring = true;
+    self->retirement =
+        (struct job){.work = retire_work, .done = retire_done, .lane = &self->journal, .is_serial = true};
+    self->replicas->env->ops->submit(self->replicas->env, &self->retirement);
+}
+
+/* Such a log is opened when there is room or a descriptor, and needs its replay then. */
+static bool has_waiting_log(const struct replicas *replicas)
+{
+    const struct partition *partition;
+    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
+        if (partition->waiting && !partition->is_new && !partition->dir->failed)
+            return true;
+    return false;
+}
+
+void journals_review(struct replicas *replicas)
+{
+    bool is_allowed = image_feature(replicas->settings->image, CAIRN_FEATURE) >= CAIRN_JOURNAL;
+
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *dir = replicas->dirs.items[i];
+        struct dir_journal *self = dir->journal;
+        if (!self || dir->failed || dir->is_final || (self->left.file && has_waiting_log(replicas)))
+            continue;
+
+        if (self->left.file || !is_allowed)
+            retire(self);
+        journal_contents_free(&self->left);
+        self->is_usable = is_allowed;
+    }
+}
+
+/* ---- memory ---- */
+
+static void free_buffers(struct journal_queue *queue)
+{
+    buf_free(&queue->entries);
+    buf_free(&queue->write.entries);
+    buf_free(&queue->write.scratch);
+}
+
+void journals_trim(struct replicas *replicas, int loop)
+{
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct dir_journal *self = replicas->dirs.items[i]->journal;
+        struct journal_queue *queue = self ? self->queues[loop] : NULL;
+        if (!queue)
+            continue;
+
+        if (!queue->was_used && !queue->is_writing && queue->entries.size == 0)
+            free_buffers(queue);
+        queue->was_used = false;
+    }
+}
+
+void journals_free(struct replicas *replicas)
+{
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        struct dir_journal *self = replicas->dirs.items[i]->journal;
+        if (!self)
+            continue;
+
+        for (size_t loop = 0; loop < countof(self->queues); loop++) {
+            if (self->queues[loop])
+                free_buffers(self->queues[loop]);
+            mem_free(self->queues[loop]);
+        }
+        journal_contents_free(&self->left);
+        journal_close(&self->journal);
+        mem_free(self);
+        replicas->dirs.items[i]->journal = NULL;
+    }
+}

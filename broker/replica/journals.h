@@ -1,0 +1,31 @@
+/* journals.h - what journaling.c, which queues appends, shares with journals.c; see journaling.h. */
+#ifndef BROKER_REPLICA_JOURNALS_H
+#define BROKER_REPLICA_JOURNALS_H
+
+#include "broker/replica/replicas.h"
+#include "storage/journal.h"
+
+struct journal_queue { /* Of one loop, for one log directory. */
+    struct job job;
+    struct dir_journal *journal;
+    int loop;
+    struct buf entries; /* For the next write. */
+    struct journal_write write;
+    bool is_writing;
+    bool was_used;    /* Since the last journals_trim(). */
+    int64_t retry_ms; /* A write has failed, and nothing is queued before this time. */
+};
+
+struct dir_journal {
+    struct journal journal;
+    struct replicas *replicas;
+    struct journal_contents left; /* By a crash, until every log has had its replay. */
+    _Atomic bool is_usable;       /* That is over, and cairn.version allows a journal. */
+    struct journal_queue *queues[DATA_LOOPS_MAX + 1];
+
+    struct job retirement;
+    bool is_retiring;
+    enum err retirement_err;
+};
+
+#endif

@@ -1,0 +1,97 @@
+/* journal_file.c - see journal_file.h. */
+#define _GNU_SOURCE
+#include "broker/shell/journal_file.h"
+
+#include "broker/shell/file_cache.h"
+#include "broker/shell/shell.h"
+#include "common/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+struct journal_file {
+    struct file file;
+    int fd;
+};
+
+static int fd_of(struct file *file)
+{
+    return container_of(file, struct journal_file, file)->fd;
+}
+
+/* A device with larger blocks refuses a direct write, and then the page cache has to serve. */
+static enum err write_blocks(struct file *file, int64_t pos, const void *data, size_t size)
+{
+    int fd = fd_of(file);
+    for (size_t done = 0; done < size;) {
+        ssize_t part = pwrite(fd, (const char *)data + done, size - done, pos + (int64_t)done);
+        if (part >= 0)
+            done += (size_t)part;
+        else if (errno == EINVAL && (fcntl(fd, F_GETFL) & O_DIRECT) && fcntl(fd, F_SETFL, 0) == 0)
+            continue;
+        else if (errno != EINTR)
+            return shell_file_error(errno);
+    }
+    return OK;
+}
+
+static enum err sync_nothing(struct file *file)
+{
+    (void)file;
+    return OK;
+}
+
+static enum err sync_file_system(struct file *file)
+{
+    return syncfs(fd_of(file)) ? ERR_IO : OK;
+}
+
+static void close_file(struct file *file)
+{
+    close(fd_of(file));
+    mem_free(container_of(file, struct journal_file, file));
+}
+
+/* FUSE and most network file systems return from syncfs(2) before the data is on a disk. */
+static bool can_sync_all(int fd)
+{
+    static const uint32_t types[] = {
+        0xef53,     /* ext4 */
+        0x58465342, /* XFS */
+        0x9123683e, /* Btrfs */
+        0xf2f52010, /* F2FS */
+        0x2fc12fc1, /* ZFS */
+        0x794c7630, /* overlayfs */
+        0x01021994, /* tmpfs */
+    };
+    struct statfs status;
+    if (fstatfs(fd, &status))
+        return false;
+
+    for (size_t i = 0; i < countof(types); i++)
+        if ((uint32_t)status.f_type == types[i])
+            return true;
+    return false;
+}
+
+enum err journal_file_open(const char *path, struct file **file)
+{
+    static const struct file_ops ops = {
+        .write = write_blocks, .sync = sync_nothing, .sync_all = sync_file_system, .close = close_file};
+
+    int fd = file_cache_open_briefly(path, O_WRONLY | O_CREAT | O_TRUNC | O_DSYNC);
+    if (fd < 0)
+        return shell_file_error(errno);
+    if (!can_sync_all(fd)) {
+        close(fd);
+        return ERR_UNSUPPORTED;
+    }
+
+    (void)fcntl(fd, F_SETFL, O_DIRECT);
+    struct journal_file *opened = mem_alloc(sizeof *opened);
+    *opened = (struct journal_file){.file = {.ops = &ops, .refs = 1}, .fd = fd};
+    *file = &opened->file;
+    return OK;
+}
