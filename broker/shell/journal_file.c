@@ -8,12 +8,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 struct journal_file {
     struct file file;
     int fd;
+    pthread_mutex_t sync_lock;
+    bool has_sync_failed;
 };
 
 static int fd_of(struct file *file)
@@ -43,15 +46,24 @@ static enum err sync_nothing(struct file *file)
     return OK;
 }
 
+/* Linux reports a write error once for each descriptor, so of two syncs at once only one would fail. */
 static enum err sync_file_system(struct file *file)
 {
-    return syncfs(fd_of(file)) ? ERR_IO : OK;
+    struct journal_file *self = container_of(file, struct journal_file, file);
+    pthread_mutex_lock(&self->sync_lock);
+    bool has_failed = self->has_sync_failed || syncfs(self->fd) != 0;
+    self->has_sync_failed = has_failed;
+    pthread_mutex_unlock(&self->sync_lock);
+
+    return has_failed ? ERR_IO : OK;
 }
 
 static void close_file(struct file *file)
 {
-    close(fd_of(file));
-    mem_free(container_of(file, struct journal_file, file));
+    struct journal_file *self = container_of(file, struct journal_file, file);
+    pthread_mutex_destroy(&self->sync_lock);
+    close(self->fd);
+    mem_free(self);
 }
 
 /* FUSE and most network file systems return from syncfs(2) before the data is on a disk. */
@@ -92,6 +104,7 @@ enum err journal_file_open(const char *path, struct file **file)
     (void)fcntl(fd, F_SETFL, O_DIRECT);
     struct journal_file *opened = mem_alloc(sizeof *opened);
     *opened = (struct journal_file){.file = {.ops = &ops, .refs = 1}, .fd = fd};
+    pthread_mutex_init(&opened->sync_lock, NULL);
     *file = &opened->file;
     return OK;
 }
