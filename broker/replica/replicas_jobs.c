@@ -8,6 +8,7 @@
 #include "broker/replica/tiered.h"
 #include "broker/replica/visits.h"
 #include "broker/replica/wall_clock.h"
+#include "storage/records_sync.h"
 
 #include <stdio.h>
 
@@ -42,6 +43,7 @@ struct flush_job {
     uint64_t number;
     struct plog_flush flush;
     struct flush_marker_change marker;
+    struct records_sync records;
 };
 
 static void flush_work(struct job *job)
@@ -50,6 +52,8 @@ static void flush_work(struct job *job)
     plog_flush_work(&self->flush);
     if (!self->flush.err && !self->flush.unsynced)
         flush_marker_work(self->flush.disk, &self->marker);
+    if (self->flush.err == ERR_FULL)
+        records_sync_work(&self->flush, &self->records);
 }
 
 static void flush_done(struct job *job)
@@ -58,9 +62,10 @@ static void flush_done(struct job *job)
     struct partition *partition = replicas_peek(done->replicas, done->topic_id, done->index);
     if (partition && partition->number != done->number)
         partition = NULL;
-    enum err err = done->marker.err == ERR_IO ? ERR_IO : done->flush.err;
+    enum err err = done->marker.err == ERR_IO || done->records.err == ERR_IO ? ERR_IO : done->flush.err;
     flush_marker_end(partition, &done->marker);
     plog_flush_end(partition ? partition->log : NULL, &done->flush);
+    int64_t synced_end = records_sync_end(partition ? partition->log : NULL, &done->records);
     if (partition) {
         partition->flushing = false;
         if (env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS)
@@ -70,10 +75,12 @@ static void flush_done(struct job *job)
             lookout_log(partition);
         if (err == ERR_IO)
             partition_fail_dir(partition, err);
-        else if (err)
-            partition->flush_ms = env_now(done->replicas->env) + REGULAR_MS;
-        else if (partition->log)
+        else
+            partition->flush_ms = err ? env_now(done->replicas->env) + REGULAR_MS : 0;
+        if (err != ERR_IO && partition->log)
             journaling_advance(partition);
+        if (synced_end > partition->flushed_end)
+            partition->flushed_end = synced_end;
         partition_touch(partition);
         if (done->replicas->on_flushed)
             done->replicas->on_flushed(done->replicas, partition);
@@ -99,6 +106,9 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
         partition->flushed_ms = partition->flushing_ms;
         job->marker = flush_marker_begin(partition);
     }
+    bool may_lack_room = job->flush.err || partition->flush_ms || partition->dir->full;
+    if (may_lack_room && partition->durable && partition->flushed_end < partition->log->end_offset)
+        records_sync_begin(partition->log, &job->records);
     partition->flushing = true;
     partition_env(partition)->ops->submit(partition_env(partition), &job->job);
 }
