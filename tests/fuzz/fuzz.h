@@ -31,6 +31,8 @@ void fuzz_compaction(const uint8_t *data, size_t size);
 void fuzz_beside(const uint8_t *data, size_t size);
 void fuzz_directory(const uint8_t *data, size_t size);
 void fuzz_dump(const uint8_t *data, size_t size);
+/* journal.c */
+void fuzz_journal(const uint8_t *data, size_t size);
 /* broker.c */
 void fuzz_metadata(const uint8_t *data, size_t size);
 void fuzz_quorum_state(const uint8_t *data, size_t size);

@@ -73,6 +73,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, connection strings, and XML responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */
 
+    {"journal", fuzz_journal},
     {"aside_manifest", fuzz_aside_manifest},
     {"segment_range", fuzz_segment_range},
     {"committed_batch", fuzz_committed_batch},
