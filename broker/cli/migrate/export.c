@@ -179,8 +179,10 @@ static void check_all(struct import *run)
 
 static void export_free(struct export *export)
 {
-    for (size_t i = 0; export->dirs && i < export->run.dirs.count; i++)
+    for (size_t i = 0; export->dirs && i < export->run.dirs.count; i++) {
         map_free(&export->dirs[i].logs);
+        journal_contents_free(&export->dirs[i].journal);
+    }
     export_state_free(&export->state);
     buf_free(&export->snapshot);
     import_free(&export->run);

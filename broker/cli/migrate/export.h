@@ -24,6 +24,7 @@ struct export_dir { /* What `struct import_dir` does not have. */
     bool is_clean;
     int64_t broker_epoch; /* Of the clean shutdown; -1: not known. */
     struct map logs;      /* TOPIC-N -> struct export_log: the replicas that are carried. */
+    struct journal_contents journal;
 };
 
 struct export

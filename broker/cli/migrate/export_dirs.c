@@ -66,6 +66,21 @@ static void read_checkpoints(struct survey *survey)
     buf_free(&text);
 }
 
+static void read_journal(const struct survey *survey)
+{
+    struct journal_contents *journal = &survey->dir->journal;
+    enum err err = survey->dir->is_clean ? OK : journal_read(&shell_disk, survey->path, journal);
+    if (err)
+        findings_refuse(survey->findings, "cannot read %s/" JOURNAL_NAME ": %s", survey->path, err_text(err));
+
+    if (journal->is_corrupt)
+        findings_refuse(survey->findings,
+                        "%s/" JOURNAL_NAME " is corrupt, so the replicas there may lack their last records. "
+                        "Start the cluster so that they are repaired, or move the file away to export "
+                        "without those records",
+                        survey->path);
+}
+
 /* The partition of a directory TOPIC-N, if this node has a replica of it. */
 static const struct meta_partition *assigned(const struct export *export, const char *name)
 {
@@ -92,7 +107,7 @@ static void add_log(struct survey *survey, const char *name, const struct meta_p
     const struct image *image = export->state.image;
     struct mirrored_topic mirrored =
         image_mirrored_topic(image, str_of(image_topic_by_id(image, partition->topic_id)->name));
-    log->topic_id = partition->topic_id;
+    log->key = (struct journal_key){partition->topic_id, partition->index};
     log->promoted_epoch = partition->index < mirrored.promoted_partitions ? mirrored.promoted_epoch : 0;
     for (int which = 0; which < CHECKPOINT_COUNT; which++) {
         intptr_t plus_one = (intptr_t)map_get_str(&survey->offsets[which], str_of(name));
@@ -153,6 +168,7 @@ void export_dirs_survey(struct export *export)
         if (!run->dirs.items[i].has_data)
             continue;
         read_checkpoints(&survey);
+        read_journal(&survey);
         if (shell_disk.ops->list(&shell_disk, survey.path, look_at, &survey))
             import_failed(run, "list", survey.path);
         for (int which = 0; which < CHECKPOINT_COUNT; which++)
@@ -186,13 +202,28 @@ static bool write_file(struct import *run, const char *dir, const char *name, st
     return check(run, err, path);
 }
 
-static bool convert_logs(struct import *run, const struct import_dir *place, struct export_dir *dir)
+/* A replica may have been moved by hand since the crash: see broker/replica/journals.c. */
+static const struct journal_contents *journal_of(const struct export *export, const struct export_dir *dir,
+                                                 struct journal_key key)
 {
+    if (map_get(&dir->journal.runs, &key, sizeof key))
+        return &dir->journal;
+
+    for (size_t i = 0; i < export->run.dirs.count; i++)
+        if (map_get(&export->dirs[i].journal.runs, &key, sizeof key))
+            return &export->dirs[i].journal;
+    return NULL;
+}
+
+static bool convert_logs(struct export *export, const struct import_dir *place, struct export_dir *dir)
+{
+    struct import *run = &export->run;
     char path[SEGMENT_PATH_MAX];
     struct str name;
     struct export_log *log;
     for (size_t at = 0; map_next_key(&dir->logs, &at, &name, &log);) {
         snprintf(path, sizeof path, "%s/%.*s", place->target, STR_ARG(name));
+        log->journal = journal_of(export, dir, log->key);
         enum err err = export_log_convert(&shell_disk, path, dir->is_clean, log);
         if (err == ERR_CORRUPT)
             findings_refuse(
@@ -274,7 +305,7 @@ bool export_dirs_write(struct export *export)
     bool good = true;
     for (size_t i = 0; good && i < run->dirs.count; i++) {
         good = !places[i].has_data ||
-               (convert_logs(run, &places[i], &export->dirs[i]) && write_checkpoints(export, i));
+               (convert_logs(export, &places[i], &export->dirs[i]) && write_checkpoints(export, i));
         good = good && (!places[i].has_metadata || write_metadata(export, places[i].target));
     }
     for (size_t i = 0; good && i < run->dirs.count; i++) {

@@ -121,21 +121,24 @@ enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean, s
                                                 .config = &config,
                                                 .recovery_point = exported->offsets[CHECKPOINT_RECOVERY],
                                                 .start_offset = exported->offsets[CHECKPOINT_START],
-                                                .clean = is_clean,
+                                                .clean = is_clean && !exported->journal,
                                                 .lacks_start = exported->offsets[CHECKPOINT_START] <= 0},
                              &log);
     if (err)
         return err;
+
+    err = exported->journal ? journal_replay(exported->journal, exported->key, log) : OK;
     update_offsets(log, log->recovery_point, exported->offsets);
     /* If nothing was written since the promotion, the last snapshot must forget the source's producers. */
     plog_cross_promotion(log, &log->producers, config.promoted_epoch, log->end_offset);
-    err = check_indexes(log);
+    if (!err)
+        err = check_indexes(log);
     if (!err)
         err = plog_save(log);
     if (!err)
         err = disk->ops->list(disk, dir, remove_unless_segment, &sweep);
     if (!err)
-        err = sweep.err ? sweep.err : write_small_files(log, exported->topic_id);
+        err = sweep.err ? sweep.err : write_small_files(log, exported->key.topic_id);
     plog_close(log);
     return err;
 }

@@ -3,17 +3,19 @@
  *
  * WHY. Kafka trusts indexes without a check, and truncates in silence what it finds corrupt. So Cairn's own
  * recovery runs on the copy first: it completes a swap, cuts a torn write, rebuilds indexes whose checksums
- * fail, and rejects a log that has lost flushed records.
+ * fail, appends the records that only the journal has, and rejects a log that has lost flushed records.
  */
 #ifndef BROKER_CLI_MIGRATE_EXPORT_LOG_H
 #define BROKER_CLI_MIGRATE_EXPORT_LOG_H
 
+#include "storage/journal_replay.h"
 #include "storage/log_dir.h"
 
 struct export_log {
-    struct uuid topic_id;
-    int32_t promoted_epoch;            /* 0: it was never mirrored. */
-    int64_t offsets[CHECKPOINT_COUNT]; /* Cairn's checkpoints, and after export_log_convert() Kafka's. */
+    struct journal_key key;
+    const struct journal_contents *journal; /* Of the source. NULL: none has entries of this log. */
+    int32_t promoted_epoch;                 /* 0: it was never mirrored. */
+    int64_t offsets[CHECKPOINT_COUNT];      /* Cairn's checkpoints, and after export_log_convert() Kafka's. */
 };
 
 /* Does the recovery need this file of a partition's directory? */

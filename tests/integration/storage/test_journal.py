@@ -1,0 +1,158 @@
+"""The journal of a log directory. A segment that is cut short after `kill -9` stands for a power cut."""
+import os
+import pathlib
+import shutil
+import time
+
+from support.clients import Writer, check_complete, read_all
+from support.cluster import wait_for
+from support.disks import home_of
+from support.exporting import config_of, export_all, run_export, target_of
+from support.power_failure import checkpointed
+from support.reimport import import_and_start
+
+LOOPS = {"num_io_threads": 4}
+PARTITIONS = 4
+BLOCK = 4096
+
+
+def journals(node):
+    return sorted(path for disk in node.disks for path in pathlib.Path(disk).glob("journal*"))
+
+
+def segment_of(node, partition):
+    return pathlib.Path(home_of(node, "t", partition), f"t-{partition}", f"{0:020}.log")
+
+
+def write(cluster, name="record", rounds=10):
+    """Each round has a record for each partition, and is acknowledged before the next."""
+    writer = Writer(cluster, "t")
+    for number in range(rounds):
+        for partition in range(PARTITIONS):
+            writer.write(f"{name}-{number}-{partition}", partition=partition)
+        writer.finish()
+    return writer
+
+
+def cut_power(node):
+    """Each segment loses the records that the journal has, and keeps a part of the first one."""
+    node.kill()
+    journaled = b"".join(path.read_bytes() for path in journals(node))
+    lost = 0
+    for partition in range(PARTITIONS):
+        path = segment_of(node, partition)
+        data, pos = path.read_bytes(), 0
+        while pos < len(data) and data[pos:(end := pos + 12 + int.from_bytes(data[pos + 8:pos + 12], "big"))] not in journaled:
+            pos = end
+        os.truncate(path, min(pos + 20, len(data)))
+        lost += len(data) - pos
+    assert lost > 0
+    for disk in node.disks:
+        pathlib.Path(disk, "recovery-point-offset-checkpoint").unlink(missing_ok=True)
+
+
+def start_with_records(clusters, nodes=1, **settings):
+    cluster = clusters(nodes, **LOOPS, **settings)
+    cluster.create("t", PARTITIONS)
+    return cluster, cluster.nodes[1], write(cluster)
+
+
+def start_again(node):
+    node.start()
+    node.cluster.wait_ready()
+
+
+def corrupt_journal(node):
+    with open(pathlib.Path(node.disks[0], "journal"), "r+b") as file:
+        file.seek(BLOCK + 60)
+        file.write(b"corrupt")
+
+
+def test_the_journal_is_there_from_the_first_append_until_a_controlled_shutdown(clusters):
+    cluster = clusters(1, **LOOPS)
+    node = cluster.nodes[1]
+    cluster.create("t", PARTITIONS)
+    assert journals(node) == []
+
+    writer = write(cluster)
+    journal, = journals(node)
+    before = journal.stat()
+    assert before.st_mode == segment_of(node, 0).stat().st_mode
+    time.sleep(1.5)  # Regular work is due once a second.
+    assert journal.stat().st_mtime_ns == before.st_mtime_ns
+
+    assert node.stop() == 0
+    assert journals(node) == []
+    start_again(node)
+    check_complete(cluster, "t", writer, PARTITIONS)
+    assert journals(node) == []
+
+
+def test_records_return_also_to_a_partition_that_was_moved_by_hand(clusters):
+    cluster, node, writer = start_with_records(clusters, disks=2)
+    cut_power(node)
+    home = home_of(node, "t")
+    shutil.move(os.path.join(home, "t-0"), next(disk for disk in node.disks if disk != home))
+
+    start_again(node)
+    check_complete(cluster, "t", writer, PARTITIONS)
+    assert "recovered records from the journal" in node.log()
+    wait_for(lambda: journals(node) == [], "the replayed journals to be removed")
+
+
+def test_an_export_has_the_records_of_the_journals(clusters):
+    cluster, node, writer = start_with_records(clusters, disks=2)
+    cut_power(node)
+    home = home_of(node, "t")
+    shutil.move(os.path.join(home, "t-0"), next(disk for disk in node.disks if disk != home))
+
+    export_all(cluster)
+    assert list(pathlib.Path(target_of(node)).rglob("journal*")) == []
+    import_and_start(cluster)
+    check_complete(cluster, "t", writer, PARTITIONS)
+
+
+def test_a_recreated_topic_gets_no_old_record(clusters):
+    cluster, node, _ = start_with_records(clusters)
+    cluster.cairn("kafka-topics", "--delete", "--topic", "t")
+    cluster.create("t", PARTITIONS)
+    writer = Writer(cluster, "t")
+    writer.write("new", partition=0)
+    writer.finish()
+
+    node.kill()
+    assert b"record-9" in pathlib.Path(node.disks[0], "journal").read_bytes()
+    start_again(node)
+    assert read_all(cluster, "t", PARTITIONS) == {0: [(0, b"new")], 1: [], 2: [], 3: []}
+
+
+def test_a_corrupt_journal_is_kept_and_its_replicas_fetch_again(clusters):
+    cluster, node, writer = start_with_records(clusters, 3)
+    whole = [segment_of(node, partition).read_bytes() for partition in range(PARTITIONS)]
+    cut_power(node)
+    corrupt_journal(node)
+
+    start_again(node)
+    cluster.wait_in_sync("t")
+    check_complete(cluster, "t", writer, PARTITIONS)
+    assert [segment_of(node, partition).read_bytes() for partition in range(PARTITIONS)] == whole
+    assert "the journal is corrupt" in node.log()
+    wait_for(pathlib.Path(node.disks[0], "journal.corrupt").exists, "the journal to be kept")
+
+
+def test_an_export_refuses_a_corrupt_journal(clusters):
+    _, node, _ = start_with_records(clusters)
+    node.kill()
+    corrupt_journal(node)
+    assert "journal is corrupt" in run_export(config_of(node), "--to", target_of(node), status=1)
+
+
+def test_below_level_9_each_log_is_flushed(clusters):
+    cluster, node, _ = start_with_records(clusters, log_flush_offset_checkpoint_interval_ms=100)
+    assert journals(node)
+    cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=8")
+    wait_for(lambda: journals(node) == [], "the journal to be removed")
+
+    write(cluster, "later", 2)
+    assert journals(node) == []
+    wait_for(lambda: checkpointed(node, "t-0", "recovery-point-offset-checkpoint") == 12, "the recovery point")
