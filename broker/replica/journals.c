@@ -48,10 +48,10 @@ enum err journals_replay(const struct replicas *replicas, const struct log_dir *
     enum err err = dir->journal ? journal_replay(&dir->journal->left, key, log) : OK;
     *is_complete = !dir->journal || !dir->journal->left.is_corrupt;
 
-    bool has_own_entries = dir->journal && map_get(&dir->journal->left.runs, &key, sizeof key);
-    for (size_t i = 0; i < replicas->dirs.count && !err && !has_own_entries; i++) {
+    /* Its own journal's entries may be from before a move to the directory that it was taken from. */
+    for (size_t i = 0; i < replicas->dirs.count && !err; i++) {
         const struct dir_journal *other = replicas->dirs.items[i]->journal;
-        if (!other || !map_get(&other->left.runs, &key, sizeof key))
+        if (!other || other == dir->journal || !map_get(&other->left.runs, &key, sizeof key))
             continue;
 
         /* That journal's retirement does not sync this disk. */

@@ -66,10 +66,14 @@ static void read_checkpoints(struct survey *survey)
     buf_free(&text);
 }
 
+/* A dry run may read beside a running node, whose journal would seem corrupt. */
 static void read_journal(const struct survey *survey)
 {
     struct journal_contents *journal = &survey->dir->journal;
-    enum err err = survey->dir->is_clean ? OK : journal_read(&shell_disk, survey->path, journal);
+    if (survey->dir->is_clean || survey->export->run.dry_run)
+        return;
+
+    enum err err = journal_read(&shell_disk, survey->path, journal);
     if (err)
         findings_refuse(survey->findings, "cannot read %s/" JOURNAL_NAME ": %s", survey->path, err_text(err));
 
@@ -203,16 +207,16 @@ static bool write_file(struct import *run, const char *dir, const char *name, st
 }
 
 /* A replica may have been moved by hand since the crash: see broker/replica/journals.c. */
-static const struct journal_contents *journal_of(const struct export *export, const struct export_dir *dir,
-                                                 struct journal_key key)
+static void find_journals(struct export *export, const struct export_dir *dir, struct export_log *log)
 {
-    if (map_get(&dir->journal.runs, &key, sizeof key))
-        return &dir->journal;
+    size_t dir_count = export->run.dirs.count, own = (size_t)(dir - export->dirs), count = 0;
+    log->journals = arena_zalloc(&export->run.arena, (dir_count + 1) * sizeof(struct journal_contents *));
 
-    for (size_t i = 0; i < export->run.dirs.count; i++)
-        if (map_get(&export->dirs[i].journal.runs, &key, sizeof key))
-            return &export->dirs[i].journal;
-    return NULL;
+    for (size_t i = 0; i < dir_count; i++) {
+        const struct journal_contents *journal = &export->dirs[(own + i) % dir_count].journal;
+        if (map_get(&journal->runs, &log->key, sizeof log->key))
+            log->journals[count++] = journal;
+    }
 }
 
 static bool convert_logs(struct export *export, const struct import_dir *place, struct export_dir *dir)
@@ -223,7 +227,7 @@ static bool convert_logs(struct export *export, const struct import_dir *place, 
     struct export_log *log;
     for (size_t at = 0; map_next_key(&dir->logs, &at, &name, &log);) {
         snprintf(path, sizeof path, "%s/%.*s", place->target, STR_ARG(name));
-        log->journal = journal_of(export, dir, log->key);
+        find_journals(export, dir, log);
         enum err err = export_log_convert(&shell_disk, path, dir->is_clean, log);
         if (err == ERR_CORRUPT)
             findings_refuse(

@@ -121,13 +121,14 @@ enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean, s
                                                 .config = &config,
                                                 .recovery_point = exported->offsets[CHECKPOINT_RECOVERY],
                                                 .start_offset = exported->offsets[CHECKPOINT_START],
-                                                .clean = is_clean && !exported->journal,
+                                                .clean = is_clean && !exported->journals[0],
                                                 .lacks_start = exported->offsets[CHECKPOINT_START] <= 0},
                              &log);
     if (err)
         return err;
 
-    err = exported->journal ? journal_replay(exported->journal, exported->key, log) : OK;
+    for (size_t i = 0; !err && exported->journals[i]; i++)
+        err = journal_replay(exported->journals[i], exported->key, log);
     update_offsets(log, log->recovery_point, exported->offsets);
     /* If nothing was written since the promotion, the last snapshot must forget the source's producers. */
     plog_cross_promotion(log, &log->producers, config.promoted_epoch, log->end_offset);

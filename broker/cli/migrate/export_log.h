@@ -13,9 +13,9 @@
 
 struct export_log {
     struct journal_key key;
-    const struct journal_contents *journal; /* Of the source. NULL: none has entries of this log. */
-    int32_t promoted_epoch;                 /* 0: it was never mirrored. */
-    int64_t offsets[CHECKPOINT_COUNT];      /* Cairn's checkpoints, and after export_log_convert() Kafka's. */
+    const struct journal_contents **journals; /* Those of the source with entries of this log, then NULL. */
+    int32_t promoted_epoch;                   /* 0: it was never mirrored. */
+    int64_t offsets[CHECKPOINT_COUNT]; /* Cairn's checkpoints, and after export_log_convert() Kafka's. */
 };
 
 /* Does the recovery need this file of a partition's directory? */

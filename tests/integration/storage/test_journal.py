@@ -4,7 +4,7 @@ import pathlib
 import shutil
 import time
 
-from support.clients import Writer, check_complete, read_all
+from support.clients import Writer, check_complete, move_replica, read_all
 from support.cluster import wait_for
 from support.disks import home_of
 from support.exporting import config_of, export_all, run_export, target_of
@@ -34,16 +34,22 @@ def write(cluster, name="record", rounds=10):
     return writer
 
 
-def cut_power(node):
-    """Each segment loses the records that the journal has, and keeps a part of the first one."""
+def cut_power(node, keeps=b""):
+    """Each segment loses the records that the journal has, and keeps a part of the first one.
+
+    The batch with the value `keeps` is flushed, with all before it.
+    """
     node.kill()
     journaled = b"".join(path.read_bytes() for path in journals(node))
     lost = 0
     for partition in range(PARTITIONS):
         path = segment_of(node, partition)
         data, pos = path.read_bytes(), 0
-        while pos < len(data) and data[pos:(end := pos + 12 + int.from_bytes(data[pos + 8:pos + 12], "big"))] not in journaled:
-            pos = end
+        while pos < len(data):
+            batch = data[pos:pos + 12 + int.from_bytes(data[pos + 8:pos + 12], "big")]
+            if batch in journaled and pos >= data.find(keeps):
+                break
+            pos += len(batch)
         os.truncate(path, min(pos + 20, len(data)))
         lost += len(data) - pos
     assert lost > 0
@@ -55,6 +61,24 @@ def start_with_records(clusters, nodes=1, **settings):
     cluster = clusters(nodes, **LOOPS, **settings)
     cluster.create("t", PARTITIONS)
     return cluster, cluster.nodes[1], write(cluster)
+
+
+def crash_and_move(clusters):
+    """Partition 1 is moved by hand. So is partition 0, back to a directory whose journal has its first records."""
+    cluster, node, writer = start_with_records(clusters, disks=2)
+
+    def other_disk(partition):
+        return next(disk for disk in node.disks if disk != home_of(node, "t", partition))
+
+    first = home_of(node, "t")
+    assert move_replica(node, "t", other_disk(0)) == 0
+    wait_for(lambda: not os.path.exists(os.path.join(first, "t-0")), "the move")
+    writer.acknowledged += write(cluster, "later").acknowledged
+
+    cut_power(node, keeps=b"record-9-0")
+    for partition in 0, 1:
+        shutil.move(segment_of(node, partition).parent, other_disk(partition))
+    return cluster, node, writer
 
 
 def start_again(node):
@@ -89,11 +113,7 @@ def test_the_journal_is_there_from_the_first_append_until_a_controlled_shutdown(
 
 
 def test_records_return_also_to_a_partition_that_was_moved_by_hand(clusters):
-    cluster, node, writer = start_with_records(clusters, disks=2)
-    cut_power(node)
-    home = home_of(node, "t")
-    shutil.move(os.path.join(home, "t-0"), next(disk for disk in node.disks if disk != home))
-
+    cluster, node, writer = crash_and_move(clusters)
     start_again(node)
     check_complete(cluster, "t", writer, PARTITIONS)
     assert "recovered records from the journal" in node.log()
@@ -101,11 +121,7 @@ def test_records_return_also_to_a_partition_that_was_moved_by_hand(clusters):
 
 
 def test_an_export_has_the_records_of_the_journals(clusters):
-    cluster, node, writer = start_with_records(clusters, disks=2)
-    cut_power(node)
-    home = home_of(node, "t")
-    shutil.move(os.path.join(home, "t-0"), next(disk for disk in node.disks if disk != home))
-
+    cluster, node, writer = crash_and_move(clusters)
     export_all(cluster)
     assert list(pathlib.Path(target_of(node)).rglob("journal*")) == []
     import_and_start(cluster)
