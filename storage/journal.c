@@ -236,6 +236,8 @@ static enum err write_round(struct journal *journal, struct buf *scratch, int64_
     journal->file_size = end > journal->file_size ? end : journal->file_size;
     journal->head = round.position + journal_pad(size);
     journal->tail = round.tail;
+    journal->round_count++;
+    journal->written_bytes += end - pos;
     check(journal);
     return OK;
 }

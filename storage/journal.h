@@ -57,6 +57,7 @@ struct journal {
     _Atomic bool has_file, is_syncing;
     _Atomic enum err failure;
     _Atomic int64_t synced;
+    _Atomic int64_t round_count, written_bytes; /* For the metrics. */
 
     /* Only the serial jobs use these. */
     struct journal_write *waiting; /* The oldest first. */

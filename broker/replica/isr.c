@@ -40,6 +40,7 @@ void isr_set(struct isr *isr, const struct meta_partition *state, int32_t self, 
                           : (struct follower){.id = id,
                                               .end_offset = -1,
                                               .start_offset = -1,
+                                              .disk_speed = DISK_UNCERTAIN,
                                               .caught_up_ms = now_ms,
                                               .broker_epoch = -1};
         follower->member = ids_has(&state->isr, id);
@@ -76,6 +77,7 @@ void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
         return;
     if (fetch->start_offset > follower->start_offset || fetch->broker_epoch > follower->broker_epoch)
         follower->start_offset = fetch->start_offset;
+    follower->disk_speed = fetch->disk_speed;
     if (fetch->full)
         return;
     if (!follower->member)
@@ -155,6 +157,30 @@ static bool keeps_up(const struct follower *follower, const struct isr_moment *m
            moment->now_ms - follower->caught_up_ms <= moment->lag_ms;
 }
 
+bool isr_drops_disk(const struct isr *isr, int8_t disk_speed, const struct isr_moment *moment)
+{
+    if (disk_speed != DISK_SLOW)
+        return false;
+
+    int32_t fast = isr->disk_speed == DISK_FAST;
+    for (int32_t i = 0; i < isr->count; i++) {
+        const struct follower *follower = &isr->followers[i];
+        fast += follower->member && follower->disk_speed == DISK_FAST && keeps_up(follower, moment);
+    }
+    return fast > 0 && fast >= isr->min;
+}
+
+bool isr_bars_disk(const struct isr *isr, int8_t disk_speed)
+{
+    if (disk_speed != DISK_SLOW)
+        return false;
+
+    int32_t better = isr->disk_speed != DISK_SLOW;
+    for (int32_t i = 0; i < isr->count; i++)
+        better += isr->followers[i].member && isr->followers[i].disk_speed != DISK_SLOW;
+    return better > 0 && better >= isr->min && !isr->outsiders;
+}
+
 void isr_let_go(struct isr *isr, const struct isr_moment *moment)
 {
     isr->awaits = false;
@@ -188,7 +214,7 @@ bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_pr
             member = keeps_up(follower, moment) && follower->end_offset >= 0 && has_all &&
                      ids_has(moment->able, follower->id);
         else
-            member = keeps_up(follower, moment);
+            member = keeps_up(follower, moment) && !isr_drops_disk(isr, follower->disk_speed, moment);
         changed |= member != follower->member || (follower->proposed && !member);
         if (member) {
             proposal->epochs[proposal->members.count] = follower->broker_epoch;

@@ -11,6 +11,10 @@
  * committed. So the watermark waits for one that has caught up, as Kafka's does, until it is proposed.
  * Unlike Kafka's only for one whose rounds take 2 s at most, and for 4 s: those who write wait with it.
  *
+ * SLOW DISKS. A replica whose every sync takes seconds never lags for long, yet all writes wait for it. So a
+ * DISK_SLOW replica leaves, the leader too, if min.insync.replicas members are DISK_FAST. It stays out while
+ * that many members are not DISK_SLOW. Each replica judges its own disk: see sync_times.h.
+ *
  * PURE. INVARIANTS (isr_check): the watermark never falls and is never beyond a member's end.
  * OWNER: struct partition. SPEC: KIP-497, KIP-841, KIP-903, KIP-966.
  */
@@ -19,11 +23,15 @@
 
 #include "broker/metadata/meta_record.h"
 
+/* Fetch requests carry these numbers. */
+enum disk_speed { DISK_FAST = 0, DISK_UNCERTAIN = 1, DISK_SLOW = 2 };
+
 struct follower {
     int32_t id;
     bool member;          /* In the ISR as the controller has it. */
     bool proposed;        /* In a proposal that is under way. */
     bool awaited;         /* No member, but about to be one: see JOINING. */
+    int8_t disk_speed;    /* As of its last fetch. */
     int64_t end_offset;   /* One past the last record that it is known to hold; -1: not heard yet. */
     int64_t start_offset; /* Where its log begins, as it said last; -1: not heard yet. */
     int64_t caught_up_ms; /* When it last held all that the leader held. */
@@ -43,6 +51,7 @@ struct isr {
     int64_t high_watermark;
     int64_t epoch_start; /* The leader's first offset. */
     bool outsiders;      /* The controller might let replicas lead that are not in sync (KIP-966). */
+    int8_t disk_speed;   /* The leader's own. */
     bool proposing;
     bool awaits;        /* Somebody may be awaited: isr_let_go() is due before isr_advance(). */
     bool unsure;        /* An earlier proposal may still be accepted. */
@@ -61,6 +70,7 @@ struct isr_fetch {
     int64_t leader_end;
     int64_t now_ms;
     bool full; /* It could take no more: only its start counts. */
+    int8_t disk_speed;
 };
 void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch);
 /* It has told under this leader, and in this life, what it holds. */
@@ -90,6 +100,9 @@ struct isr_moment {
     int64_t leader_end, broker_epoch;
     const struct id_list *able; /* Brokers that the controller would take in. */
 };
+/* For SLOW DISKS. Must a member with this disk leave, and must another replica with it stay out? */
+bool isr_drops_disk(const struct isr *isr, int8_t disk_speed, const struct isr_moment *moment);
+bool isr_bars_disk(const struct isr *isr, int8_t disk_speed);
 /* Nobody is awaited whom the controller would not take, or whose time is over. */
 void isr_let_go(struct isr *isr, const struct isr_moment *moment);
 /*

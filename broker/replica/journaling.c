@@ -35,6 +35,12 @@ bool journaling_covers(const struct partition *partition)
     return run_counts(partition) && partition->journal_run.end == partition->log->end_offset;
 }
 
+int8_t journaling_disk_speed(const struct partition *partition)
+{
+    const struct dir_journal *journal = partition->dir->journal;
+    return (int8_t)(partition->durable && journal ? journal->syncs.speed : DISK_FAST);
+}
+
 void journaling_begin_log(struct partition *partition)
 {
     partition->journal_run = (struct journal_run){.cuts = partition->log->cuts};
@@ -127,6 +133,7 @@ static void begin_write(struct journal_queue *queue)
 
     struct journal *journal = &queue->journal->journal;
     queue->job = (struct job){.work = write_work, .done = write_done, .lane = journal, .is_serial = true};
+    queue->began_ns = env_now_ns(env_of(queue));
     journal_hand_in(journal, &queue->write);
     env_of(queue)->ops->submit(env_of(queue), &queue->job);
 }
@@ -161,6 +168,8 @@ static void write_done(struct job *job)
     int64_t now = env_now(env_of(queue));
     verify(queue->is_writing);
     verify(queue->write.is_done);
+    if (!queue->write.err)
+        journals_note_sync(queue->journal->journal.dir, env_of(queue), queue->loop, queue->began_ns);
 
     struct journal_entry entry;
     for (size_t at = 0; journal_entry_next(&queue->write.entries, &at, &entry);)

@@ -45,7 +45,8 @@ void journaling_settle(struct partition *partition);  /* The same, and it begins
 
 bool journaling_covers(const struct partition *partition); /* All of its log gets durable without a flush. */
 bool journaling_is_pending(const struct partition *partition);
-void journaling_begin_log(struct partition *partition); /* It has another log. */
+void journaling_begin_log(struct partition *partition);          /* It has another log. */
+int8_t journaling_disk_speed(const struct partition *partition); /* DISK_FAST unless it is durable. */
 void journaling_check(const struct replicas *replicas);
 
 /* ---- the log directories: journals.c ---- */
@@ -62,6 +63,9 @@ NODISCARD enum err journals_replay(const struct replicas *replicas, const struct
 
 /* After the start, and once a second: retires the journals that were replayed, or are no longer allowed. */
 void journals_review(struct replicas *replicas);
+
+/* On the thread of `loop`: a sync that records have waited for has ended. See sync_times.h. */
+void journals_note_sync(const struct log_dir *dir, struct env *env, int loop, int64_t began_ns);
 
 void journals_trim(struct replicas *replicas, int loop); /* Once a second: frees an idle loop's buffers. */
 void journals_free(struct replicas *replicas);

@@ -67,6 +67,47 @@ enum err journals_replay(const struct replicas *replicas, const struct log_dir *
     return err;
 }
 
+/* ---- the speed of the disks ---- */
+
+void journals_note_sync(const struct log_dir *dir, struct env *env, int loop, int64_t began_ns)
+{
+    enum { SLOW_FLUSH_US = 1000000 };
+    int64_t duration_us = (env_now_ns(env) - began_ns) / 1000;
+    if (!dir->journal)
+        return;
+
+    sync_times_note(&dir->journal->syncs, loop, duration_us, env_now(env));
+    if (duration_us >= SLOW_FLUSH_US)
+        traffic_count(&dir->journal->replicas->slow_flushes, 1);
+}
+
+static void review_speed(struct dir_journal *self)
+{
+    struct replicas *replicas = self->replicas;
+    const char *path = self->journal.dir->path;
+    bool was_slow = self->syncs.speed == DISK_SLOW;
+    if (sync_times_sample(&self->syncs, env_now(replicas->env), replicas->lag_ms))
+        replicas->speed_changes++;
+
+    if (!was_slow && self->syncs.speed == DISK_SLOW)
+        log_event(replicas->logger, LOG_WARN, "replica",
+                  "syncs stay slow, so the replicas in this log directory leave each ISR that has enough "
+                  "faster ones; check the disk",
+                  "dir=%s ms=%lld", path, (long long)self->syncs.slow_sample_ms);
+    else if (was_slow && self->syncs.speed != DISK_SLOW)
+        log_event(replicas->logger, LOG_INFO, "replica",
+                  "no recent sync was slow, so the replicas in this log directory may rejoin their ISRs",
+                  "dir=%s", path);
+
+    if (self->journal.failure == ERR_UNSUPPORTED && !self->is_unsupported) {
+        self->is_unsupported = true;
+        log_event(replicas->logger, LOG_WARN, "replica",
+                  "this file system cannot have a journal, so each partition syncs its own files, which is "
+                  "slower; use ext4 or XFS",
+                  "dir=%s", path);
+    }
+}
+
 /* ---- retiring ---- */
 
 static void retire_work(struct job *job)
@@ -111,6 +152,8 @@ void journals_review(struct replicas *replicas)
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         const struct log_dir *dir = replicas->dirs.items[i];
         struct dir_journal *self = dir->journal;
+        if (self && !dir->failed)
+            review_speed(self);
         if (!self || dir->failed || dir->is_final || (self->left.file && has_waiting_log(replicas)))
             continue;
 
@@ -158,6 +201,7 @@ void journals_free(struct replicas *replicas)
         }
         journal_contents_free(&self->left);
         journal_close(&self->journal);
+        sync_times_free(&self->syncs);
         mem_free(self);
         replicas->dirs.items[i]->journal = NULL;
     }

@@ -3,6 +3,7 @@
 #define BROKER_REPLICA_JOURNALS_H
 
 #include "broker/replica/replicas.h"
+#include "broker/replica/sync_times.h"
 #include "storage/journal.h"
 
 struct journal_queue { /* Of one loop, for one log directory. */
@@ -11,6 +12,7 @@ struct journal_queue { /* Of one loop, for one log directory. */
     int loop;
     struct buf entries; /* For the next write. */
     struct journal_write write;
+    int64_t began_ns; /* When that write was handed in. */
     bool is_writing;
     bool was_used;    /* Since the last journals_trim(). */
     int64_t retry_ms; /* A write has failed, and nothing is queued before this time. */
@@ -22,6 +24,9 @@ struct dir_journal {
     struct journal_contents left; /* By a crash, until every log has had its replay. */
     _Atomic bool is_usable;       /* That is over, and cairn.version allows a journal. */
     struct journal_queue *queues[DATA_LOOPS_MAX + 1];
+
+    struct sync_times syncs;
+    bool is_unsupported; /* The file system allows no journal, and that is logged. */
 
     struct job retirement;
     bool is_retiring;

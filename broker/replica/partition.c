@@ -188,6 +188,7 @@ void partition_able_replicas(const struct partition *partition, struct id_list *
         bool same_life = broker && (follower->broker_epoch < 0 || follower->broker_epoch == broker->epoch);
         if (same_life && !broker->fenced && !broker->in_shutdown &&
             !ids_has(&partition->state.offline, broker->id) &&
+            !isr_bars_disk(&partition->isr, follower->disk_speed) &&
             replica_may_join(image, &partition->state, broker->id))
             ids_add(able, broker->id);
     }
@@ -220,11 +221,24 @@ void partition_look_for_joiners(struct partition *partition)
     }
 }
 
+bool partition_drops_disk(const struct partition *partition, int8_t disk_speed)
+{
+    const struct replicas *replicas = partition->replicas;
+    return disk_speed == DISK_SLOW &&
+           isr_drops_disk(&partition->isr, disk_speed,
+                          &(struct isr_moment){.now_ms = env_now(replicas->env),
+                                               .lag_ms = replicas->lag_ms,
+                                               .leader_end = partition->log->end_offset});
+}
+
 bool partition_waits_in_vain(const struct partition *partition)
 {
-    int64_t began_ms = partition_sync_began_ms(partition);
-    return began_ms != INT64_MAX && partition->role == PARTITION_LEADER &&
-           env_now(partition->replicas->env) - began_ms > partition->replicas->lag_ms;
+    if (partition->role != PARTITION_LEADER || !partition->log)
+        return false;
+
+    int64_t began_ms = partition_sync_began_ms(partition), now = env_now(partition->replicas->env);
+    bool hangs = began_ms != INT64_MAX && now - began_ms > partition->replicas->lag_ms;
+    return hangs || partition_drops_disk(partition, partition->isr.disk_speed);
 }
 
 struct plog *partition_release_log(struct partition *partition)

@@ -342,6 +342,7 @@ struct read_want {
     int64_t replica_epoch; /* Of the follower's registration; -1: not told. */
     int64_t replica_start; /* Where the follower's log begins. */
     int32_t max_bytes;
+    int8_t disk_speed;   /* A follower's enum disk_speed, as it was received. */
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;

@@ -215,6 +215,7 @@ static void read_local(struct partition *partition, const struct read_want *want
                                                           .broker_epoch = want->replica_epoch,
                                                           .leader_end = log->end_offset,
                                                           .full = want->full,
+                                                          .disk_speed = want->disk_speed,
                                                           .now_ms = now_ms});
         partition_touch(partition);
     }

@@ -97,6 +97,7 @@ struct replicas {
     uint64_t rot_found, rot_mended; /* ...and how many damaged places there were, or are good again. */
     uint64_t records_cut;           /* From the ends of followers, as their leaders did not have them. */
     uint64_t slow_flushes;          /* That were awaited for a second or more. */
+    _Atomic uint32_t speed_changes; /* How often the enum disk_speed of a log directory has changed. */
     int64_t lag_ms;
     struct shared_rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
     struct moves_in moves_in;
@@ -327,8 +328,9 @@ struct plog *partition_release_log(struct partition *partition);
 /* Followers that the controller would take into the ISR. */
 void partition_able_replicas(const struct partition *partition, struct id_list *able);
 void partition_look_for_joiners(struct partition *partition);
-/* It leads, and has waited for its disk longer than a follower may lag (replica.lag.time.max.ms). */
+/* It leads, and its disk stays slow, or a sync has taken longer than replica.lag.time.max.ms. */
 bool partition_waits_in_vain(const struct partition *partition);
+bool partition_drops_disk(const struct partition *partition, int8_t disk_speed); /* See isr_drops_disk(). */
 void partition_advance(struct partition *partition); /* A leader's watermark. Nobody is told before this: */
 void partition_settle(struct partition *partition);
 void partition_fail_waits(struct partition *partition, int16_t error);

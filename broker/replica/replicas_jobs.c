@@ -12,8 +12,6 @@
 
 #include <stdio.h>
 
-enum { SLOW_FLUSH_MS = 1000 };
-
 void replicas_complain(struct partition *partition, enum err err)
 {
     enum { AGAIN_MS = 10000 };
@@ -41,6 +39,8 @@ struct flush_job {
     struct uuid topic_id;
     int32_t index;
     uint64_t number;
+    const struct log_dir *awaited_dir; /* NULL: no acknowledgement waits for this flush. */
+    int64_t began_ns;
     struct plog_flush flush;
     struct flush_marker_change marker;
     struct records_sync records;
@@ -68,8 +68,8 @@ static void flush_done(struct job *job)
     int64_t synced_end = records_sync_end(partition ? partition->log : NULL, &done->records);
     if (partition) {
         partition->flushing = false;
-        if (env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS)
-            __atomic_add_fetch(&done->replicas->slow_flushes, 1, __ATOMIC_RELAXED);
+        if (done->awaited_dir && !err)
+            journals_note_sync(done->awaited_dir, partition_env(partition), partition->loop, done->began_ns);
         replicas_complain(partition, err);
         if (err == ERR_MISSING && partition->log)
             lookout_log(partition);
@@ -100,6 +100,11 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     job->topic_id = partition->topic_id;
     job->index = partition->index;
     job->number = partition->number;
+    if (partition->durable && partition->flushed_end < partition->log->end_offset &&
+        !journaling_covers(partition)) {
+        job->awaited_dir = partition->dir;
+        job->began_ns = env_now_ns(partition_env(partition));
+    }
     plog_flush_begin(partition->log, &job->flush, all);
     partition->flushing_ms = env_now(replicas->env);
     if (all) {

@@ -11,6 +11,13 @@ enum { IDLE_TURNS = 64 };
 
 /* ---- one partition ---- */
 
+static bool must_leave(const struct partition *partition, const struct follower *follower, int64_t now)
+{
+    bool lags = follower->end_offset < partition->log->end_offset &&
+                now - follower->caught_up_ms > partition->replicas->lag_ms;
+    return lags || partition_drops_disk(partition, follower->disk_speed);
+}
+
 static void look_for_laggards(struct replicas *replicas, struct partition *partition, int64_t now)
 {
     struct isr *isr = &partition->isr;
@@ -21,8 +28,7 @@ static void look_for_laggards(struct replicas *replicas, struct partition *parti
         partition_look_for_joiners(partition);
     for (int32_t i = 0; i < isr->count && !partition->isr_queued; i++)
         if ((isr->followers[i].member || isr->followers[i].proposed) &&
-            isr->followers[i].end_offset < partition->log->end_offset &&
-            now - isr->followers[i].caught_up_ms > replicas->lag_ms) {
+            must_leave(partition, &isr->followers[i], now)) {
             if (partition_defers(partition)) {
                 partition->report.lags = true;
                 return;
@@ -65,9 +71,8 @@ static void look_for_slow_disk(struct partition *partition, int64_t now)
     enum { SLOW_MS = 5000, AGAIN_MS = 60000 };
     struct replicas *replicas = partition->replicas;
     int64_t began_ms = partition_sync_began_ms(partition);
-    if (began_ms == INT64_MAX)
-        return;
-    bool in_vain = partition_waits_in_vain(partition), is_slow = now - began_ms >= SLOW_MS;
+    bool in_vain = partition_waits_in_vain(partition);
+    bool is_slow = began_ms != INT64_MAX && now - began_ms >= SLOW_MS;
     if (!in_vain && !is_slow)
         return;
     if (partition_defers(partition)) {
@@ -103,6 +108,7 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
 {
     struct replicas *replicas = partition->replicas;
     int64_t second = pass->start_ms / REGULAR_MS;
+    partition->isr.disk_speed = journaling_disk_speed(partition);
     if (!pass->slept) {
         look_for_slow_disk(partition, now);
         look_for_laggards(replicas, partition, now);

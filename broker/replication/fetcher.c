@@ -378,6 +378,7 @@ static bool has_changed(const struct fetched *fetched)
     const struct partition *partition = fetched->partition;
     return !fetched->in_session || fetched->full != partition->dir->full ||
            fetched->offset != partition->log->end_offset ||
+           fetched->disk_speed != journaling_disk_speed(partition) ||
            fetched->start_offset != follower_saved_start(partition) ||
            fetched->last_epoch != epochs_last(&partition->log->epochs) ||
            fetched->leader_epoch != partition->state.leader_epoch ||
@@ -403,6 +404,7 @@ static void put_partition(struct fetched *fetched, struct arena *arena, struct f
     out->fetch_offset = fetched->offset;
     out->last_fetched_epoch = fetched->last_epoch;
     out->log_start_offset = fetched->start_offset;
+    out->disk_speed = fetched->disk_speed = journaling_disk_speed(partition);
     /* Without room it still has to hear what is deleted. Who asks for nothing does not count as keeping up.
      */
     fetched->full = partition->dir->full;
@@ -538,8 +540,11 @@ static void fetch(struct fetcher *fetcher)
     struct replication *replication = fetcher->replication;
     if (fetcher->is_appending)
         return;
-    if (fetcher->broker_epoch != replication->replicas->broker_epoch)
+    uint32_t speed_changes = replication->replicas->speed_changes;
+    if (fetcher->broker_epoch != replication->replicas->broker_epoch ||
+        fetcher->speed_changes != speed_changes)
         rouse_all(fetcher);
+    fetcher->speed_changes = speed_changes;
     fetcher->broker_epoch = replication->replicas->broker_epoch;
     bool may_overtake = fetcher->in_flight == 1 && fetcher->session_id && has_news(fetcher);
     if ((fetcher->in_flight && !may_overtake) || must_flush_first(fetcher))

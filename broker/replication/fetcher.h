@@ -21,6 +21,7 @@ struct fetcher {
     struct peer peer;
     struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */
     int64_t broker_epoch;     /* Of this node, when they were put to rest. */
+    uint32_t speed_changes;   /* Of the replicas, at that time. */
     int32_t session_id, session_epoch;
     VEC(struct partition_id) forgotten; /* To be told with the next request. */
     int in_flight;                      /* Requests that wait for their answers: at most two. */
@@ -57,6 +58,7 @@ struct fetched {                  /* A partition as its leader last heard of it.
     int32_t leader_epoch, last_epoch;
     int64_t broker_epoch; /* Of this node: the leader counts only on who has the present one (KIP-903). */
     bool full;            /* It asked for no bytes. */
+    int8_t disk_speed;
     int64_t pause_until_ms;
     int64_t retry_ms;     /* How long it paused last; 0: all is well. */
     bool awaits_flush;    /* That, or a checkpoint, is why it pauses. */

@@ -4,6 +4,8 @@
  * A directory fails as long as a file beside it, DIR.fault, has one of these words in it:
  *   eio    reading goes on, whatever writes or syncs fails
  *   sync   only syncing of records fails
+ *   journal  only writes to the journal fail
+ *   all-files  only syncfs() fails
  *   hang   syncing does not end before the word is gone
  *   remove a file that is there does not go before the word is gone; DIR.fault.waits shows that it began
  *   write  no write ends before the word is gone; DIR.fault.waits shows one
@@ -18,6 +20,8 @@
  *   unreadable  nothing is in memory, and reading fails
  *   mute   only sending a file fails
  *   no-sendfile  sendfile() answers EINVAL, as on some FUSE and network file systems
+ *
+ * A write to a descriptor with O_DSYNC, which is the journal's, counts as a sync of records.
  *
  * With BUSY_LOOPS=DIR in the environment, "tardy N" for DIR makes each iteration of a data loop take N ms.
  *
@@ -166,6 +170,8 @@ ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t pos, int fla
     return fault == 'c' || fault == 'u' ? fail(EAGAIN) : REAL(preadv2)(fd, parts, count, pos, flags);
 }
 
+static int sync_fails(int fd);
+
 ssize_t pwrite(int fd, const void *data, size_t size, off_t pos)
 {
     struct stat status;
@@ -176,6 +182,8 @@ ssize_t pwrite(int fd, const void *data, size_t size, off_t pos)
         usleep(10000);
     }
     if (fault == 'e')
+        return fail(EIO);
+    if (fault && (fcntl(fd, F_GETFL) & O_DSYNC) && (fault == 'j' || fault == 's' || sync_fails(fd)))
         return fail(EIO);
     if (fault == 'f' && fstat(fd, &status) == 0 && pos + (off_t)size > status.st_size) {
         static __thread int part; /* Every other time a part of it fits. */
@@ -260,7 +268,7 @@ int fsync(int fd)
 
 int syncfs(int fd)
 {
-    return sync_fails(fd) ? fail(EIO) : REAL(syncfs)(fd);
+    return sync_fails(fd) || fault_of(fd) == 'a' ? fail(EIO) : REAL(syncfs)(fd);
 }
 
 int epoll_wait(int fd, struct epoll_event *events, int most, int timeout)

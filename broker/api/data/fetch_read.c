@@ -53,6 +53,7 @@ struct part_query part_query_of(const struct slot *slot)
                  .replica_epoch = has_state ? asked->replica_state.replica_epoch : -1,
                  .replica_start = slot->start_offset,
                  .max_bytes = slot->max_bytes,
+                 .disk_speed = slot->disk_speed,
                  .any_replica = request->version >= VERSION_RACKS,
                  .unsent = slot->crowded_out,
                  .committed_only = asked->isolation_level == 1,

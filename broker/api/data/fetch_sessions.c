@@ -172,6 +172,7 @@ void fetch_session_put(struct fetch_session *session, struct str name, struct uu
     slot->leader_epoch = asked->current_leader_epoch;
     slot->last_epoch = asked->last_fetched_epoch;
     slot->max_bytes = asked->partition_max_bytes;
+    slot->disk_speed = asked->disk_speed;
     fetch_slot_ready(slot);
 }
 

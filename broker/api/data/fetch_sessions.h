@@ -32,6 +32,7 @@ struct slot {
     int32_t index;
     int64_t offset, start_offset; /* The latter of a follower's log. */
     int32_t leader_epoch, last_epoch, max_bytes;
+    int8_t disk_speed;                  /* Of a follower. */
     int64_t told_watermark, told_start; /* As the client last heard them; -2: never. */
     /* Of a partition on another loop: see fetch_posted.h. */
     struct posted_watch *posted_watch;

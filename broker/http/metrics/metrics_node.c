@@ -229,7 +229,8 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     metric_counter(out, "cairn_log_truncated_records_total",
                    "Records truncated to match a new leader; with acks=1 they may have been acknowledged",
                    replicas->records_cut);
-    metric_counter(out, "cairn_log_slow_flushes_total", "Log flushes that took a second or more",
+    metric_counter(out, "cairn_log_slow_flushes_total",
+                   "Journal writes and log flushes that records waited a second or more for",
                    traffic_read(&replicas->slow_flushes));
 }
 
