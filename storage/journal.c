@@ -134,7 +134,8 @@ static enum err retire(struct journal *journal)
     err = journal_remove(dir);
     if (!err)
         err = dir->disk->ops->sync_dir(dir->disk, dir->path);
-    journal->is_left = journal->has_file = err != OK;
+    journal->is_left = err != OK;
+    journal->has_file = journal->is_left;
     return err;
 }
 

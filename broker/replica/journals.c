@@ -29,7 +29,8 @@ enum err journals_open(struct replicas *replicas, struct log_dir *dir)
 
     /* A round that was under way at a controlled shutdown can leave a file, all of which is flushed. */
     enum err err = dir->clean ? journal_remove(dir) : journal_read(dir->disk, dir->path, &self->left);
-    journal->is_left = journal->has_file = self->left.file != NULL;
+    journal->is_left = self->left.file != NULL;
+    journal->has_file = journal->is_left;
     journal->is_corrupt = self->left.is_corrupt;
     if (journal->is_corrupt)
         log_event(replicas->logger, LOG_ERROR, "replica",
