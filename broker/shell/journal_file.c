@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/journal_file.h"
 
+#include "broker/shell/dir_tasks.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/shell.h"
 #include "common/mem.h"
@@ -9,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <string.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -17,6 +19,7 @@ struct journal_file {
     int fd;
     pthread_mutex_t sync_lock;
     bool has_sync_failed;
+    char dir[]; /* That it is in. */
 };
 
 static int fd_of(struct file *file)
@@ -50,6 +53,8 @@ static enum err sync_nothing(struct file *file)
 static enum err sync_file_system(struct file *file)
 {
     struct journal_file *self = container_of(file, struct journal_file, file);
+    dir_tasks_await_below(self->dir); /* A new segment may still lack its name. */
+
     pthread_mutex_lock(&self->sync_lock);
     bool has_failed = self->has_sync_failed || syncfs(self->fd) != 0;
     self->has_sync_failed = has_failed;
@@ -102,8 +107,11 @@ enum err journal_file_open(const char *path, struct file **file)
     }
 
     (void)fcntl(fd, F_SETFL, O_DIRECT);
-    struct journal_file *opened = mem_alloc(sizeof *opened);
+    size_t dir_size = (size_t)(strrchr(path, '/') - path);
+    struct journal_file *opened = mem_alloc(sizeof *opened + dir_size + 1);
     *opened = (struct journal_file){.file = {.ops = &ops, .refs = 1}, .fd = fd};
+    memcpy(opened->dir, path, dir_size);
+    opened->dir[dir_size] = 0;
     pthread_mutex_init(&opened->sync_lock, NULL);
     *file = &opened->file;
     return OK;

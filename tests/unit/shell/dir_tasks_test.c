@@ -5,6 +5,8 @@
 #include "broker/shell/shell.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <unistd.h>
 
 enum { MANY = 20000, DIRS = 3 };
 
@@ -79,6 +81,22 @@ Test(dir_tasks, each_call_on_a_name_comes_after_the_tasks_of_its_directory)
     cr_assert_eq(elsewhere, 0);
     cr_assert_eq(disk->ops->sync_all(disk, "/proc/none"), ERR_MISSING);
     cr_assert_eq(elsewhere, 1);
+}
+
+Test(dir_tasks, the_sync_of_a_journal_comes_after_the_tasks_of_the_logs_beside_it)
+{
+    char path[64];
+    struct file *file;
+    int done = 0;
+    attach_pool(0);
+    snprintf(path, sizeof path, "/dev/shm/cairn-journal-%d", (int)getpid());
+    cr_assert_eq(shell_disk.ops->open(&shell_disk, path, FILE_CREATE | FILE_JOURNAL, &file), OK);
+    cr_assert_eq(shell_disk.ops->remove(&shell_disk, path), OK);
+
+    defer("/dev/shm/t-0", &done, 0);
+    cr_assert_eq(file->ops->sync_all(file), OK);
+    cr_assert_eq(done, 1);
+    file_unref(file);
 }
 
 Test(dir_tasks, another_thread_runs_its_task_at_once_after_the_earlier_ones)
