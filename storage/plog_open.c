@@ -573,7 +573,7 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     if (err)
         return err;
     struct plog *log = mem_alloc(sizeof *log);
-    *log = (struct plog){.disk = how->disk, .logger = how->logger, .was_flushed = how->clean};
+    *log = (struct plog){.disk = how->disk, .logger = how->logger};
     log->dir = mem_copy_text(how->dir, strlen(how->dir));
     log->config = *how->config;
     log->keeps_range = how->keeps_range;
@@ -590,9 +590,9 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     }
     segment_range_save(log, segment_range_of(log, 0, log->segments.count));
     start_marker_save(log);
+    log->was_flushed = !log->is_new;
     log->may_be_truncated = !how->clean && log->end_offset > 0;
-    if (log->may_be_truncated)
-        log->unflushed_cut = log->recovery_point;
+    log->unflushed_cut = log->may_be_truncated ? log->recovery_point : log->unflushed_cut;
     log->saved_end = how->clean ? log->end_offset : -1;
     plog_check(log);
     *out = log;
