@@ -151,16 +151,22 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     return OK;
 }
 
-enum err partition_open_log(struct partition *partition)
+/* A new log gets no key, because a journal's entries for the partition are those of an earlier log. */
+static enum err open_log(struct partition *partition, bool is_new)
 {
     char name[PARTITION_NAME];
     const struct log_dir *dir = partition->dir;
     struct log_to_open wanted = {.name = name,
-                                 .key = {partition->topic_id, partition->index},
+                                 .key = {is_new ? UUID_ZERO : partition->topic_id, partition->index},
                                  .clean = dir->clean && !partition->damaged,
                                  .logger = partition->replicas->logger};
     snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
     return partition_take_log(partition, replica_open_log(partition->replicas, dir, &wanted));
+}
+
+enum err partition_open_log(struct partition *partition)
+{
+    return open_log(partition, false);
 }
 
 static void skip_name(void *context, const char *name)
@@ -239,7 +245,7 @@ void partition_begin_log(struct partition *partition, bool anew)
     if (!err && uuid_is_zero(id))
         err = partition_metadata_write(dir->disk, path, partition->topic_id);
     if (!err)
-        err = partition_open_log(partition);
+        err = open_log(partition, is_new);
     partition->waiting = err_may_pass(err);
     replicas_complain(partition, err);
     if (err == ERR_IO)
