@@ -211,7 +211,7 @@ UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*/*_test.c)) \
 	$(filter-out %_test.c,$(wildcard tests/unit/*.c tests/unit/*/*.c))
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/shell/store/*.c broker/server/*.c)) \
-	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/text_file.c \
+	tests/sim/disk.c tests/sim/disk_cache.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/text_file.c \
 	broker/cli/lines.c tests/sim/input.c tests/sim/features.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
@@ -231,7 +231,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
-FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry/registry_driver.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
+FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry/registry_driver.c tests/sim/disk.c tests/sim/disk_cache.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,curl.c file_cache.c url.c) \
 	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
@@ -242,7 +242,7 @@ FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registr
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.
 $(patsubst %,build/fuzz/%.o,common/guess common/map common/timers common/arena common/buf common/mem \
-	tests/bench/lab tests/sim/disk): CFLAGS += -fno-sanitize-coverage=trace-cmp
+	tests/bench/lab tests/sim/disk tests/sim/disk_cache): CFLAGS += -fno-sanitize-coverage=trace-cmp
 
 $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -331,7 +331,7 @@ build/release/planning: build/release/tests/bench/planning.o build/release/libca
 
 -include build/release/tests/bench/planning.d
 
-INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks bench/lab_loops sim/disk)
+INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks bench/lab_loops sim/disk sim/disk_cache)
 build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 

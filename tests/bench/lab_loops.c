@@ -20,9 +20,15 @@ struct env *lab_start_loop(struct env *control, int number, struct loop_body *bo
 
 void lab_submit(struct env *env, struct job *job)
 {
-    struct lab_loop *loop = loop_of(env);
-    job->next = loop->jobs;
-    loop->jobs = job;
+    struct job **place = &loop_of(env)->jobs;
+
+    /* The latest job runs first, unless it has to follow others of its lane. */
+    for (struct job *other = *place; other && job->is_serial; other = other->next)
+        if (other->lane == job->lane)
+            place = &other->next;
+
+    job->next = *place;
+    *place = job;
 }
 
 void lab_post(struct env *from, struct env *to, struct job *job)

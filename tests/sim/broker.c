@@ -9,6 +9,7 @@
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/loops.h"
@@ -139,9 +140,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     schemas_settings(machine, out);
     balancer_plan_settings(machine, out);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
-    buf_printf(out, "log.write.caching=true\n");
-    if (plan->flush)
-        buf_printf(out, "log.flush.interval.messages=1\n");
+    durable_settings(plan, out);
     tier_plan_settings(&plan->tier, out);
     table_plan_settings(&plan->tables, out);
     backup_plan_settings(machine->number, plan, out);

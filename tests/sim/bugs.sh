@@ -36,8 +36,9 @@ for bug; do
     dir=$build/bugs/$bug
     invariant=$(sed -nE "s|^    $bug, +/\* ([A-Z][0-9]+)[: ].*|\1|p" common/bugs.h)
     FEATURES=$(sed -nE "s|^    $bug, +/\* [A-Z][0-9]+ with ([a-z0-9,-]+): .*|\1|p" common/bugs.h)
-    # An ordinary seed has none of the mistakes that most bugs need.
+    # An ordinary seed has none of the mistakes that most bugs need, and a durable one has no write caching.
     [[ -z $FEATURES || $FEATURES = *ordinary* ]] || FEATURES+=,-ordinary
+    [[ -z $FEATURES || $FEATURES = *durable* ]] || FEATURES+=,-durable
     if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi
     mkdir -p "$dir" && plant "$bug" "$dir" || exit 2
     if ! verdict=$(FROM=$(sed -n "s/^$bug //p" $starts) "$dir/sim" --hunt "$most" "$invariant" 2>"$dir/log"); then

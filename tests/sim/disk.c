@@ -1,12 +1,11 @@
 /* disk.c - see disk.h. */
 #include "tests/sim/disk.h"
 
+#include "tests/sim/disk_cache.h"
 #include "tests/sim/world.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { SECTOR = 512 };
 
 struct sim_file {
     struct file file; /* First. */
@@ -27,27 +26,6 @@ static void note_file_call(struct file *file, enum disk_call call)
 {
     const struct sim_file *self = (struct sim_file *)(void *)file;
     note_call(self->disk, call, self->path);
-}
-
-static void put_bytes(struct buf *into, int64_t pos, const void *data, size_t size)
-{
-    size_t end = (size_t)pos + size;
-    if (size == 0)
-        return;
-    if (end > into->size) {
-        if ((size_t)pos > into->size)
-            buf_put_zero(into, (size_t)pos - into->size);
-        buf_reserve(into, end - into->size);
-        into->size = end;
-    }
-    memcpy(into->data + pos, data, size);
-}
-
-static void set_size(struct buf *of, size_t size)
-{
-    if (size > of->size)
-        buf_put_zero(of, size - of->size);
-    of->size = size;
 }
 
 static struct inode *inode_of(struct file *file)
@@ -77,26 +55,17 @@ static enum err file_read(struct file *file, int64_t pos, void *data, size_t siz
     return OK;
 }
 
-static void note_write(struct inode *inode, int64_t pos, const void *data, size_t size)
-{
-    if (size == 0)
-        return;
-    put_bytes(&inode->cache, pos, data, size);
-    vec_push(&inode->changes, ((struct change){.pos = pos, .size = size, .data_at = inode->changed.size}));
-    buf_put(&inode->changed, data, size);
-}
-
 static enum err file_write(struct file *file, int64_t pos, const void *data, size_t size)
 {
     struct machine *machine = ((struct sim_file *)(void *)file)->disk->machine;
     bool was_dead = machine->process->dead;
     if (operate(file)) {
-        note_write(inode_of(file), pos, data, size);
+        inode_write(inode_of(file), pos, data, size);
         note_time(file);
         return OK;
     }
     if (!was_dead) /* Death came in the middle of it. */
-        note_write(inode_of(file), pos, data, (size_t)world_draw(machine->world, size + 1));
+        inode_write(inode_of(file), pos, data, (size_t)world_draw(machine->world, size + 1));
     return ERR_IO;
 }
 
@@ -107,50 +76,84 @@ static enum err file_truncate(struct file *file, int64_t size)
     if (!operate(file))
         return ERR_IO;
     note_time(file);
-    set_size(&inode->cache, (size_t)size);
-    vec_push(&inode->changes, ((struct change){.truncate = true, .pos = size}));
+    inode_truncate(inode, size);
     return OK;
 }
 
-static void apply(struct inode *inode, const struct change *change, size_t from, size_t size)
-{
-    if (change->truncate)
-        set_size(&inode->platter, (size_t)change->pos);
-    else
-        put_bytes(&inode->platter, change->pos + (int64_t)from, inode->changed.data + change->data_at + from,
-                  size);
-}
-
-/* What became shorter is known to the file system's journal, which does not forget. */
 void sim_disk_fail_sync(struct file *file)
 {
-    struct inode *inode = inode_of(file);
-    size_t kept = 0;
-    for (size_t i = 0; i < inode->changes.count; i++)
-        if (inode->changes.items[i].truncate)
-            inode->changes.items[kept++] = inode->changes.items[i];
-    inode->changes.count = kept;
-}
-
-static void write_back(struct inode *inode)
-{
-    for (size_t i = 0; i < inode->changes.count; i++)
-        apply(inode, &inode->changes.items[i], 0, inode->changes.items[i].size);
-    inode->changes.count = inode->changed.size = 0;
+    inode_fail_sync(inode_of(file));
 }
 
 static enum err file_sync(struct file *file)
 {
     struct inode *inode = inode_of(file);
+    struct machine *machine = ((struct sim_file *)(void *)file)->disk->machine;
     note_file_call(file, DISK_SYNC);
-    if (machine_sync_fails(((struct sim_file *)(void *)file)->disk->machine)) {
+    if (inode->has_error && !machine->process->dead) {
+        inode->has_error = false;
+        machine->sync_failed = true;
+        return ERR_IO;
+    }
+    if (machine_sync_fails(machine)) {
         sim_disk_fail_sync(file);
         return ERR_IO;
     }
     if (!operate(file))
         return ERR_IO;
-    write_back(inode);
+    inode_sync(inode);
     return OK;
+}
+
+/* Each directory at the top is a file system. */
+static struct inode *file_system_of(const struct sim_disk *disk, const char *path)
+{
+    path += strspn(path, "/");
+    struct inode *top = map_get_str(&disk->root->names, (struct str){path, (int32_t)strcspn(path, "/")});
+    return top ? top : disk->root;
+}
+
+struct awaited {
+    const struct sim_disk *disk;
+    const char *dir;
+};
+
+static void await_tasks(void *context, const char *name)
+{
+    const struct awaited *awaited = context;
+    char path[2 * sizeof awaited->disk->last_path];
+    snprintf(path, sizeof path, "%s/%s", awaited->dir, name);
+
+    const struct inode *inode = sim_disk_find(awaited->disk, path);
+    if (inode && inode->is_dir)
+        note_call(awaited->disk, DISK_LOOK, path);
+}
+
+static enum err disk_sync_all(struct disk *disk, const char *path)
+{
+    struct sim_disk *self = container_of(disk, struct sim_disk, disk);
+    enum err err = disk->ops->list(disk, path, await_tasks, &(struct awaited){self, path});
+    if (err)
+        return err;
+
+    note_call(self, DISK_SYNC, path);
+    if (machine_sync_fails(self->machine)) {
+        inode_fail_sync_all(file_system_of(self, path), self->machine->world);
+        return ERR_IO;
+    }
+    if (!machine_disk_op(self->machine))
+        return ERR_IO;
+
+    inode_sync_all(file_system_of(self, path));
+    return OK;
+}
+
+static enum err file_sync_all(struct file *file)
+{
+    const struct sim_file *self = (struct sim_file *)(void *)file;
+    char dir[sizeof self->disk->last_path];
+    snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(self->path, '/') - self->path), self->path);
+    return disk_sync_all(&self->disk->disk, dir);
 }
 
 static int64_t file_size(struct file *file)
@@ -179,7 +182,7 @@ static bool file_is_cold(struct file *file, int64_t pos)
 
 static const struct file_ops file_ops = {file_read, file_write,      file_truncate, file_sync,
                                          file_size, file_changed_ms, file_close,    NULL,
-                                         NULL,      file_is_cold,    NULL,          NULL};
+                                         NULL,      file_is_cold,    NULL,          file_sync_all};
 
 const struct inode *sim_disk_inode_of(struct file *file)
 {
@@ -245,14 +248,6 @@ static char *copy(struct str name)
     return name.size < 0 ? NULL : mem_copy_text(name.data, (size_t)name.size);
 }
 
-static void rename_in(struct map *names, struct str from, struct str to, struct inode *inode)
-{
-    if (from.size >= 0)
-        map_remove_str(names, from);
-    if (to.size >= 0)
-        map_put_str(names, to, inode);
-}
-
 static void change_name(struct sim_disk *disk, struct inode *dir, struct str from, struct str to,
                         struct inode *inode)
 {
@@ -260,7 +255,7 @@ static void change_name(struct sim_disk *disk, struct inode *dir, struct str fro
     const struct inode *covered = to.size < 0 ? NULL : map_get_str(&dir->names, to);
     if ((moved && moved->is_dir) || (covered && covered->is_dir))
         disk->last_dir = NULL;
-    rename_in(&dir->names, from, to, inode);
+    names_change(&dir->names, from, to, inode);
     vec_push(&dir->renamings, ((struct renaming){copy(from), copy(to), inode}));
 }
 
@@ -370,18 +365,6 @@ static enum err disk_make_dir(struct disk *disk, const char *path)
     return OK;
 }
 
-static void settle_names(struct inode *dir, size_t count)
-{
-    for (size_t i = 0; i < dir->renamings.count; i++) {
-        struct renaming *renaming = &dir->renamings.items[i];
-        if (i < count)
-            rename_in(&dir->platter_names, str_of(renaming->from), str_of(renaming->to), renaming->inode);
-        mem_free(renaming->from);
-        mem_free(renaming->to);
-    }
-    dir->renamings.count = 0;
-}
-
 static enum err disk_sync_dir(struct disk *disk, const char *path)
 {
     note_call(own(disk), DISK_SYNC_DIR, path);
@@ -390,7 +373,7 @@ static enum err disk_sync_dir(struct disk *disk, const char *path)
         return ERR_MISSING;
     if (!machine_disk_op(own(disk)->machine))
         return ERR_IO;
-    settle_names(dir, SIZE_MAX);
+    inode_settle_names(dir, SIZE_MAX);
     return OK;
 }
 
@@ -446,9 +429,12 @@ static void disk_finish_tasks(struct disk *disk, const char *dir)
     note_call(own(disk), DISK_LOOK, dir);
 }
 
-static const struct disk_ops disk_ops = {
-    disk_open, disk_rename, disk_remove, disk_make_dir, disk_sync_dir, disk_list,       disk_space,
-    NULL,      NULL,        disk_lacks,  NULL,          disk_link,     disk_defer_task, disk_finish_tasks};
+#define DISK_OPS                                                                                \
+    .open = disk_open, .rename = disk_rename, .remove = disk_remove, .make_dir = disk_make_dir, \
+    .sync_dir = disk_sync_dir, .list = disk_list, .space = disk_space, .lacks = disk_lacks,     \
+    .link = disk_link, .defer = disk_defer_task, .finish = disk_finish_tasks
+
+static const struct disk_ops disk_ops = {DISK_OPS, .sync_all = disk_sync_all}, plain_ops = {DISK_OPS};
 
 /* ---- an operator at work ---- */
 
@@ -476,95 +462,15 @@ struct inode *sim_disk_replace(struct sim_disk *disk, const char *path, struct i
     struct inode *old = map_get_str(&dir->names, name);
 
     change_name(disk, dir, inode ? STR_NULL : name, inode ? name : STR_NULL, inode);
-    settle_names(dir, SIZE_MAX);
+    inode_settle_names(dir, SIZE_MAX);
     disk->last_dir = NULL;
     return old;
 }
 
-/* ---- the end of the cache ---- */
-
-enum survival { NOTHING, EVERYTHING, A_RUN, ANY_SECTORS, SURVIVAL_COUNT };
-
-static void keep_sectors(struct inode *inode, const struct change *change, struct prng *prng)
-{
-    for (size_t at = 0; at < change->size;) {
-        size_t part = SECTOR - (size_t)(change->pos + (int64_t)at) % SECTOR;
-        part = part < change->size - at ? part : change->size - at;
-        if (prng_below(prng, 2))
-            apply(inode, change, at, part);
-        at += part;
-    }
-}
-
-/*
- * A file may have grown before the disk got what belongs there, and then anything may stand there. If that is
- * only the beginning of a batch nobody can tell: Kafka's checksum leaves out its offset and its epoch.
- */
-static void spoil(struct inode *inode, size_t old_size, struct prng *prng)
-{
-    enum { TELLING = 32 };
-    if (inode->platter.size <= old_size)
-        return;
-    size_t from = old_size + (size_t)prng_below(prng, inode->platter.size - old_size) / SECTOR * SECTOR;
-    size_t end = (from / SECTOR + 1) * SECTOR;
-    end = end < inode->platter.size ? end : inode->platter.size;
-    for (size_t at = from; from + TELLING <= end && at < end; at++)
-        inode->platter.data[at] = (uint8_t)prng_next(prng);
-}
-
-static void lose_file(struct inode *inode, struct prng *prng, bool garbage)
-{
-    enum survival how = inode->changes.count ? (enum survival)prng_below(prng, SURVIVAL_COUNT) : NOTHING;
-    size_t count = inode->changes.count, old_size = inode->platter.size;
-    size_t kept = how == NOTHING ? 0 : how == EVERYTHING ? count : (size_t)prng_below(prng, count + 1);
-    for (size_t i = 0; i < kept; i++) {
-        const struct change *change = &inode->changes.items[i];
-        if (how == ANY_SECTORS && !change->truncate)
-            keep_sectors(inode, change, prng);
-        else if (how == A_RUN && i + 1 == kept && !change->truncate)
-            apply(inode, change, 0, (size_t)prng_below(prng, change->size + 1));
-        else
-            apply(inode, change, 0, change->size);
-    }
-    if (garbage)
-        spoil(inode, old_size, prng);
-    inode->changes.count = inode->changed.size = inode->cache.size = 0;
-    buf_put(&inode->cache, inode->platter.data, inode->platter.size);
-}
-
-static void lose_names(struct inode *dir, struct prng *prng)
-{
-    settle_names(dir, (size_t)prng_below(prng, dir->renamings.count + 1));
-    map_free(&dir->names);
-    struct str name;
-    struct inode *inode;
-    for (size_t at = 0; map_next_key(&dir->platter_names, &at, &name, &inode);)
-        map_put_str(&dir->names, name, inode);
-}
-
-void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage)
-{
-    disk->reboots++;
-    disk->last_dir = NULL;
-    for (struct inode *inode = disk->all; inode; inode = inode->next)
-        if (inode->is_dir)
-            lose_names(inode, prng);
-        else
-            lose_file(inode, prng, garbage);
-}
-
-void sim_disk_write_back(struct sim_disk *disk)
-{
-    for (struct inode *inode = disk->all; inode; inode = inode->next)
-        if (inode->is_dir)
-            settle_names(inode, SIZE_MAX);
-        else
-            write_back(inode);
-}
-
 void sim_disk_init(struct sim_disk *disk, struct machine *machine)
 {
-    *disk = (struct sim_disk){.disk = {.ops = &disk_ops}, .machine = machine};
+    bool is_plain = machine->world && machine->world->plan.lacks_sync_all;
+    *disk = (struct sim_disk){.disk = {.ops = is_plain ? &plain_ops : &disk_ops}, .machine = machine};
     disk->root = new_inode(disk, true);
 }
 
@@ -574,7 +480,7 @@ void sim_disk_free(struct sim_disk *disk)
     while (disk->all) {
         struct inode *inode = disk->all;
         disk->all = inode->next;
-        settle_names(inode, 0);
+        inode_settle_names(inode, 0);
         vec_free(&inode->renamings);
         vec_free(&inode->changes);
         buf_free(&inode->changed);

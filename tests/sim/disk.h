@@ -7,7 +7,8 @@
  * changes a first part survives. That is what POSIX allows, and more than any one file system does.
  *
  * When a sync fails, Linux takes what it could not write for written: programs go on reading it, the next
- * sync succeeds without it, and it is gone with the power.
+ * sync succeeds without it, and it is gone with the power. A failed sync of the file system does that to
+ * any of its files, and the next sync of each of those fails too.
  */
 #ifndef TESTS_SIM_DISK_H
 #define TESTS_SIM_DISK_H
@@ -34,6 +35,7 @@ struct renaming { /* From nowhere: a new name. To nowhere: it is removed. */
 struct inode {
     struct inode *next; /* All that the disk ever had; they go with it. */
     bool is_dir;
+    bool has_error;     /* Changes were lost, and no sync of this file has reported that yet. */
     int64_t changed_ms; /* 0: not known. */
     struct buf cache, platter;
     VEC(struct change) changes;
@@ -79,6 +81,7 @@ void sim_disk_free(struct sim_disk *disk);
 void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage);
 void sim_disk_write_back(struct sim_disk *disk); /* As the kernel does before a reboot. */
 void sim_disk_fail_sync(struct file *file);      /* As a sync that fails does. */
+void sim_disk_mend(struct sim_disk *disk); /* The files with an unreported error are written after all. */
 /* For the checkers, without a trace. NULL: no such file. */
 const struct buf *sim_disk_peek(const struct sim_disk *disk, const char *path);
 const struct inode *sim_disk_find(const struct sim_disk *disk, const char *path);

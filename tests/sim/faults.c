@@ -373,6 +373,7 @@ static void mend_disk(struct machine *machine)
     bool lost = node && machine->flaw.kind == FLAW_DEVICE && machine->flaw.struck;
     lost |= machine->sync_failed && machine->world->plan.disks > 1;
     machine->flaw.mended = true;
+    sim_disk_mend(&machine->disk);
     for (size_t i = 0; node && i < node->log_dirs.dirs.count; i++)
         lost |= node->log_dirs.dirs.items[i]->failed;
     if (lost)

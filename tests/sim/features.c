@@ -56,6 +56,9 @@ static const struct {
     [WITH_SHARE_WAITS] = {"share-waits", 60, BIT(SHARE_GROUPS)},
     [WITH_TABLES] = {"tables", 12, 0},
     [WITH_ORDINARY] = {"ordinary", 30, 0},
+    [WITH_DURABLE] = {"durable", 50, 0},
+    [WITH_CACHING_CHANGES] = {"caching-changes", 30, BIT(DURABLE)},
+    [WITH_VERSION_CHANGES] = {"version-changes", 30, BIT(DURABLE)},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */

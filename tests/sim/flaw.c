@@ -2,7 +2,7 @@
 #include "tests/sim/flaw.h"
 
 #include "common/mem.h"
-#include "tests/sim/disk.h"
+#include "tests/sim/world.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -89,6 +89,24 @@ static enum err file_sync(struct file *file)
     return err ? err : self->below->ops->sync(self->below);
 }
 
+/* With an error of the device, the simulated disk's own sync fails. */
+static enum err strike_all(struct flaw *flaw, const char *path, int needs)
+{
+    enum err err = strike(flaw, "sync_all", path, needs);
+    if (err != ERR_IO)
+        return err;
+
+    container_of(flaw->below, struct sim_disk, disk)->machine->bad_sync = SYNC_FAILS;
+    return OK;
+}
+
+static enum err file_sync_all(struct file *file)
+{
+    struct flawed_file *self = own_file(file);
+    enum err err = strike_all(self->flaw, self->path, NEEDS_DEVICE);
+    return err ? err : self->below->ops->sync_all(self->below);
+}
+
 static int64_t file_size(struct file *file)
 {
     struct file *below = own_file(file)->below;
@@ -125,7 +143,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
 {
     static const struct file_ops ops = {file_read, file_write,      file_truncate, file_sync,
                                         file_size, file_changed_ms, file_close,    NULL,
-                                        NULL,      file_is_cold,    NULL,          NULL};
+                                        NULL,      file_is_cold,    NULL,          file_sync_all};
     struct flaw *self = own(disk);
     struct file *below = NULL;
     enum err there = self->below->ops->open(self->below, path, flags & ~FILE_CREATE, &below);
@@ -188,6 +206,13 @@ static enum err disk_sync_dir(struct disk *disk, const char *path)
     return err ? err : self->below->ops->sync_dir(self->below, path);
 }
 
+static enum err disk_sync_all(struct disk *disk, const char *path)
+{
+    struct flaw *self = own(disk);
+    enum err err = strike_all(self, path, NEEDS_DEVICE | NEEDS_DESCRIPTOR);
+    return err ? err : self->below->ops->sync_all(self->below, path);
+}
+
 static enum err disk_list(struct disk *disk, const char *path, void (*each)(void *context, const char *name),
                           void *context)
 {
@@ -223,21 +248,14 @@ static void disk_finish_tasks(struct disk *disk, const char *dir)
     disk_finish(own(disk)->below, dir);
 }
 
+#define DISK_OPS                                                                                \
+    .open = disk_open, .rename = disk_rename, .remove = disk_remove, .make_dir = disk_make_dir, \
+    .sync_dir = disk_sync_dir, .list = disk_list, .space = disk_space, .link = disk_link,       \
+    .defer = disk_defer_task, .finish = disk_finish_tasks
+
 void flaw_init(struct flaw *flaw, struct disk *below)
 {
-    static const struct disk_ops ops = {disk_open,
-                                        disk_rename,
-                                        disk_remove,
-                                        disk_make_dir,
-                                        disk_sync_dir,
-                                        disk_list,
-                                        disk_space,
-                                        NULL,
-                                        NULL,
-                                        NULL,
-                                        NULL,
-                                        disk_link,
-                                        disk_defer_task,
-                                        disk_finish_tasks};
-    *flaw = (struct flaw){.disk = {.ops = &ops}, .below = below, .where = ""};
+    static const struct disk_ops ops = {DISK_OPS, .sync_all = disk_sync_all}, plain_ops = {DISK_OPS};
+    *flaw =
+        (struct flaw){.disk = {.ops = below->ops->sync_all ? &ops : &plain_ops}, .below = below, .where = ""};
 }

@@ -393,6 +393,8 @@ void plan_print(const struct plan *plan, struct buf *out)
     }
     if (plan->compact)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
+    if (plan->journal_bytes)
+        buf_printf(out, "; journal=%d", plan->journal_bytes);
     if (plan->cold_percent)
         buf_printf(out, "; %d %% cold", plan->cold_percent);
     if (plan->searches)
@@ -442,6 +444,8 @@ bool plan_may_break(uint64_t seed, const char *invariant)
 {
     struct plan plan;
     plan_draw(&plan, &(struct prng){seed | (plan_seed(seed, invariant) & SEED_MIXED)});
+    if (plan_has(&plan, WITH_DURABLE))
+        return true;
     if (strcmp(invariant, "P17") == 0)
         return plan.late_seed != 0;
     if (strcmp(invariant, "I5") == 0 || strcmp(invariant, "S9") == 0)

@@ -52,9 +52,11 @@ struct plan {
     int controllers, brokers, nodes; /* nodes < controllers + brokers: some are both. */
     int producers, readers, clients; /* Clients in all: these, an administrator and members. */
     int topics, partitions, replicas, min_isr;
-    bool uneven;  /* Every other node's file asks for one more in sync than that. */
-    bool garbage; /* After a power failure, in files that were being written. */
-    bool flush;   /* flush.messages=1 */
+    bool uneven;         /* Every other node's file asks for one more in sync than that. */
+    bool garbage;        /* After a power failure, in files that were being written. */
+    bool flush;          /* Each acknowledgement waits for the disk. It changes with `caching-changes`. */
+    bool lacks_sync_all; /* Without `durable` the disks cannot have a journal. */
+    int journal_bytes;
     int64_t segment_bytes, index_bytes, snapshot_bytes, fetch_bytes;
     int heartbeat_ms, session_ms, lag_ms, election_ms, leader_ms;
     int hang_ms; /* broker.hang.timeout.ms */

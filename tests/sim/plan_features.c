@@ -113,12 +113,22 @@ static void add_aimed(struct plan *plan, struct prng *prng)
     plan->clients += plan_has(plan, WITH_MIXED_COMMITS) ? COMMITTERS : 0;
 }
 
+/* Each round takes a block, so the least size wraps after 15. */
+static void add_durable(struct plan *plan, struct prng *prng)
+{
+    if (!plan_has(plan, WITH_DURABLE))
+        return;
+
+    plan->flush = true;
+    plan->journal_bytes = PICK(64 << 10, 64 << 10, 128 << 10, 512 << 10, 2 << 20);
+}
+
 /* Each step has its own random stream, so that a change of one leaves the others' draws as they are. */
 void plan_add_features(struct plan *plan, struct prng prng)
 {
     static void (*const steps[])(struct plan * plan, struct prng * prng) = {
-        add_admin, add_groups,  add_share_groups,  add_cleanup, add_disks,
-        add_loops, add_schemas, plan_add_balancer, add_aimed,   plan_add_tables,
+        add_admin,   add_groups,        add_share_groups, add_cleanup,     add_disks,   add_loops,
+        add_schemas, plan_add_balancer, add_aimed,        plan_add_tables, add_durable,
     };
 
     plan->is_mixed = true;

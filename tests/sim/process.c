@@ -73,13 +73,30 @@ static void log_line(struct env *env, const char *line, size_t size)
 
 /* ---- jobs ---- */
 
+/* The serial job of the same lane that has to end first, or NULL. */
+static const struct task *predecessor_of(struct task *task)
+{
+    if (!task->job->is_serial)
+        return NULL;
+
+    for (struct list *link = task->link.prev; link != &task->process->tasks; link = link->prev) {
+        const struct task *other = (struct task *)(void *)link;
+        if (other->job->lane == task->job->lane)
+            return other;
+    }
+    return NULL;
+}
+
 static void on_task(struct timer *timer)
 {
     struct task *task = container_of(timer, struct task, timer);
     struct process *process = task->process;
     struct world *world = process->world;
+    const struct task *predecessor = predecessor_of(task);
     if (process->machine->paused_until_us > world->now_us) {
         timer_set(&world->events, timer, process->machine->paused_until_us);
+    } else if (predecessor) {
+        timer_set(&world->events, timer, predecessor->timer.at_ms + 1);
     } else if (!task->worked) {
         task->worked = true;
         task->job->work(task->job);

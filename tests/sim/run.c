@@ -7,6 +7,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/ghost.h"
+#include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/group/shares.h"
@@ -276,6 +277,7 @@ static void do_mischief(struct world *world)
     outages_ending(world, get_well);
     if (plan_has(&world->plan, WITH_AIMED_FAULTS) && !world->plan.flush && world->plan.min_isr > 1)
         crash_all(world);
+    durable_ending(world, get_well);
     tier_ending(world, get_well);
     add_missing_rot(world);
     backup_ending(world, get_well);
@@ -302,6 +304,7 @@ static void begin_world(struct world *world)
 
     truth_init(world);
     faults_begin(world);
+    durable_begin(world);
 }
 
 static void end_world(struct world *world)
@@ -315,6 +318,7 @@ static void end_world(struct world *world)
         sim_disk_free(&world->machines[i].disk);
         sim_disk_free(&world->machines[i].other_disk);
     }
+    durable_free(world);
     truth_free(world);
     vec_free(&world->events.heap);
 }

@@ -56,6 +56,13 @@ static void flushed(struct plan *plan)
     plan->segment_bytes = 2000;
 }
 
+static void journaled(struct plan *plan)
+{
+    flushed(plan);
+    plan->features |= FEATURE_BIT(WITH_DURABLE);
+    plan->journal_bytes = 64 << 10;
+}
+
 static void three_nodes(struct plan *plan)
 {
     plan->controllers = plan->brokers = plan->nodes = plan->replicas = 3;
@@ -225,6 +232,8 @@ const struct scenario scenarios[] = {
     {"move", NULL, two_disks, move},
     {"move-second", "/more", two_disks, move},
     {"shards", NULL, sharded, NULL},
+    {"journal-power", NULL, journaled, cut_power},
+    {"journal-kill", NULL, journaled, kill},
 };
 const int scenario_count = countof(scenarios);
 

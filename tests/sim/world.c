@@ -13,6 +13,7 @@
 
 static void add_machines(struct world *world)
 {
+    world->plan.lacks_sync_all = !plan_has(&world->plan, WITH_DURABLE);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
     for (int i = 1; i <= world->machine_count; i++) {

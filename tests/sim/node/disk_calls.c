@@ -2,6 +2,7 @@
 #include "tests/sim/node/disk_calls.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"
 
 /* What a loop is in the middle of, where the names of the files do not tell. */
@@ -147,6 +148,7 @@ static void on_call(struct machine *machine, enum disk_call call, const char *pa
 {
     const struct map *all = &machine->disk.pending;
     bool has_waited = false;
+    durable_on_call(machine, call, path);
     if (all->count && activity != IN_TASK && call != DISK_SYNC && call != DISK_TRUNCATE) {
         const char *slash = strrchr(path, '/');
         has_waited |= slash && run_tasks(map_get(all, path, (size_t)(slash - path)));

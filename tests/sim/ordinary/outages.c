@@ -232,6 +232,24 @@ static bool is_in_service(const struct world *world, const struct node *node)
     return broker && !broker->fenced && broker->epoch == node->replicas.broker_epoch;
 }
 
+/* A replica that confirms only what is on its disk may lead after a power cut. */
+static bool has_leaders(const struct outage *outage)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&brokers_image(outage->world)->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct meta_partition *state = &topic->partitions[i];
+            int32_t running = 0;
+            for (int32_t r = 0; r < state->replicas.count; r++)
+                running += broker_node(&outage->world->machines[state->replicas.ids[r]]) != NULL;
+
+            bool has_one = state->leader > 0 && !outage->is_down[state->leader];
+            if (!has_one && running > state->replicas.count - outage->world->plan.min_isr)
+                return false;
+        }
+    return true;
+}
+
 /* Returns what is missing, or NULL. */
 static const char *missing_service(const struct outage *outage)
 {
@@ -251,7 +269,11 @@ static const char *missing_service(const struct outage *outage)
 
     if (!has_controller)
         return "there is no active controller";
-    return has_brokers ? NULL : "a running broker is not registered and unfenced";
+    if (!has_brokers)
+        return "a running broker is not registered and unfenced";
+
+    bool is_durable = plan_has(&world->plan, WITH_DURABLE) && world->plan.flush;
+    return !is_durable || has_leaders(outage) ? NULL : "a partition with enough replicas has no leader";
 }
 
 static void await_service(const struct outage *outage)

@@ -3,6 +3,7 @@
 
 #include "broker/replica/ownership.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"
 
 struct offset_key {
@@ -42,7 +43,7 @@ static bool is_durable(const struct log_walk *walk)
 }
 
 /* NULL: the log has what the request says. */
-static const char *find_fault(const struct machine *machine, const struct plog *log,
+static const char *find_fault(const struct machine *machine, const struct plog *log, struct uuid topic_id,
                               const struct fetch_request_partition *sent, bool needs_flush)
 {
     struct log_walk walk;
@@ -54,7 +55,8 @@ static const char *find_fault(const struct machine *machine, const struct plog *
         /* A log that was truncated within a gap of compaction ends with an empty segment at that offset. */
         return vec_last(&log->segments)->base == sent->fetch_offset ? NULL : "is not in its log";
     }
-    if (needs_flush && !is_durable(&walk))
+    if (needs_flush && !is_durable(&walk) &&
+        !journal_has_batch(machine, log, (struct place){topic_id, sent->partition}, &walk.batch))
         return "is not durable";
 
     /* A request for a copy of a corrupt batch is for the middle of the log, and names no epoch. */
@@ -75,7 +77,7 @@ static void check_partition(const struct machine *machine, int64_t broker_epoch,
     bool is_metadata = uuid_eq(topic_id, METADATA_TOPIC_ID);
     const struct plog *log =
         is_metadata ? node->quorum.log : replicas_peek(&node->replicas, topic_id, sent->partition)->log;
-    const char *fault = find_fault(machine, log, sent, is_metadata || world->plan.flush);
+    const char *fault = find_fault(machine, log, topic_id, sent, is_metadata || world->plan.flush);
     if (fault && !excused(truth_is_gone(world, key.place), "K9: the topic may be deleted"))
         world_fail(world, "K9", "%s fetches from %lld for %s, and the batch before that %s", machine->host,
                    (long long)sent->fetch_offset, log->dir, fault);

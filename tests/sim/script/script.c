@@ -67,7 +67,9 @@ void script_plan(const struct script *script, struct world *parent, struct plan 
 
     plan->loops = parent->plan.loops;
     plan->fetchers = 1;
-    plan->flush = parent->plan.flush;
+    plan->features |= parent->plan.features & FEATURE_BIT(WITH_DURABLE);
+    plan->flush = parent->plan.flush || plan_has(plan, WITH_DURABLE);
+    plan->journal_bytes = parent->plan.journal_bytes;
     plan->turn_max_us = parent->plan.turn_max_us;
     plan->delay_max_us = plan->delay_min_us * world_between(parent, 2, 20);
     plan->sync_max_us = plan->sync_min_us * world_between(parent, 2, 50);

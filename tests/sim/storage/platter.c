@@ -1,9 +1,11 @@
 /* platter.c - see platter.h. */
 #include "tests/sim/storage/platter.h"
 
+#include "broker/replica/journals.h"
 #include "broker/replica/strays.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/replica/unclean.h"
@@ -21,6 +23,9 @@ struct watched { /* A log, as of the last turn. */
     int64_t flushed; /* Up to here it was found on the platter... */
     int64_t kept;    /* ...and up to here that was committed, too. */
     int64_t watermark;
+    int64_t journaled; /* Up to here it was found there or in the journal, which then had this tail. */
+    int64_t journal_tail;
+    int64_t end_max;  /* No replay may make it longer. */
     uint32_t changes; /* Cuts and swaps. */
     bool leads;
 };
@@ -100,7 +105,26 @@ struct claim { /* Records in [from, to) are safe. */
     int64_t from, to;
     bool gaps; /* A compacted segment need not have its name yet, while those that it replaces have theirs. */
     const char *as;
+    const struct place *place; /* Its records may be in the journal; NULL: they may not. */
 };
+
+/* A replay needs the topic id, and cannot repeat a truncation. */
+static bool is_journaled(const struct machine *machine, const struct log_walk *walk,
+                         const struct place *place)
+{
+    char path[SEGMENT_PATH_MAX + 32];
+    const struct inode *file = container_of(walk->bytes, struct inode, cache);
+    if (!place || !journal_has_batch(machine, walk->log, *place, &walk->batch))
+        return false;
+
+    for (size_t i = 0; i < file->changes.count; i++)
+        if (file->changes.items[i].truncate && (int64_t)file->platter.size > file->changes.items[i].pos)
+            return false;
+
+    snprintf(path, sizeof path, "%s/partition.metadata", walk->log->dir);
+    const struct inode *metadata = find_on_platter(&machine->disk, path);
+    return metadata && metadata->platter.size > 0;
+}
 
 static void check_claim(const struct world *world, const struct machine *machine, const struct plog *log,
                         struct claim claim)
@@ -121,13 +145,13 @@ static void check_claim(const struct world *world, const struct machine *machine
                 file = log_segment_inode(&machine->disk, log->segments.items[walk.segment]);
             }
         }
-        if (!file || &file->cache != walk.bytes)
-            world_fail(world, "S1", "%s: %lld counts as %s, and the name of %s is not on the platter",
-                       machine->host, (long long)walk.batch.base_offset, claim.as, path);
-        if ((int64_t)file->platter.size < walk.pos ||
-            memcmp(file->platter.data + walk.pos - walk.batch.size, walk.batch.data, (size_t)walk.batch.size))
-            world_fail(world, "S1", "%s: %lld of %s counts as %s, and is not on the platter", machine->host,
-                       (long long)walk.batch.base_offset, path, claim.as);
+        bool has_name = file && &file->cache == walk.bytes;
+        bool has_batch = has_name && (int64_t)file->platter.size >= walk.pos &&
+                         !memcmp(file->platter.data + walk.pos - walk.batch.size, walk.batch.data,
+                                 (size_t)walk.batch.size);
+        if (!has_batch && !is_journaled(machine, &walk, claim.place))
+            world_fail(world, "S1", "%s: %lld of %s counts as %s, and %s not on the platter", machine->host,
+                       (long long)walk.batch.base_offset, path, claim.as, has_name ? "is" : "that name is");
     }
 }
 
@@ -136,11 +160,36 @@ static void note_flushed(const struct world *world, const struct machine *machin
 {
     if (flushed > watched->flushed)
         check_claim(world, machine, watched->log,
-                    (struct claim){watched->flushed, flushed, watched->gaps, "flushed"});
+                    (struct claim){watched->flushed, flushed, watched->gaps, "flushed", NULL});
     watched->flushed = flushed;
 }
 
-/* With flush.messages=1. What lies below a replica's recovery point was looked at in its own turn. */
+static int64_t durable_end(const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    bool counts = partition->durable && partition->journal_run.cuts == log->cuts;
+    return counts && partition->flushed_end > log->recovery_point ? partition->flushed_end
+                                                                  : log->recovery_point;
+}
+
+/* When the journal drops rounds, their records have to be in the segments. */
+static void note_journaled(const struct world *world, const struct machine *machine, struct watched *watched,
+                           const struct partition *partition)
+{
+    const struct dir_journal *journal = partition->dir->journal;
+    int64_t end = durable_end(partition), tail = journal ? journal->journal.tail : 0;
+    int64_t from = watched->flushed;
+    if (tail == watched->journal_tail && watched->journaled > from)
+        from = watched->journaled;
+
+    check_claim(world, machine, watched->log,
+                (struct claim){from, end, watched->gaps, "journaled", &watched->place});
+    watched->journaled = end;
+    watched->journal_tail = tail;
+    watched->end_max = journal_has_latest_run(partition) ? watched->log->end_offset : INT64_MAX;
+}
+
+/* Without write caching. What a replica takes for durable was looked at in its own turn. */
 static void check_committed(const struct world *world, const struct partition *leader, bool gaps)
 {
     const struct image *image = brokers_image(world);
@@ -157,9 +206,9 @@ static void check_committed(const struct world *world, const struct partition *l
             continue; /* It has just come, or it has gone by a decision that was not seen yet. */
         const struct partition *own = replicas_find(&node->replicas, leader->topic_id, leader->index);
         if (own && own->log)
-            check_claim(
-                world, machine, own->log,
-                (struct claim){own->log->recovery_point, leader->isr.high_watermark, gaps, "committed"});
+            check_claim(world, machine, own->log,
+                        (struct claim){durable_end(own), leader->isr.high_watermark, gaps, "committed",
+                                       &(struct place){own->topic_id, own->index}});
     }
 }
 
@@ -228,6 +277,9 @@ static void check_kept(const struct world *world, const struct machine *machine,
                  "S4: a log is shorter, and the replica has had bit rot"))
         world_fail(world, "S4", "%s has cut %s at %lld, and %lld were flushed and committed", machine->host,
                    path, (long long)partition->log->end_offset, (long long)former->kept);
+    if (partition->log && partition->log->end_offset > former->end_max)
+        world_fail(world, "S9", "%s has opened %s up to %lld, and it ended at %lld after its truncation",
+                   machine->host, path, (long long)partition->log->end_offset, (long long)former->end_max);
 }
 
 static void note_opened(const struct world *world, const struct machine *machine, struct watched *watched)
@@ -293,11 +345,13 @@ static void watch_partition(const struct world *world, const struct machine *mac
         watched->gaps = world->plan.compact || plan_brokers_own(partition->topic);
         if (mirror_own_epoch(world, partition->topic))
             watched->gaps = source_has_gaps(world, partition->topic);
+        watched->journaled = 0;
         note_opened(world, machine, watched);
     }
     if (opened || watched->changes != log->cuts + log->swaps || (leads && !watched->leads))
         check_replay(world, machine, watched, watermark);
     note_flushed(world, machine, watched, log->recovery_point);
+    note_journaled(world, machine, watched, partition);
     /* A mirror that skips to its source's start offset commits no record by that. */
     bool skips = watermark == log->start_offset &&
                  mirror_copies_in(world, partition->topic, partition->state.leader_epoch);
@@ -307,7 +361,7 @@ static void watch_partition(const struct world *world, const struct machine *mac
     watched->changes = log->cuts + log->swaps;
     watched->leads = leads;
     watched->watermark = watermark;
-    watched->kept = watermark < watched->flushed ? watermark : watched->flushed;
+    watched->kept = watermark < watched->journaled ? watermark : watched->journaled;
 }
 
 /* Brings what is known of this partition to `index`, where it mostly is. */
@@ -335,6 +389,7 @@ void platter_watch(struct world *world, const struct machine *machine)
     if (platter->metadata.log != node->quorum.log) {
         platter->metadata = (struct watched){.log = node->quorum.log, .place = {METADATA_TOPIC_ID, 0}};
         note_opened(world, machine, &platter->metadata);
+        journal_check_opened(machine);
     }
     note_flushed(world, machine, &platter->metadata, node->quorum.raft.flushed_offset);
     for (size_t i = 0; i < platter->former.count; i++)
@@ -352,11 +407,24 @@ void platter_watch(struct world *world, const struct machine *machine)
     platter->logs.count = count;
 }
 
+void platter_forget(struct world *world, const struct machine *machine)
+{
+    struct platter *platter = &world->truth->platters[machine->number];
+    for (size_t i = 0; i < platter->former.count; i++) {
+        struct watched *former = &platter->former.items[i];
+        former->kept = former->kept < former->flushed ? former->kept : former->flushed;
+        former->end_max = INT64_MAX;
+    }
+}
+
 void platter_restart(struct world *world, const struct machine *machine)
 {
     struct platter *platter = &world->truth->platters[machine->number];
     for (size_t i = 0; i < platter->logs.count; i++)
         vec_push(&platter->former, platter->logs.items[i]);
+    for (size_t i = 0; i < platter->former.count; i++)
+        if (machine->blown) /* It may have appended in that turn. */
+            platter->former.items[i].end_max = INT64_MAX;
     /* In a turn that nobody saw it may have dropped all its records, as the leader's begin behind them. */
     for (size_t i = 0; machine->blown && i < platter->former.count; i++) {
         const char *topic = truth_topic(world, platter->former.items[i].place);

@@ -18,6 +18,12 @@ static struct world {
     int64_t now_ms;
 } world;
 
+static void fill_random(struct env *env, void *data, size_t size)
+{
+    (void)env;
+    memset(data, 1, size);
+}
+
 static int64_t get_time(struct env *env)
 {
     (void)env;
@@ -57,7 +63,8 @@ static void pass(struct replicas *replicas)
 
 static void begin(struct replicas *replicas, uint64_t seed)
 {
-    static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .submit = submit};
+    static const struct env_ops env_ops = {
+        .now_ms = get_time, .wall_ms = get_time, .random = fill_random, .submit = submit};
     static const struct logger quiet;
     static struct config config;
     static struct settings settings;

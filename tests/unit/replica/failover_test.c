@@ -212,6 +212,7 @@ Test(failover, a_stalled_flush_that_a_data_loop_reports_is_passed_on)
     struct partition stalled = *replicas_peek(replicas, topic_id, 0);
     stalled.durable = stalled.flushing = true;
     stalled.flushed_end = 0;
+    stalled.journal_run = (struct journal_run){0};
     stalled.flushing_ms = env_now(replicas->env) - replicas->lag_ms - 1;
     cr_assert(!replicas->offline_changed);
 

@@ -23,6 +23,12 @@ static struct {
     struct buf why;
 } start;
 
+static void fill_random(struct env *env, void *data, size_t size)
+{
+    (void)env;
+    memset(data, 1, size);
+}
+
 static int64_t get_time(struct env *env)
 {
     (void)env;
@@ -51,7 +57,8 @@ static void finish(struct env *env, struct job *const *jobs, size_t count, int64
 /* A broker that is about to look into a directory with three replicas. */
 static void begin(void)
 {
-    static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .finish = finish};
+    static const struct env_ops env_ops = {
+        .now_ms = get_time, .wall_ms = get_time, .random = fill_random, .finish = finish};
     static const struct logger quiet;
     struct disk *disk = disk_begin(1);
     start.env = (struct env){.ops = &env_ops, .disk = disk};
