@@ -87,6 +87,8 @@ void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
         follower->caught_up_ms = fetch->now_ms;
     else if (fetch->offset >= follower->leader_end && follower->fetched_ms > follower->caught_up_ms)
         follower->caught_up_ms = follower->fetched_ms;
+    if (fetch->offset > follower->end_offset)
+        follower->advanced_ms = fetch->now_ms;
     follower->end_offset = fetch->offset;
     follower->fetched_ms = fetch->now_ms;
     follower->leader_end = fetch->leader_end;
@@ -157,17 +159,28 @@ static bool keeps_up(const struct follower *follower, const struct isr_moment *m
            moment->now_ms - follower->caught_up_ms <= moment->lag_ms;
 }
 
-bool isr_drops_disk(const struct isr *isr, int8_t disk_speed, const struct isr_moment *moment)
+static bool has_enough_fast(const struct isr *isr, const struct isr_moment *moment)
 {
-    if (disk_speed != DISK_SLOW)
-        return false;
-
     int32_t fast = isr->disk_speed == DISK_FAST;
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = &isr->followers[i];
         fast += follower->member && follower->disk_speed == DISK_FAST && keeps_up(follower, moment);
     }
     return fast > 0 && fast >= isr->min;
+}
+
+bool isr_drops_disk(const struct isr *isr, int8_t disk_speed, const struct isr_moment *moment)
+{
+    return disk_speed == DISK_SLOW && has_enough_fast(isr, moment);
+}
+
+static bool stays(const struct isr *isr, const struct follower *follower, const struct isr_moment *moment)
+{
+    if (keeps_up(follower, moment))
+        return !isr_drops_disk(isr, follower->disk_speed, moment);
+
+    bool advances = follower->advanced_ms && moment->now_ms - follower->advanced_ms <= moment->lag_ms;
+    return advances && follower->disk_speed != DISK_FAST && !has_enough_fast(isr, moment);
 }
 
 bool isr_bars_disk(const struct isr *isr, int8_t disk_speed)
@@ -214,7 +227,7 @@ bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_pr
             member = keeps_up(follower, moment) && follower->end_offset >= 0 && has_all &&
                      ids_has(moment->able, follower->id);
         else
-            member = keeps_up(follower, moment) && !isr_drops_disk(isr, follower->disk_speed, moment);
+            member = stays(isr, follower, moment);
         changed |= member != follower->member || (follower->proposed && !member);
         if (member) {
             proposal->epochs[proposal->members.count] = follower->broker_epoch;

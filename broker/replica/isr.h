@@ -13,7 +13,8 @@
  *
  * SLOW DISKS. A replica whose every sync takes seconds never lags for long, yet all writes wait for it. So a
  * DISK_SLOW replica leaves, the leader too, if min.insync.replicas members are DISK_FAST. It stays out while
- * that many members are not DISK_SLOW. Each replica judges its own disk: see sync_times.h.
+ * that many members are not DISK_SLOW. Without that many fast ones, a follower that is not DISK_FAST stays
+ * for as long as it makes progress, however far it lags. Each replica judges its own disk: see sync_times.h.
  *
  * PURE. INVARIANTS (isr_check): the watermark never falls and is never beyond a member's end.
  * OWNER: struct partition. SPEC: KIP-497, KIP-841, KIP-903, KIP-966.
@@ -36,6 +37,7 @@ struct follower {
     int64_t start_offset; /* Where its log begins, as it said last; -1: not heard yet. */
     int64_t caught_up_ms; /* When it last held all that the leader held. */
     int64_t gained_ms;    /* When it last told a new offset while it was no member. */
+    int64_t advanced_ms;  /* When end_offset last grew; 0: it never has. */
     int64_t fetched_ms;   /* Its last fetch, and... */
     int64_t leader_end;   /* ...how much the leader had by then. */
     int64_t broker_epoch; /* Of the life that fetched. */

@@ -135,6 +135,20 @@ def test_slow_disks_stay_without_enough_faster_ones(start, slow_ids, min_isr):
     assert changes(cluster) == before
 
 
+def test_followers_that_lag_stay_while_all_disks_are_slow(start):
+    cluster = start(replica_lag_time_max_ms=LAG_MS, replica_fetch_max_bytes=1000)
+    before, writer = changes(cluster), Writer(cluster, "t", enable_idempotence=False, acks=1, batch_num_messages=1)
+    for node in cluster.nodes.values():
+        break_disk(node.disks[0], SLOW)
+
+    # A follower gets one of these for each sync.
+    for _ in range(12):
+        writer.write(b"x" * 1000)
+    writer.finish()
+    write(cluster, b"last")
+    assert changes(cluster) == before
+
+
 @pytest.mark.parametrize("fault", ["journal", "all-files"])
 def test_a_failed_sync_fails_the_log_directory_for_good(start, fault):
     cluster = start(disks=2, log_journal_bytes=1 << 20, **PATIENT)

@@ -86,3 +86,20 @@ Test(sync_times, a_slow_replica_leaves_only_for_enough_fast_ones)
         cr_assert_eq(isr_bars_disk(&isr, DISK_SLOW), cases[i].bars, "%zu", i);
     }
 }
+
+Test(sync_times, a_slow_follower_that_lags_stays_while_it_is_needed_and_advances)
+{
+    struct meta_partition state = {.replicas = {2, {1, 2}}, .isr = {2, {1, 2}}, .leader = 1};
+    struct isr isr = {.min = 2};
+    struct isr_proposal proposal;
+    struct isr_moment moment = {.now_ms = 100000, .lag_ms = LAG_MS, .leader_end = 100, .able = &state.isr};
+    struct isr_fetch fetch = {
+        .id = 2, .offset = 5, .leader_end = 100, .now_ms = 90000, .disk_speed = DISK_SLOW};
+    isr_set(&isr, &state, 1, true, 0);
+    isr_on_fetch(&isr, &fetch);
+    cr_assert(!isr_propose(&isr, &moment, &proposal));
+
+    moment.now_ms = fetch.now_ms += LAG_MS + 1;
+    isr_on_fetch(&isr, &fetch);
+    cr_assert(isr_propose(&isr, &moment, &proposal) && proposal.members.count == 1);
+}
