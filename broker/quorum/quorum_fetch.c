@@ -19,7 +19,6 @@
 #include "broker/replica/replicas.h"
 #include "common/bugs.h"
 
-enum { FRESH_MS = 3 * FETCH_WAIT_MS };
 enum { PORTION_MIN = 16 * 1024, PORTION_GROWTH = 4 };
 
 /* ---- the leader ---- */
@@ -258,6 +257,7 @@ struct fetching {
     int64_t offset; /* Where the log ended when it was asked. */
     int64_t asked_ms;
     int32_t wait_ms;
+    bool is_keep_alive; /* See is_keep_alive_due(). */
 };
 
 void quorum_pause_fetching(struct quorum *quorum)
@@ -373,6 +373,20 @@ static bool is_usable(const struct fetch_response *response)
            (partition->snapshot_id.epoch < 0 || (snapshot >= 0 && snapshot < INT64_MAX / 2));
 }
 
+static void learn_endpoints(struct quorum *quorum, const struct fetch_response *response)
+{
+    for (int32_t i = 0; i < response->node_endpoints.count; i++)
+        quorum_learn(quorum, response->node_endpoints.items[i].node_id,
+                     response->node_endpoints.items[i].host, response->node_endpoints.items[i].port);
+}
+
+static bool is_from_leader(const struct raft *raft, int32_t id,
+                           const struct fetch_response_partition *partition)
+{
+    return !partition->error_code && raft->role == RAFT_FOLLOWER && raft->durable.leader_id == id &&
+           partition->current_leader.leader_epoch == raft->durable.epoch;
+}
+
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
     struct fetching *fetching = context;
@@ -383,6 +397,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     int64_t offset = fetching->offset, asked_ms = fetching->asked_ms, now = env_now(quorum->runtime->env);
     const struct fetch_response *response = body;
     bool late = quorum->fetching != fetching; /* Another leader was asked meanwhile. */
+    bool is_keep_alive = fetching->is_keep_alive;
     (void)arena;
     if (!err) { /* Also from a leader that was given up too soon: the next one gets more time. */
         raft_note_delay(raft, now, now - asked_ms - fetching->wait_ms);
@@ -403,9 +418,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         quorum_pause_fetching(quorum);
         return;
     }
-    for (int32_t i = 0; i < response->node_endpoints.count; i++)
-        quorum_learn(quorum, response->node_endpoints.items[i].node_id,
-                     response->node_endpoints.items[i].host, response->node_endpoints.items[i].port);
+    learn_endpoints(quorum, response);
     const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
     quorum_note_portion(quorum, partition->records.size, asked_ms);
     raft_on_epoch(raft, now, partition->current_leader.leader_epoch, partition->current_leader.leader_id);
@@ -415,10 +428,11 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         quorum->hooks.on_resigned(quorum->hooks.owner, leader_id);
     }
     /* What this node has written since, while it led itself, is not what the leader compared with its log. */
-    if (partition->error_code || raft->role != RAFT_FOLLOWER || raft->durable.leader_id != leader_id ||
-        partition->current_leader.leader_epoch != raft->durable.epoch || offset != quorum->log->end_offset) {
+    if (!is_from_leader(raft, leader_id, partition) || offset != quorum->log->end_offset) {
         if (partition->error_code)
             quorum_pause_fetching(quorum);
+        else if (is_keep_alive && is_from_leader(raft, leader_id, partition))
+            raft_on_fetched(raft, now, leader_id, raft->high_watermark);
         return;
     }
     if (raft->save) /* No record comes before its epoch is written down: see check_end(). It is asked again.
@@ -502,12 +516,35 @@ static bool awaits_truncation(struct quorum *quorum)
     return true;
 }
 
+/*
+ * The leader resigns if a majority does not fetch. So during a slow flush a voter fetches from the offset
+ * that is on its disk, and ignores the records. It stops once the flush seems to hang.
+ */
+static bool is_keep_alive_due(struct quorum *quorum)
+{
+    enum { FETCH_TIMEOUTS_MAX = 10 };
+    const struct raft *raft = &quorum->raft;
+    int64_t now = env_now(quorum->runtime->env), due_ms = raft->heard_ms + raft->config.fetch_ms / 2;
+    bool hangs = now - quorum->flushing_ms >= (int64_t)FETCH_TIMEOUTS_MAX * raft->config.fetch_ms;
+    if (!quorum->flushing || hangs || raft->role != RAFT_FOLLOWER || !raft_is_voter(raft))
+        return false;
+    if (now >= due_ms)
+        return true;
+
+    quorum->backlog_timer.fire = on_backlog_timer;
+    timer_set(&quorum->runtime->timers, &quorum->backlog_timer, due_ms);
+    return false;
+}
+
 void quorum_fetch_next(struct quorum *quorum)
 {
     /* The offset that is asked for says what is on disk here: so the flush comes first. */
+    bool is_unflushed =
+        quorum->log->recovery_point < quorum->log->end_offset && !has_bug(BUG_UNFLUSHED_ACKED);
+    int64_t offset = is_unflushed ? quorum->log->recovery_point : quorum->log->end_offset;
     if (quorum->fetching || quorum->incoming || timer_is_set(&quorum->fetch_timer) ||
         quorum->runtime->failed || quorum->raft.save || quorum->writer.truncation == TRUNCATION_DUE ||
-        (quorum->log->recovery_point < quorum->log->end_offset && !has_bug(BUG_UNFLUSHED_ACKED)))
+        (is_unflushed && !is_keep_alive_due(quorum)))
         return;
     struct quorum_peer *peer = whom_to_ask(quorum);
     if (!peer) {
@@ -530,16 +567,17 @@ void quorum_fetch_next(struct quorum *quorum)
     /* Without an epoch it gets records and confirms none: it may have promised a later leader not to. */
     bool confirms = quorum->raft.role == RAFT_FOLLOWER && !quorum->raft.durable.lost_vote;
     partition->current_leader_epoch = confirms ? quorum->raft.durable.epoch : -1;
-    partition->fetch_offset = quorum->log->end_offset;
-    partition->last_fetched_epoch = raft_last_epoch(&quorum->raft);
+    partition->fetch_offset = offset;
+    partition->last_fetched_epoch =
+        is_unflushed ? epochs_at(&quorum->log->epochs, offset - 1) : raft_last_epoch(&quorum->raft);
     partition->log_start_offset = quorum->log->start_offset;
     partition->partition_max_bytes = quorum_portion(quorum, "controller.quorum.fetch.max.bytes");
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
     id_claim_sign(quorum, peer, request, &arena);
     struct fetching *fetching = mem_alloc(sizeof *fetching);
-    *fetching = (struct fetching){quorum, peer, quorum->log->end_offset, env_now(quorum->runtime->env),
-                                  request->max_wait_ms};
+    *fetching = (struct fetching){
+        quorum, peer, offset, env_now(quorum->runtime->env), request->max_wait_ms, is_unflushed};
     quorum->fetching = fetching;
     leader_probe_start(quorum, request->max_wait_ms);
     peer_call(&peer->peer,
@@ -550,47 +588,4 @@ void quorum_fetch_next(struct quorum *quorum)
                              .timeout_ms = FETCH_WAIT_MS + quorum->raft.config.fetch_ms},
               request);
     arena_free(&arena);
-}
-
-/*
- * An idle follower's last answered question is up to two waits old. Who has been silent for
- * broker.hang.timeout.ms may be fenced, and from then on news does not wait for him.
- */
-static int64_t follower_fresh_ms(const struct quorum *quorum)
-{
-    int64_t hang_ms = config_int(quorum->runtime->config, "broker.hang.timeout.ms");
-    int64_t early_ms = leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum));
-    return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms - early_ms : FRESH_MS;
-}
-
-int64_t quorum_fresh_until_ms(const struct quorum *quorum)
-{
-    const struct raft *raft = &quorum->raft;
-    if (raft->role != RAFT_LEADER) { /* What it has heard in this turn is not in its image before the end. */
-        bool has_all = raft->role == RAFT_FOLLOWER &&
-                       quorum->view->image->next_offset >= raft->high_watermark &&
-                       quorum->view->image->next_offset >= quorum->told_watermark;
-        return has_all ? quorum->fresh_ms + follower_fresh_ms(quorum) : INT64_MIN;
-    }
-    if (quorum->unapplied_ms)
-        return INT64_MIN;
-    /* Voters that probe may have elected another leader sooner. */
-    int64_t span_ms = leader_probe_is_enabled(quorum) ? LEADER_PROBE_SILENCE_MS : FRESH_MS,
-            until_ms = INT64_MIN;
-    for (size_t i = 0; i < raft->voters.count; i++) { /* Until a majority has not fetched for that long. */
-        bool self = raft->voters.items[i].id == quorum->runtime->id;
-        int64_t since = self ? FOR_EVER_MS : raft->voters.items[i].fetched_ms;
-        size_t present = 0;
-        for (size_t k = 0; k < raft->voters.count; k++)
-            present +=
-                raft->voters.items[k].id == quorum->runtime->id || raft->voters.items[k].fetched_ms >= since;
-        if (present >= raft_majority(raft) && since + span_ms >= until_ms)
-            until_ms = since + span_ms + 1;
-    }
-    return until_ms;
-}
-
-bool quorum_is_fresh(const struct quorum *quorum)
-{
-    return env_now(quorum->runtime->env) < quorum_fresh_until_ms(quorum);
 }

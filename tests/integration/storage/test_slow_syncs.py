@@ -94,11 +94,11 @@ def test_slow_syncs_cause_no_election(start, is_controller):
     before = changes(cluster)
 
     with writing(cluster):
-        for delay_ms in (3000, 200):
+        for delay_ms in (4000, 200):
             for node in [controller] if is_controller else others:
                 break_disk(node.disks[0], "tardy %d" % delay_ms)
             cluster.cairn("config", "set", "retention.ms=%d" % time.time_ns(), "--topic", "t")
-            time.sleep(2 * delay_ms / 1000)
+            time.sleep(delay_ms / 1000 + 1)
     assert changes(cluster) == before
 
 
