@@ -295,6 +295,20 @@ enum bug {
 
     BUG_HOLD_SWEPT,   /* O7 with only,tiers,delete-records: a broker deletes held objects. */
     BUG_HOLD_ENDLESS, /* P15 with only,tiers: objects stay held after a move. */
+
+    /* The journal. */
+    BUG_ROUND_UNSYNCED,    /* S1 with only,durable: a round is not synced. */
+    BUG_RING_REUSED_EARLY, /* S1 with only,durable: space is reused before the background sync. */
+    BUG_RETIRED_UNSYNCED,  /* S1 with only,version-changes,durable: a journal is removed without a sync. */
+    BUG_GAP_JOURNALED,     /* S1 with only,version-changes,durable: entries count behind a gap. */
+    BUG_CUT_JOURNALED, /* S1 with only,durable,aimed-faults: entries count before a truncation is flushed. */
+    BUG_HOMELESS_JOURNALED, /* S1 with only,durable: they count before the log's directory is durable. */
+    BUG_NO_REPLAY,          /* S4 with only,durable: a start replays nothing. */
+    BUG_EARLIER_RUN,        /* S4 with only,durable,aimed-faults: a replay takes a partition's first run. */
+    BUG_LAP_IS_GAP,         /* S6 with only,durable: the unused end of a lap passes for a missing round. */
+    BUG_ROT_TRUSTED, /* P2 with only,durable,bit-rot: a log with a corrupt journal passes for complete. */
+    BUG_WATERMARK_PAST_CUT, /* H3 with only,ordinary,durable,caching-changes: the checkpoint's high watermark
+                               passes a truncation that is not flushed. */
 };
 
 #ifndef BUG

@@ -1,6 +1,7 @@
 /* journal.c - see journal.h. */
 #include "storage/journal.h"
 
+#include "common/bugs.h"
 #include "common/marks.h"
 #include "storage/segment.h"
 
@@ -118,7 +119,7 @@ enum err journal_remove(const struct log_dir *dir)
 static enum err retire(struct journal *journal)
 {
     const struct log_dir *dir = journal->dir;
-    enum err err = sync_logs(journal, journal->file, SYNCER_ROUND);
+    enum err err = has_bug(BUG_RETIRED_UNSYNCED) ? OK : sync_logs(journal, journal->file, SYNCER_ROUND);
     if (!err && journal->is_corrupt)
         err = rename_file(dir, JOURNAL_NAME, JOURNAL_NAME ".corrupt");
     if (err)
@@ -154,7 +155,7 @@ static uint8_t *take_blocks(struct buf *scratch, int64_t size)
 static enum err write_blocks(struct file *file, int64_t pos, const uint8_t *data, int64_t size)
 {
     enum err err = file->ops->write(file, pos, data, (size_t)size);
-    return err ? err : file->ops->sync(file);
+    return err || (pos > 0 && has_bug(BUG_ROUND_UNSYNCED)) ? err : file->ops->sync(file);
 }
 
 /* The file gets its name with a durable header, so one without a header is corrupt. */
@@ -310,6 +311,8 @@ void journal_complete(struct journal *journal, struct journal_write *write)
 
     bool is_sync_due = journal->file && journal->head - journal->synced >= journal->capacity / 3;
     if (is_sync_due && !journal->is_syncing && !journal->failure) {
+        if (has_bug(BUG_RING_REUSED_EARLY))
+            raise_synced(journal, journal->head);
         journal->is_syncing = true;
         write->sync = (struct journal_sync){.file = file_ref(journal->file), .position = journal->head};
     }

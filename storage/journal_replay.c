@@ -1,6 +1,7 @@
 /* journal_replay.c - see journal_replay.h. */
 #include "storage/journal_replay.h"
 
+#include "common/bugs.h"
 #include "common/marks.h"
 #include "storage/plog_recent.h"
 
@@ -95,7 +96,7 @@ static void add_entry(struct map *runs, const struct journal_entry *entry, int64
         run = mem_zalloc(sizeof *run);
         map_put(runs, &entry->key, sizeof entry->key, run);
     }
-    if (entry->run < run->number)
+    if (entry->run < run->number || (has_bug(BUG_EARLIER_RUN) && run->number && entry->run > run->number))
         return;
 
     if (entry->run > run->number) {
@@ -120,7 +121,8 @@ static enum err find_entries(struct journal_contents *contents)
         if (round->header.position < tail)
             continue;
 
-        contents->is_corrupt |= round->header.previous_end > reached;
+        contents->is_corrupt |=
+            (has_bug(BUG_LAP_IS_GAP) ? round->header.position : round->header.previous_end) > reached;
         reached = round->header.position + journal_pad(round->header.size);
         err = read_at(contents->file, round->pos, round->header.size, &bytes);
 
@@ -251,7 +253,7 @@ static enum err replay_entry(struct plog *log, const struct journal_entry *entry
 enum err journal_replay(const struct journal_contents *contents, struct journal_key key, struct plog *log)
 {
     const struct found_run *run = map_get(&contents->runs, &key, sizeof key);
-    if (!run)
+    if (!run || has_bug(BUG_NO_REPLAY))
         return OK;
 
     struct buf bytes = {0};

@@ -2,6 +2,7 @@
 #include "broker/replica/journals.h"
 
 #include "broker/replica/ownership.h"
+#include "common/bugs.h"
 
 /* To write an append of this size twice costs more than to sync its segment. */
 enum { LARGE_APPEND = 256 << 10 };
@@ -27,7 +28,8 @@ bool journaling_is_pending(const struct partition *partition)
 static bool run_counts(const struct partition *partition)
 {
     const struct journal_run *run = &partition->journal_run;
-    return run->number && run->cuts == partition->log->cuts && run->start <= partition->log->recovery_point;
+    return run->number && run->cuts == partition->log->cuts &&
+           (run->start <= partition->log->recovery_point || has_bug(BUG_GAP_JOURNALED));
 }
 
 bool journaling_covers(const struct partition *partition)
@@ -194,7 +196,8 @@ static bool may_replay_into(const struct partition *partition)
 {
     const struct plog *log = partition->log;
     bool has_directory = log->was_flushed || (partition->created && partition->assignment.is_durable);
-    return has_directory && log->unflushed_cut == INT64_MAX;
+    return (has_directory || has_bug(BUG_HOMELESS_JOURNALED)) &&
+           (log->unflushed_cut == INT64_MAX || has_bug(BUG_CUT_JOURNALED));
 }
 
 /* A partition's directory may be a link to another file system, which the journal does not sync. */

@@ -2,6 +2,7 @@
 #include "broker/replica/journals.h"
 
 #include "broker/metadata/levels.h"
+#include "common/bugs.h"
 
 /* A small disk is left to the records. */
 static int64_t capacity_of(const struct replicas *replicas, const struct log_dir *dir)
@@ -47,7 +48,7 @@ enum err journals_replay(const struct replicas *replicas, const struct log_dir *
 {
     int64_t end = log->end_offset;
     enum err err = dir->journal ? journal_replay(&dir->journal->left, key, log) : OK;
-    *is_complete = !dir->journal || !dir->journal->left.is_corrupt;
+    *is_complete = !dir->journal || !dir->journal->left.is_corrupt || has_bug(BUG_ROT_TRUSTED);
 
     /* Its own journal's entries may be from before a move to the directory that it was taken from. */
     for (size_t i = 0; i < replicas->dirs.count && !err; i++) {

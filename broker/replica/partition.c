@@ -23,7 +23,7 @@ int64_t partition_sync_began_ms(const struct partition *partition)
 
 int64_t partition_safe_watermark(const struct partition *partition)
 {
-    int64_t limit = partition->log->unflushed_cut;
+    int64_t limit = has_bug(BUG_WATERMARK_PAST_CUT) ? INT64_MAX : partition->log->unflushed_cut;
     if (partition->durable && partition->flushed_end < limit)
         limit = partition->flushed_end;
 

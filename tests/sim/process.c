@@ -95,6 +95,8 @@ static void on_task(struct timer *timer)
     const struct task *predecessor = predecessor_of(task);
     if (process->machine->paused_until_us > world->now_us) {
         timer_set(&world->events, timer, process->machine->paused_until_us);
+    } else if (task->job->lane && task->job->lane == process->machine->stalled_lane && !task->worked) {
+        timer_set(&world->events, timer, world->now_us + world->plan.sync_max_us);
     } else if (predecessor) {
         timer_set(&world->events, timer, predecessor->timer.at_ms + 1);
     } else if (!task->worked) {
@@ -209,6 +211,7 @@ static void bury(struct process *process, bool power)
     process->ops->destroy(process);
     sim_loops_free(loops);
     machine->process = NULL;
+    machine->stalled_lane = NULL;
     machine->fuse = 0;
     machine->power_fuse = false;
     machine->bad_sync = SYNC_GOOD;

@@ -113,10 +113,11 @@ struct machine {
     int64_t wrong_clock_ms;                  /* Added to that by a mistake, which excuses no deletion. */
     int64_t heard_us[MACHINES_MAX + 1];      /* When a packet of each machine last arrived. */
     int64_t paused_until_us;
-    int64_t late_us; /* When somebody last read what it had sent on a connection that is gone. */
-    int64_t slow_us; /* Added to each job: a busy disk. */
-    int fuse;        /* Disk operations until it dies; 0: none is set. */
-    bool power_fuse; /* The machine goes with it, not just the process. */
+    int64_t late_us;          /* When somebody last read what it had sent on a connection that is gone. */
+    int64_t slow_us;          /* Added to each job: a busy disk. */
+    const void *stalled_lane; /* Its jobs do not begin. */
+    int fuse;                 /* Disk operations until it dies; 0: none is set. */
+    bool power_fuse;          /* The machine goes with it, not just the process. */
     enum bad_sync { SYNC_GOOD, SYNC_FAILS, SYNC_FAILS_UNHEARD } bad_sync; /* What becomes of the next one. */
     bool had_rot;     /* A bit has flipped on one of its disks. */
     bool sync_failed; /* One did in the life of this process. */

@@ -11,6 +11,8 @@
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/durable/durable.h"
+#include "tests/sim/faults.h"
+#include "tests/sim/node/mistakes.h"
 
 enum { CALL_MS = 5000, BETWEEN_US = 4000000, AGAIN_US = 100000, PATIENCE_US = 200000 };
 enum { UPGRADE = 1, SAFE_DOWNGRADE };
@@ -167,5 +169,60 @@ void durable_changes_begin(struct durable *self)
     const struct plan *plan = &self->world->plan;
     self->change.fire = on_change;
     if (plan_has(plan, WITH_CACHING_CHANGES) || plan_has(plan, WITH_VERSION_CHANGES))
-        timer_set(&self->world->events, &self->change, world_between(self->world, 1, BETWEEN_US));
+        timer_set(&self->world->events, &self->change,
+                  self->world->now_us + world_between(self->world, 1, BETWEEN_US));
+}
+
+/* ---- a truncation that is not flushed ---- */
+
+static const struct partition *find_caching_leader(const struct durable *self)
+{
+    const struct world *world = self->world;
+    const struct meta_partition *state =
+        topic_partition(image_topic(brokers_image(world), str_of(plan_topic(self->topic))), 0);
+    const struct node *node =
+        state && state->leader > 0 ? broker_node(&world->machines[state->leader]) : NULL;
+    const struct partition *partition = node ? replicas_find(&node->replicas, state->topic_id, 0) : NULL;
+
+    return partition && partition->log && !partition->durable ? partition : NULL;
+}
+
+/* Its uncommitted tail is on the platter. Its checkpoints go on while its flushes stall. */
+static void depose_and_cut(struct world *world, const struct partition *leader)
+{
+    enum { CHECKPOINT_US = 7000000 };
+    struct machine *machine = &world->machines[leader->replicas->node_id];
+    const struct log_dir *dir = leader->dir;
+    const struct process *process = machine->process;
+    int64_t isolated_us = (world->plan.session_ms + 2 * world->plan.leader_ms) * (int64_t)1000;
+
+    world_say(world, "--- %s is isolated, and then its flushes stall", machine->host);
+    faults_isolate_from_nodes(machine, isolated_us);
+    mistakes_write_for(world, isolated_us);
+    if (machine->process != process)
+        return;
+
+    sim_disk_write_back(&machine->disk);
+    machine->stalled_lane = dir;
+    mistakes_write_for(world, CHECKPOINT_US);
+    faults_crash(machine, true);
+    machine->stalled_lane = NULL;
+}
+
+void durable_cut_truncation(struct durable *self, void (*get_well)(struct world *world))
+{
+    struct world *world = self->world;
+    if (world->plan.min_isr < 2 || self->asked_us || self->caching != CACHING_OFF)
+        return;
+
+    timer_cancel(&world->events, &self->change);
+    begin_caching(self);
+    mistakes_write_for(world, BETWEEN_US / 2);
+    get_well(world);
+
+    const struct partition *leader = find_caching_leader(self);
+    if (leader)
+        depose_and_cut(world, leader);
+    durable_changes_begin(self);
+    get_well(world);
 }

@@ -43,6 +43,8 @@ void durable_free(struct world *world);
 /* ---- changes.c ---- */
 
 void durable_changes_begin(struct durable *self);
+/* With write caching, a former leader loses power before its truncation is flushed. */
+void durable_cut_truncation(struct durable *self, void (*get_well)(struct world *world));
 
 /* ---- journal_file.c: the journal on the platter ---- */
 

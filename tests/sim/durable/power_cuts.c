@@ -151,6 +151,8 @@ void durable_ending(struct world *world, void (*get_well)(struct world *world))
         mistakes_write_for(world, DOWN_US);
         get_well(world);
     }
+    if (plan_has(&world->plan, WITH_CACHING_CHANGES) && world_draw(world, 2))
+        durable_cut_truncation(world->durable, get_well);
     if (plan_has(&world->plan, WITH_BIT_ROT))
         cut_with_rot(world->durable, get_well);
 }
