@@ -186,14 +186,18 @@ def test_a_journal_without_room_does_not_fail_the_log_directory(start):
     with open(node.disks[0] + "/filler", "wb") as filler:
         filler.write(b"x" * (2**20 - used_bytes(node.disks[0]) % 2**20 + 2**19))
     break_disk(node.disks[0], "quota %d" % (used_bytes(node.disks[0]) // 2**20 + 1))
-    for _ in range(300):
-        writer.write(b"x")
-        writer.finish()
+
+    def is_full():
+        if writer.producer.flush(0.1) == 0:
+            writer.write(b"x")
+        return "a disk is full" in node.log()
+
+    wait_for(is_full, "the disk to be full")
     mend_disk(node.disks[0])
+    check_kept(cluster, "t", writer)
 
     writes = value(node, "cairn_log_journal_writes_total")
-    assert writes < 300
-    wait_for(lambda: write(cluster, b"x") or value(node, "cairn_log_journal_writes_total") > writes, "the journal")
+    wait_for(lambda: write(cluster, b"last") or value(node, "cairn_log_journal_writes_total") > writes, "the journal")
     assert value(node, "kafka_log_logmanager_offlinelogdirectorycount") == 0
 
 
