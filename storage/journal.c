@@ -7,8 +7,11 @@
 
 #include <stdatomic.h>
 
-/* To overwrite a block is faster than to allocate it, so the file grows ahead of the rounds. */
-enum { GROWTH = 1 << 20 };
+/*
+ * To overwrite a block is faster than to allocate it, so the file grows ahead of small rounds. Larger steps
+ * would show in the tail latency.
+ */
+enum { GROWTH = 128 << 10 };
 
 /* Two syncs may run at once, so each has its own byte in the note. */
 enum syncer { SYNCER_BACKGROUND, SYNCER_ROUND };
@@ -215,8 +218,10 @@ static enum err write_round(struct journal *journal, struct buf *scratch, int64_
     int64_t pos = JOURNAL_BLOCK + round.position % journal->capacity, end = pos + journal_pad(size);
 
     if (end > journal->file_size) {
-        end = end + GROWTH < JOURNAL_BLOCK + journal->capacity ? end + GROWTH
-                                                               : JOURNAL_BLOCK + journal->capacity;
+        int64_t ahead = pos + GROWTH, limit = JOURNAL_BLOCK + journal->capacity;
+        if (end < ahead)
+            end = ahead < limit ? ahead : limit;
+
         enum err err = log_dir_take_room(journal->dir, (size_t)(end - journal->file_size));
         if (err)
             return err;

@@ -4,8 +4,8 @@
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 
-/* To write an append of this size twice costs more than to sync its segment. */
-enum { LARGE_APPEND = 256 << 10 };
+/* To write this much of a partition twice costs more than to sync its segment. */
+enum { LARGE_BYTES = 256 << 10 };
 enum { RETRY_MS = 1000 };
 
 void journaling_check(const struct replicas *replicas)
@@ -71,6 +71,14 @@ void journaling_advance(struct partition *partition)
         end = partition->journal_run.written;
     if (end > partition->flushed_end)
         partition->flushed_end = end;
+}
+
+void journaling_note_sync(struct partition *partition)
+{
+    struct journal_run *run = &partition->journal_run;
+    int64_t bytes = run->new_bytes < 4 * LARGE_BYTES ? run->new_bytes : 4 * LARGE_BYTES;
+    run->mean_bytes += (bytes - run->mean_bytes) / 4;
+    run->new_bytes = 0;
 }
 
 /* ---- the background sync ---- */
@@ -155,6 +163,8 @@ static void take_result(const struct journal_queue *queue, const struct journal_
     else if (entry->end_offset > run->written)
         run->written = entry->end_offset;
     run->waits_since_ms = now;
+    if (run->end == partition->log->end_offset)
+        run->new_bytes = 0;
 
     if (queue->write.err == ERR_IO)
         partition_fail_dir(partition, ERR_IO);
@@ -255,10 +265,16 @@ enum err journaling_append(struct partition *partition, const uint8_t *data, siz
 {
     int64_t start_offset = partition->log->end_offset;
     enum err err = plog_append(partition->log, data, size, now_ms);
-    if (err || !partition->durable || size >= LARGE_APPEND)
+    if (err || !partition->durable)
         return err;
 
+    struct journal_run *run = &partition->journal_run;
     note_truncation(partition);
+    run->new_bytes += (int64_t)size;
+    bool is_large = run->new_bytes >= LARGE_BYTES || run->mean_bytes >= LARGE_BYTES / 2;
+    if (is_large)
+        return OK;
+
     struct journal_queue *queue = find_queue(partition, size, now_ms);
     struct journal_entry entry = {.start_offset = start_offset, .batches = data, .size = (uint32_t)size};
     if (queue)

@@ -31,6 +31,9 @@ struct journal_run {
     uint32_t cuts;          /* The log's, when this was last looked at. */
     bool has_stale_entries; /* A journal may have entries of an earlier run, and none of a later one. */
     int64_t start, written, end;
+    int64_t new_bytes; /* Appended since the last sync began. */
+    int64_t
+        mean_bytes; /* Of the recent flushes. While it is high, small appends stay out of the journal too. */
     int64_t waits_since_ms; /* When `written` last moved, or `end` left it behind. */
 };
 
@@ -42,6 +45,8 @@ NODISCARD enum err journaling_append(struct partition *partition, const uint8_t 
 
 void journaling_advance(struct partition *partition); /* Updates flushed_end. */
 void journaling_settle(struct partition *partition);  /* The same, and it begins to write what is queued. */
+
+void journaling_note_sync(struct partition *partition); /* A flush of all its records begins. */
 
 bool journaling_covers(const struct partition *partition); /* All of its log gets durable without a flush. */
 bool journaling_is_pending(const struct partition *partition);

@@ -110,6 +110,7 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     if (all) {
         partition->flushed_ms = partition->flushing_ms;
         job->marker = flush_marker_begin(partition);
+        journaling_note_sync(partition);
     }
     bool may_lack_room = job->flush.err || partition->flush_ms || partition->dir->full;
     if (may_lack_room && partition->durable && partition->flushed_end < partition->log->end_offset)

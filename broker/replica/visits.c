@@ -90,12 +90,16 @@ static void look_for_slow_disk(struct partition *partition, int64_t now)
               partition->index, (long long)(now - began_ms));
 }
 
-/* An empty log has nothing to lose, and syncing thousands of new ones would hold up every other flush. */
+/*
+ * A new log that is empty, or whose records are in the journal, has nothing to lose. Syncing thousands of
+ * them would hold up every other flush.
+ */
 static bool has_files_to_sync(const struct partition *partition)
 {
     const struct plog *log = partition->log;
-    bool unused = partition->created && log->end_offset == 0 && log->cuts == 0;
-    return (log->dirty.count && !unused) || log->behind;
+    bool is_new = partition->created && log->cuts == 0 && log->segments.count == 1;
+    bool is_safe = is_new && (log->end_offset == 0 || journaling_covers(partition));
+    return (log->dirty.count && !is_safe) || log->behind;
 }
 
 /* What a tiered partition may delete depends on the control loop's state, so that applies its retention. */
