@@ -338,6 +338,8 @@ def test_of_two_logs_the_one_that_knows_more_stays(clusters):
         if home == old_one:  # Whichever of them is found first.
             os.rename(os.path.join(home, "t-0"), os.path.join(node.disks[home == node.disks[0]], "t-0"))
         os.rename(spare, os.path.join(old_one, "t-0"))
+        for disk in node.disks:  # A journal would give the old log the records that it lacks.
+            Path(disk, "journal").unlink(missing_ok=True)
         node.start()
         cluster.wait_ready()
         check_complete(cluster, "t", writer)
