@@ -23,13 +23,26 @@ bool flush_marker_exists(struct disk *disk, const char *dir)
 }
 
 /* Metadata from before this process was unfenced may still show the last one in the ISR. */
-static bool is_in_sync(const struct partition *partition)
+static bool is_state_current(const struct partition *partition)
 {
     const struct replicas *replicas = partition->replicas;
     const struct meta_broker *self = image_broker(replicas->settings->image, replicas->node_id);
     bool is_unfenced = self && self->epoch == replicas->broker_epoch && !self->fenced;
 
-    return is_unfenced && partition->state.leader >= 0 && ids_has(&partition->state.isr, replicas->node_id);
+    return is_unfenced && partition->state.leader >= 0;
+}
+
+static bool is_in_sync(const struct partition *partition)
+{
+    return is_state_current(partition) && ids_has(&partition->state.isr, partition->replicas->node_id);
+}
+
+/* The controller will count on it only after it has joined the ISR with this log. */
+static bool is_being_added(const struct partition *partition)
+{
+    int32_t id = partition->replicas->node_id;
+    return is_state_current(partition) && ids_has(&partition->state.adding, id) &&
+           !meta_counts_on(&partition->state, id);
 }
 
 bool flush_marker_is_due(const struct partition *partition)
@@ -50,7 +63,9 @@ void flush_marker_add_to_new(struct partition *partition)
 {
     char path[SEGMENT_PATH_MAX];
     bool is_new = partition->created && partition->log->end_offset == 0 && partition->log->cuts == 0;
-    if (partition->flush_marker.state != FLUSH_MARKER_ABSENT || !is_new || !flush_marker_is_due(partition))
+    if (partition->flush_marker.state != FLUSH_MARKER_ABSENT || !is_new || !partition->flush_marker.is_wanted)
+        return;
+    if (!is_in_sync(partition) && !is_being_added(partition))
         return;
 
     locate(partition->log->dir, path);
