@@ -19,6 +19,7 @@ enum caching { CACHING_OFF, CACHING_ON, CACHING_ENDING };
 
 struct durable {
     struct world *world;
+    bool has_large_appends;
     struct timer cut;
     unsigned moments; /* Power cuts wait for these: see power_cuts.c. */
 

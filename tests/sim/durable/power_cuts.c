@@ -1,5 +1,6 @@
 /* power_cuts.c - any set of machines loses power, at any moment; see durable.h. */
 #include "storage/journal_format.h"
+#include "tests/sim/broker.h"
 #include "tests/sim/durable/durable.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/storage/platter.h"
@@ -72,11 +73,28 @@ static void cut_soon(struct machine *first, uint64_t operations)
     }
 }
 
+/* No batch here is large enough to bypass the journal. This makes a partition's next few do so. */
+static void feign_large_appends(const struct machine *machine)
+{
+    enum { PER_MILLE = 20, MEAN_BYTES = 200 << 10 };
+    const struct node *node = broker_node(machine);
+    struct partition *partition;
+
+    for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+        if (world_chance(machine->world, PER_MILLE))
+            partition->journal_run.mean_bytes = MEAN_BYTES;
+}
+
 void durable_on_call(struct machine *machine, enum disk_call call, const char *path)
 {
     struct world *world = machine->world;
     struct durable *self = world->durable;
-    if (!self || !self->moments || world->mended || machine->number > world->plan.nodes)
+    if (!self || machine->number > world->plan.nodes)
+        return;
+
+    if (self->has_large_appends && call == DISK_SYNC && text_ends_with(path, moments[MOMENT_ROUND].suffix))
+        feign_large_appends(machine);
+    if (!self->moments || world->mended)
         return;
 
     for (unsigned i = 0; i < MOMENTS && may_cut(world) && !machine->process->dead; i++) {
@@ -112,7 +130,7 @@ void durable_begin(struct world *world)
         return;
 
     struct durable *self = world->durable = mem_alloc(sizeof *self);
-    *self = (struct durable){.world = world, .cut.fire = on_cut};
+    *self = (struct durable){.world = world, .cut.fire = on_cut, .has_large_appends = world_draw(world, 2)};
     timer_set(&world->events, &self->cut, world_between(world, 1, BETWEEN_US));
     durable_changes_begin(self);
 }
