@@ -3,6 +3,8 @@
 
 #include "broker/replica/journals.h"
 #include "broker/replica/strays.h"
+#include "storage/plog_changes.h"
+#include "storage/plog_rolling.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/durable/durable.h"
@@ -126,6 +128,21 @@ static bool is_journaled(const struct machine *machine, const struct log_walk *w
     return metadata && metadata->platter.size > 0;
 }
 
+/* The next start gives such a file its name: see plog_recover_prepared(). NULL: it has no prepared name. */
+static const struct inode *find_prepared(const struct machine *machine, const struct log_walk *walk)
+{
+    const struct inode *dir = find_path_on_platter(&machine->disk, walk->log->dir), *file;
+    struct str name;
+
+    for (size_t at = 0; dir && map_next_key(&dir->platter_names, &at, &name, &file);) {
+        char text[SEGMENT_PATH_MAX];
+        text_join(text, sizeof text, name, "");
+        if (&file->cache == walk->bytes && plog_is_prepared_name(text))
+            return file;
+    }
+    return NULL;
+}
+
 static void check_claim(const struct world *world, const struct machine *machine, const struct plog *log,
                         struct claim claim)
 {
@@ -145,6 +162,10 @@ static void check_claim(const struct world *world, const struct machine *machine
                 file = log_segment_inode(&machine->disk, log->segments.items[walk.segment]);
             }
         }
+        if (!file && claim.place &&
+            excused(plog_changes_are_broken(log), "S1: a new segment could not be renamed"))
+            file = find_prepared(machine, &walk);
+
         bool has_name = file && &file->cache == walk.bytes;
         bool has_batch = has_name && (int64_t)file->platter.size >= walk.pos &&
                          !memcmp(file->platter.data + walk.pos - walk.batch.size, walk.batch.data,
