@@ -37,12 +37,13 @@ Figures = dict[str, float]
 KAFKA, NODES = "Kafka, no syncs", 3
 SLOW_SYNCS = os.path.join(ROOT, "build", "release", "slow_syncs.so")
 BLOCK_BYTES, PROBED_BLOCKS, WARM_MEMORY_BYTES = 4096, 300, 2 << 30
+PIECE_BYTES, PROBED_PIECES = 4 << 20, 128
 TURN_WARM_UP_S, WARM_UP_RATE, COUNT_PAUSE_S = 0.5, 4000, 0.1
 IDLE_STEP_S, IDLE_STEPS_MAX, IDLE_CORES = 0.2, 25, 0.15
 KAFKA_RATE_MIN, CACHING_RATE_MIN, KAFKA_P99_MAX, JOURNAL_WRITES_MAX = 2, 0.7, 0.5, 2
 COLUMNS = {"MB/s": 0, "units/s": 0, "p50-ms": 3, "p99-ms": 3, "CPU-s/GB": 2, "broker-us": 1, "JIT%": 0}
 LEGEND = """\
-one journal write     median time of 4 KiB with O_DIRECT and O_DSYNC over a written block, plus SYNC_DELAY_MS
+one journal write     median time of 4 KiB with O_DIRECT and O_DSYNC over a written block, at the row's rate, plus SYNC_DELAY_MS
 CPU-s/GB, broker-us   CPU time of the three nodes per GB, and per unit in microseconds; Kafka's is without JIT%
 JIT%                  share of Kafka's CPU time in its JIT compilers; if it is large, raise WARM"""
 
@@ -77,8 +78,11 @@ ROWS = {
 
 # ---- the machine ----
 
-def journal_write_ms() -> float:
-    """The median time of a synced direct write over a block that was written before."""
+def journal_write_ms(rate: int) -> float:
+    """The median time of a synced direct write over a block that was written before.
+
+    A disk that has been idle takes longer, so the writes come at the row's rate, if it has one.
+    """
     with tempfile.NamedTemporaryFile(prefix="cairn-journal-") as file, mmap.mmap(-1, BLOCK_BYTES) as block:
         file.write(os.urandom(PROBED_BLOCKS * BLOCK_BYTES))
         file.flush()
@@ -88,10 +92,22 @@ def journal_write_ms() -> float:
         times_ms = []
         with open(os.open(file.name, os.O_WRONLY | os.O_DIRECT | os.O_DSYNC), "wb", buffering=0) as direct:
             for _ in range(PROBED_BLOCKS):
+                if rate:
+                    time.sleep(1 / rate)
                 begin = time.perf_counter()
                 direct.write(block)
                 times_ms.append((time.perf_counter() - begin) * 1000)
     return statistics.median(times_ms)
+
+
+def disk_mb_per_s() -> float:
+    """The three replicas share this rate, and those in a journal are written twice."""
+    with tempfile.NamedTemporaryFile(prefix="cairn-disk-") as file, mmap.mmap(-1, PIECE_BYTES) as piece:
+        piece.write(os.urandom(PIECE_BYTES))
+        with open(os.open(file.name, os.O_WRONLY | os.O_DIRECT | os.O_DSYNC), "wb", buffering=0) as direct:
+            begin = time.perf_counter()
+            written = sum(direct.write(piece) for _ in range(PROBED_PIECES))
+            return written / 1e6 / (time.perf_counter() - begin)
 
 
 def warm_memory() -> None:
@@ -275,8 +291,10 @@ def main() -> None:
             print(f"\n{name}: {row.about}", flush=True)
             begin = time.monotonic()
             try:
-                write_ms = journal_write_ms() + delay_ms
+                write_ms = journal_write_ms(row.rate) + delay_ms
                 print(f"  one journal write: {write_ms:.3f} ms", flush=True)
+                if row.workload == "produce":
+                    print(f"  the disk writes {disk_mb_per_s():.0f} MB/s", flush=True)
                 runs = measure_row(row, clusters, options, warm_s)
                 verdicts += [verdict for loops in options.loops for verdict in verdicts_of(row, runs, loops, write_ms)]
             except (AssertionError, OSError, subprocess.TimeoutExpired) as error:

@@ -4,6 +4,7 @@
 #include "broker/api/common/seekers.h"
 #include "broker/api/common/waiting_records.h"
 #include "broker/api/data/fetch_api.h"
+#include "broker/api/data/offsets_unsynced.h"
 #include "broker/replica/offset_lookup.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -302,15 +303,12 @@ static void await_turn(struct request *request)
     timer_set(&api->runtime->timers, &api->finding_turn, env_now(api->runtime->env));
 }
 
-static void list_offsets_again(struct request *request)
-{
-    handle_list_offsets(fetch_api_of(request), request);
-}
+static void list_offsets(struct request *request);
 
 /* What new leaders do not know they hear from the others in a moment. Some clients do not ask again. */
 static void go_on(struct fetch_api *api, struct finding *finding)
 {
-    static const struct seeking ends = {are_sure, list_offsets_again, SURE_MS, true};
+    static const struct seeking ends = {are_sure, list_offsets, SURE_MS, true};
     static const struct seeking disk = {is_warm, await_turn, DISK_MS / 20, true};
     enum progress progress = find_some(api, finding);
     if (progress == FOUND_POSTED)
@@ -355,8 +353,9 @@ void offsets_free(struct fetch_api *api)
     }
 }
 
-void handle_list_offsets(struct fetch_api *api, struct request *request)
+static void list_offsets(struct request *request)
 {
+    struct fetch_api *api = fetch_api_of(request);
     struct arena *arena = &request->arena;
     const struct list_offsets_request *asked = request->body;
     struct finding *finding = arena_zalloc(arena, sizeof *finding);
@@ -393,6 +392,12 @@ void handle_list_offsets(struct fetch_api *api, struct request *request)
     if (!str_empty(asked->share_group))
         waiting_records_describe(request, finding->response);
     go_on(api, finding);
+}
+
+void handle_list_offsets(struct fetch_api *api, struct request *request)
+{
+    (void)api;
+    offsets_await_syncs(request, list_offsets);
 }
 
 void handle_offset_for_leader_epoch(struct fetch_api *api, struct request *request)

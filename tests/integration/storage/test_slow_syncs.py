@@ -8,8 +8,9 @@ import pytest
 
 from support import metrics
 from support.bad_disk import break_disk, failing_disks, mend_disk, used_bytes
-from support.clients import Writer, read_all
+from support.clients import Writer, produce, read_all
 from support.cluster import PATIENT, wait_for
+from support.raw_requests import batch_of
 
 LAG_MS = 8000
 SLOW = "tardy 1100"
@@ -84,6 +85,17 @@ def count(cluster, text):
 def changes(cluster):
     epochs = [value(node, "kafka_server_raftmetrics_current_epoch") for node in cluster.nodes.values()]
     return epochs, count(cluster, "Fencing broker"), count(cluster, "Shrinking ISR"), cluster.partition("t")
+
+
+def test_a_sole_replica_answers_acks_1_at_once_and_a_reader_to_the_end_gets_the_record(start):
+    cluster = start(nodes=1)
+    node = cluster.nodes[1]
+    break_disk(node.disks[0], "tardy 400")
+
+    writes = value(node, "cairn_log_journal_writes_total")
+    assert produce(node, "t", batch_of(b"last", 0), 7, 1) == 0
+    assert value(node, "cairn_log_journal_writes_total") == writes
+    assert cluster.cairn("consume", "t", "--until-end").splitlines()[-1] == "last"
 
 
 @pytest.mark.parametrize("is_controller", [True, False])
