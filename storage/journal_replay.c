@@ -182,6 +182,15 @@ void journal_contents_free(struct journal_contents *contents)
     *contents = (struct journal_contents){0};
 }
 
+int64_t journal_durable_end(const struct journal_contents *contents, struct journal_key key, int64_t end)
+{
+    if (contents->is_corrupt)
+        return 0;
+
+    const struct found_run *run = map_get(&contents->runs, &key, sizeof key);
+    return run && run->start_offset < end ? run->start_offset : end;
+}
+
 /* ---- replaying them ---- */
 
 /* The next sync then has to bring these records to the disk: see plog_doubt.c. */

@@ -29,6 +29,12 @@ struct journal_contents {
 NODISCARD enum err journal_read(struct disk *disk, const char *dir, struct journal_contents *contents);
 void journal_contents_free(struct journal_contents *contents);
 
+/*
+ * A log's records before `end` were durable. Those that the journal lacks were so in their segments, where
+ * damage is therefore no torn write. Returns where they end, for plog_how.durable_end.
+ */
+int64_t journal_durable_end(const struct journal_contents *contents, struct journal_key key, int64_t end);
+
 /* The log was just opened, and not as a clean one. The records that it gets are not flushed. */
 NODISCARD enum err journal_replay(const struct journal_contents *contents, struct journal_key key,
                                   struct plog *log);

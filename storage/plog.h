@@ -75,6 +75,7 @@ struct plog {
     VEC(struct segment *) segments;
     int64_t start_offset, end_offset;
     int64_t recovery_point; /* All below it is on the platter. */
+    int64_t durable_end;    /* Only while the log is opened: see struct plog_how. */
     struct epochs epochs;
     struct producers producers;
     bool producers_provisional;       /* Until plog_set_promotion(), if the owner sets it. */
@@ -138,12 +139,13 @@ struct plog_how {
     int64_t recovery_point; /* From the checkpoint; 0: trust nothing. */
     int64_t start_offset;   /* From the checkpoint; 0: the first segment's. */
     int64_t committed_end;  /* From the checkpoint; 0: it is not known. */
+    int64_t durable_end;    /* The records before it were synced, though perhaps not their indexes. */
     bool clean;             /* The node ended in order: nothing needs to be checked. */
     bool keeps_range;       /* It is a replica, which gets the files of segment_range.h and start_marker.h. */
     bool lacks_start;       /* No checkpoint has its log start offset, so the start marker counts. */
 };
 
-/* ERR_CORRUPT: damage below the recovery point. ERR_IO, ERR_FULL: the directory cannot be used. */
+/* ERR_CORRUPT: damage in records that were synced. ERR_IO, ERR_FULL: the directory cannot be used. */
 NODISCARD enum err plog_open(const struct plog_how *how, struct plog **log);
 /* The leader's epoch begins at the end of the log. */
 void plog_begin_epoch(struct plog *log, int32_t epoch);

@@ -3,8 +3,8 @@
  *
  * Segments that end below the recovery point were flushed and are taken as they are. All later ones
  * are read batch by batch, checksums included; the first thing that is not a whole, correct batch ends
- * the log, and what stands behind it goes. Below the recovery point that must not happen: such a log
- * is damaged, and its replica has to be fetched anew from another one.
+ * the log, and what stands behind it goes. Below the recovery point or the durable end that must not happen:
+ * such a log is damaged, and its replica has to be fetched anew from another one.
  *
  * Compaction keeps the last batch of each segment, without records if need be, so that its gaps are never at
  * the end of one, where they would be taken for a hole. Kafka's does not: see plog_gaps.c.
@@ -256,10 +256,10 @@ static enum err recover_segment(struct plog *log, size_t number, const struct ep
         return err;
     log->end_offset = next;
     if (end < size || plog_is_torn(log, number, next)) {
-        if (next < recovery_point) {
-            log_event(log->logger, LOG_ERROR, "storage", "found corrupt records below the recovery point",
-                      "dir=%s offset=%lld recovery_point=%lld", log->dir, (long long)next,
-                      (long long)recovery_point);
+        if (next < recovery_point || next < log->durable_end) {
+            log_event(log->logger, LOG_ERROR, "storage", "records that were synced to the disk are corrupt",
+                      "dir=%s offset=%lld recovery_point=%lld durable_end=%lld", log->dir, (long long)next,
+                      (long long)recovery_point, (long long)log->durable_end);
             return ERR_CORRUPT;
         }
         if (plog_lacks_segment_after(log, number))
@@ -546,6 +546,7 @@ static enum err load(struct plog *log, struct plog_how *how)
         err = plog_take_back_start(log, &how->start_offset);
     /* Nothing before the start is needed: a log that began anew may have old remains there. */
     int64_t recovery_point = how->recovery_point > how->start_offset ? how->recovery_point : 0;
+    log->durable_end = how->durable_end > how->start_offset ? how->durable_end : 0;
     log->start_offset = how->start_offset;
     if (!err)
         err = find_records(log, how, recovery_point, &index_from);
@@ -573,9 +574,8 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     if (err)
         return err;
     struct plog *log = mem_alloc(sizeof *log);
-    *log = (struct plog){.disk = how->disk, .logger = how->logger};
+    *log = (struct plog){.disk = how->disk, .logger = how->logger, .config = *how->config};
     log->dir = mem_copy_text(how->dir, strlen(how->dir));
-    log->config = *how->config;
     log->keeps_range = how->keeps_range;
     log->cut_since_flush = log->unflushed_cut = log->closed_from = INT64_MAX;
     /* Perhaps: nothing tells whether the last process got to a flush. */

@@ -105,8 +105,11 @@ struct opened_log replica_open_log(const struct replicas *replicas, const struct
                            .lacks_start = log_dir_offset(dir, CHECKPOINT_START, name, -1) < 0};
     if (!how.lacks_start) /* Otherwise all records may have been deleted. */
         how.committed_end = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0);
+    /* A journaled log's recovery point lags, but the marker vouches for all below the high watermark. */
+    if (!wanted->clean && flush_marker_exists(dir->disk, path))
+        how.durable_end = journals_durable_end(replicas, wanted->key, how.committed_end);
     if (has_bug(BUG_DAMAGE_CUT))
-        how.recovery_point = 0;
+        how.recovery_point = how.durable_end = 0;
     enum err err = plog_open(&how, &log);
     if (!err)
         log->producers_provisional = true;

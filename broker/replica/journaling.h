@@ -59,6 +59,9 @@ void journaling_check(const struct replicas *replicas);
 /* At the start: reads the journal that a crash has left. ERR_IO, and those that may pass. */
 NODISCARD enum err journals_open(struct replicas *replicas, struct log_dir *dir);
 
+/* As journal_durable_end(), for the journals of all log directories. On any thread. */
+int64_t journals_durable_end(const struct replicas *replicas, struct journal_key key, int64_t end);
+
 /*
  * For a log in `dir` that was just opened after a crash, on any thread. *is_complete is false if a corrupt
  * journal may have had records of it.

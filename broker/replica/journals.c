@@ -41,6 +41,16 @@ enum err journals_open(struct replicas *replicas, struct log_dir *dir)
     return err;
 }
 
+int64_t journals_durable_end(const struct replicas *replicas, struct journal_key key, int64_t end)
+{
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct dir_journal *journal = replicas->dirs.items[i]->journal;
+        if (journal)
+            end = journal_durable_end(&journal->left, key, end);
+    }
+    return end;
+}
+
 /* A partition's directory may have been moved by hand since the crash, so any journal may have its records.
  */
 enum err journals_replay(const struct replicas *replicas, const struct log_dir *dir, struct journal_key key,

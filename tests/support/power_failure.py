@@ -16,8 +16,14 @@ def first_segment(node, partition):
     return pathlib.Path(node.disks[0], partition, f"{0:020}.log")
 
 
+def drop_journal(node):
+    """As when its space has been reused: the segments have the only copy of the records."""
+    pathlib.Path(node.disks[0], "journal").unlink(missing_ok=True)
+
+
 def lose_end(node, partition, size):
-    """Nothing counts as flushed, and the log keeps only its first bytes."""
+    """Nothing counts as flushed, and the log keeps only its first bytes, which no journal makes up for."""
+    drop_journal(node)
     pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint").unlink(missing_ok=True)
     os.truncate(first_segment(node, partition), size)
 

@@ -13,6 +13,8 @@ static const struct plog_config log_config = {.segment_bytes = 1 << 30,
                                               .retention_ms = -1,
                                               .retention_bytes = -1};
 
+static const char flush_marker_name[] = ".flushed"; /* See broker/replica/flush_marker.h. */
+
 /* Is it OFFSET, an ending that Kafka knows, and then `suffix`? */
 static bool is_segment_file(const char *name, const char *suffix)
 {
@@ -31,7 +33,8 @@ bool export_log_needs(const char *name)
            (segment_name_offset(name) >= 0 && strstr(name, ".digest") && !text_ends_with(name, ".deleted")) ||
            strcmp(name, "leader-epoch-checkpoint") == 0 || strcmp(name, plog_tally_name) == 0 ||
            strcmp(name, plog_gaps_name) == 0 || segment_range_parse(name).count > 0 ||
-           start_marker_parse(name) > 0 || plog_is_prepared_name(name);
+           start_marker_parse(name) > 0 || plog_is_prepared_name(name) ||
+           strcmp(name, flush_marker_name) == 0;
 }
 
 /* Closes the files that wait for a sync. A log may have more of them than a process may open. */
@@ -108,6 +111,22 @@ static void update_offsets(const struct plog *log, int64_t flushed, int64_t offs
         offsets[CHECKPOINT_CLEANER] = 0;
 }
 
+/* As at a start: see broker/replica/home.c. */
+static int64_t find_durable_end(struct disk *disk, const char *dir, const struct export_log *exported)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *marker;
+    snprintf(path, sizeof path, "%s/%s", dir, flush_marker_name);
+    if (disk->ops->open(disk, path, FILE_READ_ONLY, &marker))
+        return 0;
+    file_unref(marker);
+
+    int64_t end = exported->offsets[CHECKPOINT_WATERMARK];
+    for (size_t i = 0; exported->journals[i]; i++)
+        end = journal_durable_end(exported->journals[i], exported->key, end);
+    return end;
+}
+
 enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean, struct export_log *exported)
 {
     static const struct logger silent;
@@ -121,6 +140,7 @@ enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean, s
                                                 .config = &config,
                                                 .recovery_point = exported->offsets[CHECKPOINT_RECOVERY],
                                                 .start_offset = exported->offsets[CHECKPOINT_START],
+                                                .durable_end = find_durable_end(disk, dir, exported),
                                                 .clean = is_clean && !exported->journals[0],
                                                 .lacks_start = exported->offsets[CHECKPOINT_START] <= 0},
                              &log);

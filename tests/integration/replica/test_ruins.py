@@ -10,6 +10,7 @@ from support.bad_disk import break_disk, failing_disks, mend_disk
 from support.clients import Writer, check_complete, move_replica, read_all
 from support.cluster import PATIENT, OneController, wait_for
 from support.corruption import batches, damage, read
+from support.power_failure import checkpointed, drop_journal, flushing
 
 
 @pytest.fixture
@@ -35,16 +36,17 @@ def strays(node):
 
 def crash_with_damage(node, offset):
     node.kill()
+    drop_journal(node)
     damage(segment(node), batches(segment(node))[offset] + 100)
 
 
 def begin(clusters, replicas="1:2", **settings):
     """The replicas know that a hundred records are committed, and on their disks."""
     cluster = clusters(replica_high_watermark_checkpoint_interval_ms=100, **PATIENT, **settings)
-    cluster.place("t", replicas, "flush.messages=1")
+    cluster.place("t", replicas)
     writer = fill(cluster, 100)
-    paths = ["%s/%s-offset-checkpoint" % (cluster.nodes[n].disks[0], name) for n in (1, 2) for name in ("recovery-point", "replication")]
-    wait_for(lambda: all(os.path.exists(path) and b"\nt 0 100\n" in read(path) for path in paths), "the checkpoints")
+    wait_for(lambda: all(flushing(cluster, "t")[:2]), "the markers")
+    wait_for(lambda: all(checkpointed(cluster.nodes[number], "t-0") == 100 for number in (1, 2)), "the checkpoints")
     return cluster, writer
 
 

@@ -6,6 +6,7 @@ import time
 
 from support.clients import Writer, check_complete, move_replica, read_all
 from support.cluster import wait_for
+from support.corruption import batches, damage, read
 from support.disks import home_of
 from support.exporting import config_of, export_all, run_export, target_of
 from support.power_failure import checkpointed
@@ -161,6 +162,40 @@ def test_an_export_refuses_a_corrupt_journal(clusters):
     node.kill()
     corrupt_journal(node)
     assert "journal is corrupt" in run_export(config_of(node), "--to", target_of(node), status=1)
+
+
+def crash_with_damage(clusters, **settings):
+    """The eleventh of 60 records is damaged. Each has taken a block of the journal."""
+    cluster = clusters(1, replica_high_watermark_checkpoint_interval_ms=100, **LOOPS, **settings)
+    node = cluster.nodes[1]
+    cluster.create("t", PARTITIONS)
+    writer = write(cluster, rounds=60)
+    wait_for(lambda: checkpointed(node, "t-0") == 60, "the checkpoint")
+
+    node.kill()
+    segment = segment_of(node, 0)
+    damage(segment, batches(segment)[10] + 70)
+    pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint").unlink()
+    return cluster, node, writer
+
+
+def test_damage_in_records_that_the_journal_has_is_repaired(clusters):
+    cluster, node, writer = crash_with_damage(clusters)
+    start_again(node)
+    check_complete(cluster, "t", writer, PARTITIONS)
+
+
+def test_damage_in_records_that_the_journal_no_longer_has_is_not_truncated(clusters):
+    cluster, node, _ = crash_with_damage(clusters, log_journal_bytes=16 * BLOCK)
+    damaged = read(segment_of(node, 0))
+    assert "t-0 is corrupt" in run_export(config_of(node), "--to", target_of(node), status=1)
+
+    for count, end in enumerate([node.kill, node.stop, node.kill], 1):
+        node.start()
+        wait_for(lambda count=count: node.log().count("RECOVERY to RUNNING") > count, "the start")
+        wait_for(lambda: cluster.partition("t")["offline"] == [1], "the replica to be offline")
+        end()
+        assert read(segment_of(node, 0)) == damaged
 
 
 def test_below_level_9_each_log_is_flushed(clusters):
