@@ -264,17 +264,17 @@ def test_how_long_deleted_files_stay(clusters):
 @pytest.mark.parametrize("whom, setting", [(ONE, "log_flush_interval_messages"), (ALL, "log_flush_interval_ms")],
                          ids=["messages", "ms"])
 def test_when_records_get_to_disk(clusters, whom, setting):
-    cluster, node = single(clusters, replica_high_watermark_checkpoint_interval_ms=20)
+    cluster, node = single(clusters, log_write_caching="true", replica_high_watermark_checkpoint_interval_ms=20)
     cluster.create("t")
-    cluster.create("witness", flush_messages=1)
+    cluster.create("witness", flush_messages=2)
     checkpoint = pathlib.Path(node.disks[0], "recovery-point-offset-checkpoint")
 
     def is_flushed(topic, end):
         return checkpoint.exists() and "\n%s 0 %d\n" % (topic, end) in checkpoint.read_text()
 
     write(node, "t", keys=[None] * 3)
-    write(node, "witness")
-    wait_for(lambda: is_flushed("witness", 1), "a checkpoint")
+    write(node, "witness", keys=[None] * 2)
+    wait_for(lambda: is_flushed("witness", 2), "a checkpoint")
     assert is_flushed("t", 0)
     alter(cluster, whom, **{setting: 2})
     write(node, "t", keys=[None] * 3)

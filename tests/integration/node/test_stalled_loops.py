@@ -82,7 +82,7 @@ def test_a_checkpoint_that_hangs_stops_no_broker(clusters, tmp_path, loops):
     cluster.create("t")
     draft = os.path.join(node.disks[0], "replication-offset-checkpoint.next")
     break_disk(draft, "write")
-    append(node, "t")
+    append(node, "t", acks=-1)
     wait_for(lambda: os.path.exists(draft + ".fault.waits"), "the checkpoint to hang")
 
     with ThreadPoolExecutor(1) as pool:
@@ -100,8 +100,10 @@ def test_a_checkpoint_that_hangs_stops_no_broker(clusters, tmp_path, loops):
     assert list_offset(node, "t", EARLIEST) == 1
 
 
-def test_routine_work_pauses_no_loop(begin):
-    cluster = begin(nodes=1, **BUSY_TIMERS, **PATIENT, **RARE_STAMPS)
+@pytest.mark.parametrize("caching", ["false", "true"])
+def test_routine_work_pauses_no_loop(begin, caching):
+    """The journal is so small that its space is reused."""
+    cluster = begin(nodes=1, log_write_caching=caching, log_journal_bytes=65536, **BUSY_TIMERS, **PATIENT, **RARE_STAMPS)
     node = cluster.nodes[1]
     cluster.create("t", partitions=LOOPS)
     cluster.create("brief", segment_bytes=2000, retention_bytes=1)

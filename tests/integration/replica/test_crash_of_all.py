@@ -8,7 +8,7 @@ import signal
 import pytest
 from support.blank_replicas import hide, put_back, start
 from support.cluster import PATIENT, OneController, wait_for
-from support.power_failure import checkpointed, first_segment, lose_end
+from support.power_failure import checkpointed, first_segment, flushing, lose_end
 
 EARLY, LATE = ["one", "two"], ["three", "four", "five"]
 FINDING = "may have lost their last records"
@@ -253,9 +253,9 @@ def test_snapshots_that_have_the_last_stamp_yield_to_the_newer_volumes(written):
 
 
 @pytest.fixture
-def registry(clusters, tmp_path):
+def registry(request, clusters, tmp_path):
     """One node, and a function that returns the id of a new schema."""
-    cluster = clusters(1, start=False, **QUICK)
+    cluster = clusters(1, start=False, **QUICK, **getattr(request, "param", {}))
     cluster.settings["schema.registry.listeners"] = f"http://{cluster.nodes[1].host}:8081"
     cluster.start()
 
@@ -289,6 +289,7 @@ def test_schema_ids_go_on_after_a_crash_and_skip_after_a_loss(registry):
     assert register("Fourth") > 100000
 
 
+@pytest.mark.parametrize("registry", [{"log_write_caching": "true"}], ids=["caching"], indirect=True)
 def test_the_registry_flushes_a_topic_that_was_taken_over_without_the_config(registry):
     cluster, register = registry
     cluster.place("_schemas", "1", "cleanup.policy=compact")
@@ -296,8 +297,7 @@ def test_the_registry_flushes_a_topic_that_was_taken_over_without_the_config(reg
     node = cluster.nodes[1]
 
     first = register("First")
-    end = schemas_end(cluster)
-    wait_for(lambda: checkpointed(node, "_schemas-0", "recovery-point-offset-checkpoint") == end, "the flush")
+    wait_for(lambda: flushing(cluster, "_schemas") == [True], "the flush")
     node.kill()
     cluster.start()
     assert register("Second") == first + 1

@@ -89,9 +89,9 @@ def test_a_broker_that_cannot_store_its_epoch_for_a_session_is_fenced(begin):
 
 
 def test_a_follower_takes_a_new_start_while_its_roll_waits(begin):
-    """Its first roll after a crash waits for a flush."""
+    """Its first roll after a crash waits for a flush. Without write caching, so would its return to the ISR."""
     cluster = begin()
-    cluster.place("t", "1:2:3")
+    cluster.place("t", "1:2:3", "write.caching=true")
     leader, follower = cluster.nodes[1], cluster.nodes[2]
     assert produce(leader, "t", batch_of(b"x", 0), 7, -1) == 0
     follower.kill()
