@@ -13,8 +13,8 @@
  */
 enum { GROWTH = 128 << 10 };
 
-/* Two syncs may run at once, so each has its own byte in the note. */
-enum syncer { SYNCER_BACKGROUND, SYNCER_ROUND };
+/* Several syncs may run at once, so each has its own byte in the note. */
+enum syncer { SYNCER_BACKGROUND, SYNCER_ROUND, SYNCER_PREPARATION };
 
 static void check(const struct journal *journal)
 {
@@ -94,6 +94,11 @@ enum err journal_sync(struct journal *journal, struct journal_sync *sync)
     return err;
 }
 
+enum err journal_prepare_retirement(struct journal *journal)
+{
+    return note_failure(journal, sync_logs(journal, NULL, SYNCER_PREPARATION));
+}
+
 /* ---- the file ---- */
 
 static enum err remove_file(const struct log_dir *dir, const char *name)
@@ -113,10 +118,43 @@ static enum err rename_file(const struct log_dir *dir, const char *name, const c
     return dir->disk->ops->rename(dir->disk, from, to);
 }
 
+/* The marker comes after the journal and goes before it, so no crash leaves it alone. */
+static enum err create_marker(const struct log_dir *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file = NULL;
+    log_dir_path(dir, JOURNAL_MARKER_NAME, path);
+
+    enum err err = dir->disk->ops->open(dir->disk, path, FILE_CREATE, &file);
+    file_unref(file);
+    return err ? err : dir->disk->ops->sync_dir(dir->disk, dir->path);
+}
+
+static enum err remove_marker(const struct log_dir *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    log_dir_path(dir, JOURNAL_MARKER_NAME, path);
+
+    enum err err = dir->disk->ops->remove(dir->disk, path);
+    if (err)
+        return err == ERR_MISSING ? OK : err;
+    return dir->disk->ops->sync_dir(dir->disk, dir->path);
+}
+
 enum err journal_remove(const struct log_dir *dir)
 {
-    enum err err = remove_file(dir, JOURNAL_NAME);
+    enum err err = remove_marker(dir);
+    if (!err)
+        err = remove_file(dir, JOURNAL_NAME);
     return err ? err : remove_file(dir, JOURNAL_NOTE_NAME);
+}
+
+static enum err keep_corrupt(const struct log_dir *dir)
+{
+    enum err err = remove_marker(dir);
+    if (!err)
+        err = rename_file(dir, JOURNAL_NAME, JOURNAL_NAME ".corrupt");
+    return err == ERR_MISSING ? OK : err;
 }
 
 static enum err retire(struct journal *journal)
@@ -124,7 +162,7 @@ static enum err retire(struct journal *journal)
     const struct log_dir *dir = journal->dir;
     enum err err = has_bug(BUG_RETIRED_UNSYNCED) ? OK : sync_logs(journal, journal->file, SYNCER_ROUND);
     if (!err && journal->is_corrupt)
-        err = rename_file(dir, JOURNAL_NAME, JOURNAL_NAME ".corrupt");
+        err = keep_corrupt(dir);
     if (err)
         return err;
 
@@ -138,6 +176,8 @@ static enum err retire(struct journal *journal)
     err = journal_remove(dir);
     if (!err)
         err = dir->disk->ops->sync_dir(dir->disk, dir->path);
+    if (!err)
+        journal->file_number++;
     journal->is_left = err != OK;
     journal->has_file = journal->is_left;
     return err;
@@ -179,6 +219,8 @@ static enum err create(struct journal *journal, struct buf *scratch)
     journal->has_file |= !err;
     if (!err)
         err = dir->disk->ops->sync_dir(dir->disk, dir->path);
+    if (!err)
+        err = create_marker(dir);
     if (err) {
         file_unref(file);
         return err_worse(err, remove_file(dir, JOURNAL_NAME ".tmp"));
@@ -302,6 +344,7 @@ static void run_round(struct journal *journal, struct buf *scratch)
 
     for (; journal->waiting != later; journal->waiting = journal->waiting->next) {
         journal->waiting->err = err;
+        journal->waiting->file_number = journal->file_number;
         journal->waiting->is_done = true;
     }
 }

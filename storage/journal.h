@@ -42,6 +42,7 @@ struct journal_write {
     /* The results. */
     bool is_done;
     enum err err;             /* After ERR_IO and ERR_UNSUPPORTED no write succeeds. */
+    uint32_t file_number;     /* Of the file that it went to. */
     struct journal_sync sync; /* If it is due, the caller passes it to journal_sync(). */
 };
 
@@ -57,6 +58,7 @@ struct journal {
     _Atomic bool has_file, is_syncing;
     _Atomic enum err failure;
     _Atomic int64_t synced;
+    _Atomic uint32_t file_number;               /* It changes whenever the file is removed, and is never 0. */
     _Atomic int64_t round_count, written_bytes; /* For the metrics. */
 
     /* Only the serial jobs use these. */
@@ -76,6 +78,9 @@ void journal_complete(struct journal *journal, struct journal_write *write);
 
 /* For another background thread. ERR_IO: the log directory must be given up. */
 NODISCARD enum err journal_sync(struct journal *journal, struct journal_sync *sync);
+
+/* For another background thread: a sync that shortens the one of journal_retire(), for which rounds wait. */
+NODISCARD enum err journal_prepare_retirement(struct journal *journal);
 
 /* Syncs the file system, and removes the file. */
 NODISCARD enum err journal_retire(struct journal *journal);

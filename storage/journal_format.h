@@ -22,6 +22,7 @@
 
 #define JOURNAL_NAME "journal"
 #define JOURNAL_NOTE_NAME "journal.syncing"
+#define JOURNAL_MARKER_NAME ".journal-in-use" /* It is empty, and shows when the journal is missing. */
 
 enum {
     JOURNAL_BLOCK = 4096,

@@ -149,6 +149,18 @@ static enum err read_note(struct disk *disk, const char *dir, bool *has_doubt)
     return err == ERR_MISSING ? OK : err;
 }
 
+static enum err note_if_missing(struct disk *disk, const char *dir, struct journal_contents *contents)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *marker = NULL;
+    (void)snprintf(path, sizeof path, "%s/" JOURNAL_MARKER_NAME, dir);
+
+    enum err err = disk->ops->open(disk, path, FILE_READ_ONLY, &marker);
+    file_unref(marker);
+    contents->is_corrupt = !err;
+    return err == ERR_MISSING ? OK : err;
+}
+
 enum err journal_read(struct disk *disk, const char *dir, struct journal_contents *contents)
 {
     char path[SEGMENT_PATH_MAX];
@@ -158,7 +170,7 @@ enum err journal_read(struct disk *disk, const char *dir, struct journal_content
 
     enum err err = disk->ops->open(disk, path, FILE_READ_ONLY, &file);
     if (err)
-        return err == ERR_MISSING ? OK : err;
+        return err == ERR_MISSING ? note_if_missing(disk, dir, contents) : err;
 
     contents->file = file;
     err = read_note(disk, dir, &contents->has_doubt);

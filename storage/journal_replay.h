@@ -21,8 +21,8 @@
 struct journal_contents {
     struct file *file; /* NULL: there is no journal. */
     struct map runs;   /* From a struct journal_key to where its entries are. */
-    bool is_corrupt;
-    bool has_doubt; /* A sync may have failed, so the page cache can show records that the disk lacks. */
+    bool is_corrupt;   /* Or it is missing, although it was in use. */
+    bool has_doubt;    /* A sync may have failed, so the page cache can show records that the disk lacks. */
 };
 
 /* `dir` is the log directory. On an error `contents` is empty. */

@@ -43,8 +43,18 @@ int8_t journaling_disk_speed(const struct partition *partition)
     return (int8_t)(partition->durable && journal ? journal->syncs.speed : DISK_FAST);
 }
 
+void journaling_erase_before(struct partition *partition, int64_t offset)
+{
+    const struct journal_copies *copies = &partition->journal_copies;
+    if (copies->journal && offset > copies->first_offset &&
+        copies->file_number == copies->journal->journal.file_number)
+        copies->journal->erasable_file = copies->file_number;
+}
+
 void journaling_begin_log(struct partition *partition)
 {
+    journaling_erase_before(partition, INT64_MAX);
+    partition->journal_copies = (struct journal_copies){0};
     partition->journal_run = (struct journal_run){.cuts = partition->log->cuts};
     partition->flushed_end = partition->log->recovery_point;
 }
@@ -148,13 +158,26 @@ static void begin_write(struct journal_queue *queue)
     env_of(queue)->ops->submit(env_of(queue), &queue->job);
 }
 
+static void note_copies(const struct journal_queue *queue, struct partition *partition, int64_t offset)
+{
+    struct journal_copies *copies = &partition->journal_copies;
+    bool is_same_file = copies->journal == queue->journal && copies->file_number == queue->write.file_number;
+    if (!is_same_file || offset < copies->first_offset)
+        *copies = (struct journal_copies){queue->journal, queue->write.file_number, offset};
+}
+
 static void take_result(const struct journal_queue *queue, const struct journal_entry *entry, int64_t now)
 {
     struct replicas *replicas = queue->journal->replicas;
     struct partition *partition = replicas_peek(replicas, entry->key.topic_id, entry->key.index);
+    if (!partition && queue->write.file_number == queue->journal->journal.file_number)
+        queue->journal->erasable_file = queue->write.file_number;
     if (!partition || partition->loop != queue->loop || !partition->log ||
         partition->journal_run.number != entry->run)
         return;
+
+    if (entry->size > 0)
+        note_copies(queue, partition, entry->start_offset);
 
     /* A failed write leaves a gap, so the entries behind it have to wait for a flush too. */
     struct journal_run *run = &partition->journal_run;

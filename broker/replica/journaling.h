@@ -37,6 +37,12 @@ struct journal_run {
     int64_t waits_since_ms; /* When `written` last moved, or `end` left it behind. */
 };
 
+struct journal_copies {          /* The records of a partition that a journal's file has, needed or not. */
+    struct dir_journal *journal; /* NULL: there are none. */
+    uint32_t file_number;
+    int64_t first_offset;
+};
+
 /* ---- a partition ---- */
 
 /* As plog_append(). The caller touches the partition. */
@@ -47,6 +53,9 @@ void journaling_advance(struct partition *partition); /* Updates flushed_end. */
 void journaling_settle(struct partition *partition);  /* The same, and it begins to write what is queued. */
 
 void journaling_note_sync(struct partition *partition); /* A flush of all its records begins. */
+
+/* Its records before `offset` are deleted, so a journal that has copies of them has to go. */
+void journaling_erase_before(struct partition *partition, int64_t offset);
 
 bool journaling_covers(const struct partition *partition); /* All of its log gets durable without a flush. */
 bool journaling_is_pending(const struct partition *partition);
@@ -69,11 +78,14 @@ int64_t journals_durable_end(const struct replicas *replicas, struct journal_key
 NODISCARD enum err journals_replay(const struct replicas *replicas, const struct log_dir *dir,
                                    struct journal_key key, struct plog *log, bool *is_complete);
 
-/* After the start, and once a second: retires the journals that were replayed, or are no longer allowed. */
+/* After the start, and once a second: retires each journal that was replayed, is no longer allowed, or has
+ * had deleted records for log.segment.delete.delay.ms. */
 void journals_review(struct replicas *replicas);
 
 /* On the thread of `loop`: a sync that records have waited for has ended. See sync_times.h. */
 void journals_note_sync(const struct log_dir *dir, struct env *env, int loop, int64_t began_ns);
+
+bool journals_await_replay(const struct log_dir *dir); /* A log that is not open may need its journal. */
 
 void journals_trim(struct replicas *replicas, int loop); /* Once a second: frees an idle loop's buffers. */
 void journals_free(struct replicas *replicas);

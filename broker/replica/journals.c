@@ -15,6 +15,24 @@ static int64_t capacity_of(const struct replicas *replicas, const struct log_dir
     return capacity > JOURNAL_CAPACITY_MIN ? capacity / JOURNAL_BLOCK * JOURNAL_BLOCK : JOURNAL_CAPACITY_MIN;
 }
 
+/* Without its stamp the controller takes the directory for a new one, whose replicas are blank. */
+static enum err distrust(const struct replicas *replicas, struct log_dir *dir)
+{
+    char path[SEGMENT_PATH_MAX];
+    log_event(replicas->logger, LOG_ERROR, "replica",
+              "the journal is corrupt or missing, so the replicas in this log directory may lack their last "
+              "records. They are blank until they have caught up with another replica; if there is none, "
+              "`cairn doctor` says what to do. A corrupt file is kept as journal.corrupt; check the disk",
+              "dir=%s", dir->path);
+    if (has_bug(BUG_ROT_TRUSTED))
+        return OK;
+
+    dir->stamp = (struct dir_stamp){0};
+    log_dir_path(dir, DIR_STAMP_FILE, path);
+    enum err err = dir->disk->ops->remove(dir->disk, path);
+    return err && err != ERR_MISSING ? err : dir->disk->ops->sync_dir(dir->disk, dir->path);
+}
+
 enum err journals_open(struct replicas *replicas, struct log_dir *dir)
 {
     if (!dir->disk->ops->sync_all)
@@ -24,21 +42,18 @@ enum err journals_open(struct replicas *replicas, struct log_dir *dir)
     struct journal *journal = &self->journal;
     self->replicas = replicas;
     journal->dir = dir;
+    journal->file_number = 1;
     journal->capacity = capacity_of(replicas, dir);
     replicas->env->ops->random(replicas->env, &journal->salt, sizeof journal->salt);
     dir->journal = self;
 
     /* A round that was under way at a controlled shutdown can leave a file, all of which is flushed. */
     enum err err = dir->clean ? journal_remove(dir) : journal_read(dir->disk, dir->path, &self->left);
-    journal->is_left = self->left.file != NULL;
-    journal->has_file = journal->is_left;
     journal->is_corrupt = self->left.is_corrupt;
-    if (journal->is_corrupt)
-        log_event(replicas->logger, LOG_ERROR, "replica",
-                  "the journal is corrupt, so the replicas in this log directory may lack their last records "
-                  "and fetch them from their leaders. The file is kept as journal.corrupt; check the disk",
-                  "dir=%s", dir->path);
-    return err;
+    journal->is_left = self->left.file || journal->is_corrupt;
+    journal->has_file = journal->is_left;
+    self->awaits_replay = journal->is_left;
+    return !err && journal->is_corrupt ? distrust(replicas, dir) : err;
 }
 
 int64_t journals_durable_end(const struct replicas *replicas, struct journal_key key, int64_t end)
@@ -136,25 +151,76 @@ static void retire_done(struct job *job)
         replicas_dir_failed(self->replicas, self->journal.dir, ERR_IO);
 }
 
-static void retire(struct dir_journal *self)
+static void prepare_work(struct job *job)
+{
+    struct dir_journal *self = container_of(job, struct dir_journal, retirement);
+    self->retirement_err = journal_prepare_retirement(&self->journal);
+}
+
+static void submit_retirement(struct job *job)
+{
+    struct dir_journal *self = container_of(job, struct dir_journal, retirement);
+    if (self->retirement_err || self->journal.dir->is_final) {
+        retire_done(job);
+        return;
+    }
+
+    *job = (struct job){.work = retire_work, .done = retire_done, .lane = &self->journal, .is_serial = true};
+    self->replicas->env->ops->submit(self->replicas->env, job);
+}
+
+/* Rounds wait for a retirement, so most of its syncing is done before it, while they go on. */
+static void retire(struct dir_journal *self, bool is_in_use)
 {
     if (self->is_retiring || !self->journal.has_file)
         return;
 
     self->is_retiring = true;
-    self->retirement =
-        (struct job){.work = retire_work, .done = retire_done, .lane = &self->journal, .is_serial = true};
-    self->replicas->env->ops->submit(self->replicas->env, &self->retirement);
+    self->retirement_err = OK;
+    self->retirement = (struct job){.work = prepare_work, .done = submit_retirement, .lane = &self->left};
+    if (is_in_use)
+        self->replicas->env->ops->submit(self->replicas->env, &self->retirement);
+    else
+        submit_retirement(&self->retirement);
 }
 
-/* Such a log is opened when there is room or a descriptor, and needs its replay then. */
-static bool has_waiting_log(const struct replicas *replicas)
+/*
+ * A log that is not open may get its replay later: when there is room or a descriptor, or when an operator
+ * has put its directory back. Only the metadata shows that a replica is missing.
+ */
+static bool is_replay_due(const struct dir_journal *self)
 {
-    const struct partition *partition;
-    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
-        if (partition->waiting && !partition->is_new && !partition->dir->failed)
+    struct str key;
+    void *run;
+    if (!self->replicas->settled)
+        return true;
+
+    for (size_t at = 0; map_next_key(&self->left.runs, &at, &key, &run);) {
+        const struct partition *partition = map_get_str(&self->replicas->partitions, key);
+        bool waits = partition && partition->waiting && !partition->is_new && !partition->dir->failed;
+        if (waits || (partition && partition->assignment.is_absent))
             return true;
+    }
     return false;
+}
+
+bool journals_await_replay(const struct log_dir *dir)
+{
+    return dir->journal && dir->journal->awaits_replay;
+}
+
+static bool is_erasure_due(struct dir_journal *self)
+{
+    int64_t now = env_now(self->replicas->env);
+    if (self->erasable_file != self->journal.file_number) {
+        self->erase_ms = 0;
+        return false;
+    }
+
+    if (!self->erase_ms)
+        self->erase_ms =
+            now + 1 + span_of(broker_setting_int(self->replicas->settings, "log.segment.delete.delay.ms"));
+    return now >= self->erase_ms;
 }
 
 void journals_review(struct replicas *replicas)
@@ -166,12 +232,19 @@ void journals_review(struct replicas *replicas)
         struct dir_journal *self = dir->journal;
         if (self && !dir->failed)
             review_speed(self);
-        if (!self || dir->failed || dir->is_final || (self->left.file && has_waiting_log(replicas)))
+        if (!self || dir->failed || dir->is_final || (self->awaits_replay && is_replay_due(self)))
             continue;
 
-        if (self->left.file || !is_allowed)
-            retire(self);
+        /* A retirement that fails is tried again. */
+        if (self->awaits_replay)
+            self->left_file = self->journal.file_number;
+        if (self->left_file == self->journal.file_number || !is_allowed)
+            retire(self, false);
+        else if (is_erasure_due(self))
+            retire(self, true);
+
         journal_contents_free(&self->left);
+        self->awaits_replay = false;
         self->is_usable = is_allowed;
     }
 }

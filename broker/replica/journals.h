@@ -22,11 +22,16 @@ struct dir_journal {
     struct journal journal;
     struct replicas *replicas;
     struct journal_contents left; /* By a crash, until every log has had its replay. */
-    _Atomic bool is_usable;       /* That is over, and cairn.version allows a journal. */
+    bool awaits_replay;
+    uint32_t left_file;     /* The number of that file; 0: there was none. */
+    _Atomic bool is_usable; /* That is over, and cairn.version allows a journal. */
     struct journal_queue *queues[DATA_LOOPS_MAX + 1];
 
     struct sync_times syncs;
     bool is_unsupported; /* The file system allows no journal, and that is logged. */
+
+    _Atomic uint32_t erasable_file; /* The number of the last file that had deleted records. */
+    int64_t erase_ms;               /* When that file is due; 0: there is none. */
 
     struct job retirement;
     bool is_retiring;

@@ -197,6 +197,7 @@ struct partition {
                        next. */
     struct flush_marker flush_marker;
     struct journal_run journal_run;
+    struct journal_copies journal_copies;
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */

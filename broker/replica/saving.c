@@ -90,6 +90,7 @@ static void save_work(struct job *job)
     struct log_dir *dir = saving->dir;
     unsaved_list list = {0};
     find_unsaved(saving, &list);
+    saving->known &= !journals_await_replay(dir);
     saving->err = save_logs(dir, &list);
     vec_free(&list);
     if (saving->err != ERR_IO)

@@ -120,6 +120,8 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     look_for_stuck(partition, pass->cut_off);
     lookout_if_written(partition, second);
     replicas_take_garbage(replicas, partition);
+    journaling_erase_before(partition, partition->log->start_offset);
+    journaling_erase_before(partition, partition->log->clean_offset);
     bool late = partition->log->recovery_point < partition->log->end_offset &&
                 now - partition->flushed_ms >= partition->flush_after_ms;
     late |= plog_roll_needs_flush(partition->log);

@@ -18,7 +18,9 @@ def first_segment(node, partition):
 
 def drop_journal(node):
     """As when its space has been reused: the segments have the only copy of the records."""
-    pathlib.Path(node.disks[0], "journal").unlink(missing_ok=True)
+    for disk in node.disks:
+        for name in "journal", ".journal-in-use":
+            pathlib.Path(disk, name).unlink(missing_ok=True)
 
 
 def lose_end(node, partition, size):

@@ -78,11 +78,12 @@ static void read_journal(const struct survey *survey)
         findings_refuse(survey->findings, "cannot read %s/" JOURNAL_NAME ": %s", survey->path, err_text(err));
 
     if (journal->is_corrupt)
-        findings_refuse(survey->findings,
-                        "%s/" JOURNAL_NAME " is corrupt, so the replicas there may lack their last records. "
-                        "Start the cluster so that they are repaired, or move the file away to export "
-                        "without those records",
-                        survey->path);
+        findings_refuse(
+            survey->findings,
+            "%s/" JOURNAL_NAME " is corrupt or missing, so the replicas there may lack their last "
+            "records. Start the cluster so that they are repaired, or move that file and " JOURNAL_MARKER_NAME
+            " away to export without those records",
+            survey->path);
 }
 
 /* The partition of a directory TOPIC-N, if this node has a replica of it. */

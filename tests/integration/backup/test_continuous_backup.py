@@ -161,7 +161,7 @@ def test_records_that_the_partition_has_lost_stay_in_the_store(clusters, tmp_pat
     cluster.nodes[1].kill()
     for segment in local_segments(cluster, "orders"):
         segment.write_bytes(b"")
-    for name in ("journal", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
+    for name in ("journal", ".journal-in-use", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
         pathlib.Path(cluster.nodes[1].disks[0], name).unlink(missing_ok=True)
 
     cluster.start()

@@ -42,7 +42,7 @@ def test_lines_are_those_of_cairn_consume(shared: Cluster) -> None:
     shared.create("exact", message_timestamp_after_max_ms=2**63 - 1)
     api.post("/v1/topics/exact/records", {"records": [
         {"key": "", "value": 'é\u202e\n\x00"\\', "headers": headers}, {"key": binary, "value": None}, {"value": "x" * 200000}]})
-    assert produce(shared.nodes[1], "exact", batch([b"late"], timestamp=2**53 + 1), 7, acks=-1) == 0
+    assert produce(shared.nodes[1], "exact", batch([b"late"], timestamp=2**53 + 1), 7) == 0
 
     found = lines(api, "exact")
     assert found == shared.cairn("consume", "exact", "--until-end", "-o", "json").splitlines()

@@ -12,6 +12,7 @@ from support.bad_disk import break_disk, failing_disks, mend_disk
 from support.clients import Writer, ask, check_complete, delete_records, describe_dirs, kcat, move_replica, packed, read_all
 from support.cluster import GUARD_S, wait_for
 from support.disks import home_of, layer, partitions_on, write_to_all  # noqa: F401
+from support.power_failure import drop_journal
 
 REPLICA_NOT_AVAILABLE, INVALID_REPLICA_ASSIGNMENT, KAFKA_STORAGE_ERROR = 9, 39, 56
 
@@ -338,8 +339,7 @@ def test_of_two_logs_the_one_that_knows_more_stays(clusters):
         if home == old_one:  # Whichever of them is found first.
             os.rename(os.path.join(home, "t-0"), os.path.join(node.disks[home == node.disks[0]], "t-0"))
         os.rename(spare, os.path.join(old_one, "t-0"))
-        for disk in node.disks:  # A journal would give the old log the records that it lacks.
-            Path(disk, "journal").unlink(missing_ok=True)
+        drop_journal(node)  # It would give the old log the records that it lacks.
         node.start()
         cluster.wait_ready()
         check_complete(cluster, "t", writer)

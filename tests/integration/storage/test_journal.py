@@ -1,10 +1,14 @@
 """The journal of a log directory. A segment that is cut short after `kill -9` stands for a power cut."""
+import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import time
 
-from support.clients import Writer, check_complete, move_replica, read_all
+import pytest
+
+from support.clients import Writer, check_complete, delete_records, move_replica, read_all
 from support.cluster import wait_for
 from support.corruption import batches, damage, read
 from support.disks import home_of
@@ -155,6 +159,74 @@ def test_a_corrupt_journal_is_kept_and_its_replicas_fetch_again(clusters):
     assert [segment_of(node, partition).read_bytes() for partition in range(PARTITIONS)] == whole
     assert "the journal is corrupt" in node.log()
     wait_for(pathlib.Path(node.disks[0], "journal.corrupt").exists, "the journal to be kept")
+
+
+def remove_journal(node):
+    pathlib.Path(node.disks[0], "journal").unlink()
+
+
+@pytest.mark.parametrize("mistake", [corrupt_journal, remove_journal])
+def test_a_replica_whose_journal_is_damaged_leaves_the_lead_to_the_one_that_has_all(clusters, mistake):
+    cluster = clusters(3, min_insync_replicas=1, **LOOPS)
+    cluster.place("t", ",".join(["1:2"] * PARTITIONS))
+    wait_for(lambda: write(cluster, "first", 1) and journals(cluster.nodes[1]), "the journal")
+    writer = write(cluster)
+    for node in cluster.nodes.values():
+        node.process.send_signal(signal.SIGSTOP)
+    cut_power(cluster.nodes[1])
+    for node_id in 2, 3:
+        cluster.nodes[node_id].kill()
+    mistake(cluster.nodes[1])
+
+    for node_id in 1, 3:
+        cluster.nodes[node_id].start()
+    wait_for(lambda: "blank" in cluster.run("doctor").stdout, "doctor to name the blank replicas")
+    assert cluster.partition("t")["leader"] in (None, -1)
+
+    cluster.nodes[2].start()
+    cluster.wait_ready()
+    cluster.accept_loss("t")
+    cluster.wait_in_sync("t")
+    found = read_all(cluster, "t", PARTITIONS)
+    assert all((offset, record) in found[partition] for partition, offset, record in writer.acknowledged)
+
+
+def test_the_journal_waits_for_a_partition_whose_directory_is_missing(clusters):
+    cluster, node, writer = start_with_records(clusters)
+    cut_power(node)
+    home, away = segment_of(node, 0).parent, pathlib.Path(node.directory, "away")
+    home.rename(away)
+
+    node.start()
+    wait_for(lambda: "blank" in cluster.run("doctor").stdout, "doctor to name the blank replica")
+    assert node.stop() == 0
+
+    away.rename(home)
+    start_again(node)
+    check_complete(cluster, "t", writer, PARTITIONS)
+    wait_for(lambda: not journals(node), "the journal to go")
+
+
+@pytest.mark.parametrize("deletion", ["topic", "records"])
+def test_deleted_records_leave_the_journal(clusters, deletion):
+    cluster, node, _ = start_with_records(clusters, log_segment_delete_delay_ms=0)
+    cluster.create("other")
+    writer = Writer(cluster, "other")
+
+    def has_copies():
+        writer.write("goes on")
+        writer.finish()
+        with contextlib.suppress(FileNotFoundError):
+            return b"record-9-0" in pathlib.Path(node.disks[0], "journal").read_bytes()
+        return False
+
+    assert has_copies()
+    if deletion == "topic":
+        cluster.cairn("topic", "delete", "t", "--permanent")
+    else:
+        delete_records(node, "t", 10)
+    wait_for(lambda: not has_copies(), "the erasure")
+    check_complete(cluster, "other", writer)
 
 
 def test_an_export_refuses_a_corrupt_journal(clusters):
