@@ -59,7 +59,7 @@ import stall  # noqa: E402
 import tail  # noqa: E402
 import tiered  # noqa: E402
 import undelete  # noqa: E402
-from report import DEFAULT_MODE, write_report  # noqa: E402
+from report import CACHING_MODE, MODE, write_report  # noqa: E402
 from support.cluster import ROOT, Cluster  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
 from workloads import WORKLOADS, wait_ready  # noqa: E402
@@ -68,7 +68,6 @@ OUT = os.path.join(ROOT, "build", "bench")
 COLUMNS = ("workload", "figure", "cairn", "kafka", "ratio", "least", "most", "aim", "reached", "stolen %", "profile")
 # These leave the disk out: they are about threads, or compare with a program that does not sync.
 CACHING_TABLES = ("scaling", "threads", "shards", "latency", "append")
-CACHING_MODE = "Cairn runs with log.write.caching=true, and does not sync before it acknowledges."
 # For both systems. Fixed buffers would slow Apache Kafka down, and old segments have to go soon: see FLOWING.
 SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
             "replica.socket.receive.buffer.bytes": -1, "log.retention.check.interval.ms": 300,
@@ -165,7 +164,7 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
     if wanted != ["durable"]:
-        print(CACHING_MODE if wanted[0] in CACHING_TABLES else DEFAULT_MODE, flush=True)
+        print(CACHING_MODE if wanted[0] in CACHING_TABLES else MODE, flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main, registry=registry.main)
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)

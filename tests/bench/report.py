@@ -1,11 +1,14 @@
 """The figures of a run as one page that needs nothing else."""
 import html
+import os
 import time
 
 import machine
 from targets import TRIED
 
 DEFAULT_MODE = "Cairn runs in its default mode, and syncs before it acknowledges acks=all. Kafka at its defaults does not sync."
+CACHING_MODE = "Cairn runs with log.write.caching=true, and does not sync before it acknowledges."
+MODE = CACHING_MODE if os.environ.get("KAFKA_LOG_WRITE_CACHING") == "true" else DEFAULT_MODE
 STYLE = """
 body { font: 16px/1.5 system-ui, sans-serif; max-width: 52rem; margin: 3rem auto; padding: 0 1rem; color: #1c2430; background: #fbfbf9 }
 h1 { font-size: 1.8rem; margin-bottom: 0 } h2 { font-size: 1rem; margin: 2rem 0 .3rem; font-weight: 600 }
@@ -50,7 +53,7 @@ def write_report(path, rows, pairs):
              "<style>%s</style><h1>Cairn, measured</h1>" % STYLE,
              "<p>%s, %s. Each figure is the median of %d run%s; a ratio is that of runs side by side.</p>" % (
                  time.strftime("%Y-%m-%d"), html.escape(machine.describe()), pairs, "s" if pairs > 1 else ""),
-             "<p>%s</p>" % DEFAULT_MODE]
+             "<p>%s</p>" % MODE]
     last = None
     missed = {row["workload"] for row in rows if row["reached"] is False}
     for row in rows:

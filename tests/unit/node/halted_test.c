@@ -1,4 +1,6 @@
 /* halted_test.c - nodes that did nothing for a while decide nothing from their own deafness. */
+#include "broker/node/node.h"
+#include "broker/replica/journals.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 
@@ -187,6 +189,8 @@ Test(halted, a_cut_waits_for_a_job_if_a_checkpoint_has_to_come_down)
         begin(3);
         lab_ask(1, API_INCREMENTAL_ALTER_CONFIGS, 1,
                 &(struct incremental_alter_configs_request){.resources = {&topic, 1}}, NULL);
+        /* Records in a journal would not move the recovery point. */
+        lab_node(1)->replicas.dirs.items[0]->journal->journal.failure = ERR_UNSUPPORTED;
         struct disk_ops ops = *lab_disk(1)->ops;
         rename_file = ops.rename;
         ops.rename = watch_renames;
