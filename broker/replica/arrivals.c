@@ -73,6 +73,20 @@ static const struct log_dir *find_recorded_dir(const struct partition *partition
     return NULL;
 }
 
+/* During a move the metadata names several directories, and the log may be in the one that is absent. */
+static bool are_recorded_dirs_here(const struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    struct replica_directory recorded = replica_directory_of(&partition->state, replicas->node_id);
+    int count = 0;
+
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *dir = replicas->dirs.items[i];
+        count += !dir->failed && directory_may_be(recorded, assignment_number_of(replicas, dir));
+    }
+    return count > recorded.last - recorded.first;
+}
+
 /* -1: no directory knows. */
 static int64_t end_in_absent_dir(const struct replicas *replicas, const char *name)
 {
@@ -95,7 +109,7 @@ bool arrivals_accept(const struct partition *partition)
 
     char name[PARTITION_NAME];
     snprintf(name, sizeof name, "%s-%d", partition->home, partition->index);
-    const struct log_dir *recorded = find_recorded_dir(partition);
+    const struct log_dir *recorded = are_recorded_dirs_here(partition) ? find_recorded_dir(partition) : NULL;
     int64_t end = recorded ? checkpointed_end(recorded, name) : end_in_absent_dir(partition->replicas, name);
     if (!recorded && (end < 0 || partition->assignment.arrival != ARRIVAL_UNKNOWN))
         return false;
