@@ -203,6 +203,12 @@ int64_t journal_durable_end(const struct journal_contents *contents, struct jour
     return run && run->start_offset < end ? run->start_offset : end;
 }
 
+uint64_t journal_latest_run(const struct journal_contents *contents, struct journal_key key)
+{
+    const struct found_run *run = map_get(&contents->runs, &key, sizeof key);
+    return run ? run->number : 0;
+}
+
 /* ---- replaying them ---- */
 
 /* The next sync then has to bring these records to the disk: see plog_doubt.c. */

@@ -35,6 +35,9 @@ void journal_contents_free(struct journal_contents *contents);
  */
 int64_t journal_durable_end(const struct journal_contents *contents, struct journal_key key, int64_t end);
 
+/* The partition's latest run in this journal; 0: it has no entries. */
+uint64_t journal_latest_run(const struct journal_contents *contents, struct journal_key key);
+
 /* The log was just opened, and not as a clean one. The records that it gets are not flushed. */
 NODISCARD enum err journal_replay(const struct journal_contents *contents, struct journal_key key,
                                   struct plog *log);

@@ -66,26 +66,52 @@ int64_t journals_durable_end(const struct replicas *replicas, struct journal_key
     return end;
 }
 
-/* A partition's directory may have been moved by hand since the crash, so any journal may have its records.
+/* NULL: no journal has entries of that partition. */
+static const struct dir_journal *find_latest(const struct replicas *replicas, struct journal_key key)
+{
+    const struct dir_journal *latest = NULL;
+    uint64_t latest_run = 0;
+
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct dir_journal *journal = replicas->dirs.items[i]->journal;
+        uint64_t run = journal ? journal_latest_run(&journal->left, key) : 0;
+        if (run > latest_run) {
+            latest = journal;
+            latest_run = run;
+        }
+    }
+    return latest;
+}
+
+static enum err replay_one(const struct dir_journal *journal, const struct log_dir *dir,
+                           struct journal_key key, struct plog *log)
+{
+    enum err err = journal_replay(&journal->left, key, log);
+
+    /* The retirement of another directory's journal does not sync this disk. */
+    return err || journal == dir->journal ? err : plog_flush_now(log, true);
+}
+
+/*
+ * A partition's directory may have been moved by hand since the crash, so any journal may have its records.
+ * The latest run comes first, since an earlier one may have records that were truncated.
  */
 enum err journals_replay(const struct replicas *replicas, const struct log_dir *dir, struct journal_key key,
                          struct plog *log, bool *is_complete)
 {
     int64_t end = log->end_offset;
-    enum err err = dir->journal ? journal_replay(&dir->journal->left, key, log) : OK;
+    const struct dir_journal *latest = find_latest(replicas, key);
+    enum err err = latest ? replay_one(latest, dir, key, log) : OK;
     *is_complete = !dir->journal || !dir->journal->left.is_corrupt || has_bug(BUG_ROT_TRUSTED);
 
-    /* Its own journal's entries may be from before a move to the directory that it was taken from. */
     for (size_t i = 0; i < replicas->dirs.count && !err; i++) {
-        const struct dir_journal *other = replicas->dirs.items[i]->journal;
-        if (!other || other == dir->journal || !map_get(&other->left.runs, &key, sizeof key))
+        const struct dir_journal *journal = replicas->dirs.items[i]->journal;
+        if (!journal || !journal_latest_run(&journal->left, key))
             continue;
 
-        /* That journal's retirement does not sync this disk. */
-        *is_complete &= !other->left.is_corrupt;
-        err = journal_replay(&other->left, key, log);
-        if (!err)
-            err = plog_flush_now(log, true);
+        *is_complete &= journal == dir->journal || !journal->left.is_corrupt;
+        if (journal != latest)
+            err = replay_one(journal, dir, key, log);
     }
 
     if (!err && log->end_offset > end)
@@ -186,7 +212,8 @@ static void retire(struct dir_journal *self, bool is_in_use)
 
 /*
  * A log that is not open may get its replay later: when there is room or a descriptor, or when an operator
- * has put its directory back. Only the metadata shows that a replica is missing.
+ * has put its directory back. A corrupt log keeps its entries until it is replaced. Only the metadata shows
+ * that a replica is missing.
  */
 static bool is_replay_due(const struct dir_journal *self)
 {
@@ -198,7 +225,7 @@ static bool is_replay_due(const struct dir_journal *self)
     for (size_t at = 0; map_next_key(&self->left.runs, &at, &key, &run);) {
         const struct partition *partition = map_get_str(&self->replicas->partitions, key);
         bool waits = partition && partition->waiting && !partition->is_new && !partition->dir->failed;
-        if (waits || (partition && partition->assignment.is_absent))
+        if (waits || (partition && (partition->assignment.is_absent || partition->damaged)))
             return true;
     }
     return false;

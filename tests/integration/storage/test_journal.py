@@ -268,6 +268,7 @@ def test_damage_in_records_that_the_journal_no_longer_has_is_not_truncated(clust
         wait_for(lambda: cluster.partition("t")["offline"] == [1], "the replica to be offline")
         end()
         assert read(segment_of(node, 0)) == damaged
+        assert b"record-59-0" in pathlib.Path(node.disks[0], "journal").read_bytes()
 
 
 def test_below_level_9_each_log_is_flushed(clusters):
