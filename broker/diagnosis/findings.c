@@ -112,10 +112,12 @@ void diagnose_fenced(struct diagnosis *diagnosis, int32_t broker)
 void diagnose_versions(struct diagnosis *diagnosis, int32_t one, struct str its_features, int32_t other,
                        struct str other_features)
 {
-    diagnosis_add(diagnosis, TEXT(diagnosis, "brokers %d and %d have different versions", one, other),
-                  "New features stay disabled until all brokers support them.",
-                  TEXT(diagnosis, "upgrade the older broker: %d supports %.*s; %d supports %.*s", one,
-                       STR_ARG(its_features), other, STR_ARG(other_features)));
+    vec_push(
+        &diagnosis->notes,
+        TEXT(diagnosis,
+             "brokers %d and %d have different versions, as is normal during an upgrade. New features stay "
+             "disabled until the older one is upgraded: %d supports %.*s; %d supports %.*s",
+             one, other, one, STR_ARG(its_features), other, STR_ARG(other_features)));
 }
 
 void diagnose_certificate(struct diagnosis *diagnosis, int32_t broker, double days)

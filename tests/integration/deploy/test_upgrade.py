@@ -203,6 +203,19 @@ def test_doctor_examines_the_release_and_a_partly_upgraded_cluster(clusters):
     assert "Not checked: the balancer" in said and "the balancer could not be checked" not in said
 
 
+def test_doctor_passes_during_an_upgrade(clusters):
+    cluster = clusters()
+    if cluster.level_max() != 8:
+        pytest.skip("OTHER is not release 1.2.0")
+    cluster.create("t")
+    cluster.wait_healthy()
+
+    cluster.replace_binary(cluster.nodes[1], CAIRN, "t")
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "doctor to find no problem")
+    done = cluster.run("doctor")
+    assert "different versions" in done.stdout + done.stderr
+
+
 def test_a_checkpoint_of_the_release_is_restored(clusters):
     cluster = clusters(nodes=1)
     node = cluster.nodes[1]
