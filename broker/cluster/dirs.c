@@ -1,6 +1,8 @@
 /* dirs.c - see dirs.h. */
 #include "broker/cluster/dirs.h"
 
+#include "common/config_dirs.h"
+
 #include <stdio.h>
 
 bool dirs_hold_metadata(const struct log_dirs *log_dirs, const char *path)
@@ -77,11 +79,9 @@ static enum err find_metadata_dir(struct log_dirs *log_dirs, struct buf *why)
 
 enum err dirs_open(struct log_dirs *log_dirs, struct buf *why)
 {
-    const char *list = config_given(log_dirs->runtime->config, "log.dirs");
     struct str item;
     enum err err = OK;
-    for (const char *at = list ? list : config_text(log_dirs->runtime->config, "log.dir");
-         !err && list_next(&at, &item);) {
+    for (const char *at = config_log_dirs(log_dirs->runtime->config); !err && list_next(&at, &item);) {
         uint8_t random[16];
         struct log_dir *dir = NULL;
         char path[SEGMENT_PATH_MAX];

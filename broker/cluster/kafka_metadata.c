@@ -2,6 +2,7 @@
 #include "broker/cluster/kafka_metadata.h"
 
 #include "broker/metadata/image.h"
+#include "common/config_dirs.h"
 #include "protocol/record_iter.h"
 #include "storage/segment.h"
 
@@ -111,10 +112,10 @@ enum err kafka_metadata_refuse(struct disk *disk, const char *dir, struct buf *w
 
 enum err kafka_metadata_refuse_all(struct disk *disk, const struct config *config, struct buf *why)
 {
-    const char *list = config_given(config, "log.dirs"), *apart = config_given(config, "metadata.log.dir");
+    const char *apart = config_given(config, "metadata.log.dir");
     enum err err = apart ? kafka_metadata_refuse(disk, apart, why) : OK;
     struct str item;
-    for (const char *at = list ? list : config_text(config, "log.dir"); !err && list_next(&at, &item);) {
+    for (const char *at = config_log_dirs(config); !err && list_next(&at, &item);) {
         char *dir = mem_copy_str(item);
         err = kafka_metadata_refuse(disk, dir, why);
         mem_free(dir);

@@ -225,8 +225,9 @@ static void drop_config(struct image *image, int32_t type, struct str name)
 }
 
 /* The configs that are keyed by a topic's name. */
-static const int32_t topic_resources[] = {RESOURCE_TOPIC,  RESOURCE_MIRROR_TOPIC, RESOURCE_TIER,
-                                          RESOURCE_BACKUP, RESOURCE_BALANCER,     RESOURCE_DELETED_TOPIC};
+static const int32_t topic_resources[] = {
+    RESOURCE_TOPIC,    RESOURCE_MIRROR_TOPIC,  RESOURCE_TIER,         RESOURCE_BACKUP,
+    RESOURCE_BALANCER, RESOURCE_DELETED_TOPIC, RESOURCE_GROWING_TOPIC};
 
 static void rename_config(struct image *image, int32_t type, struct str from, struct str to)
 {
@@ -253,18 +254,33 @@ static void rename_topic(struct image *image, struct uuid id, struct str name)
     image->topics_version++;
 }
 
+static bool needs_node_checks(int32_t type)
+{
+    return resource_needs_node_checks(type) || type == RESOURCE_DELETED_TOPIC;
+}
+
+static bool needs_journal(int32_t type)
+{
+    return type == RESOURCE_GROWING_TOPIC;
+}
+
 /* An older release would keep these without updating them, and they would be wrong after the next upgrade. */
-static void drop_node_checks(struct image *image)
+static void drop_resources(struct image *image, bool (*is_dropped)(int32_t type))
 {
     VEC(struct config_set *) dropped = {0};
     struct config_set *set;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
-        if (resource_needs_node_checks(set->type) || set->type == RESOURCE_DELETED_TOPIC)
+        if (is_dropped(set->type))
             vec_push(&dropped, set);
 
     for (size_t i = 0; i < dropped.count; i++)
         drop_config(image, dropped.items[i]->type, str_of(dropped.items[i]->name));
     vec_free(&dropped);
+}
+
+static void drop_node_checks(struct image *image)
+{
+    drop_resources(image, needs_node_checks);
 
     struct image_broker *broker;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
@@ -331,6 +347,8 @@ void image_apply(struct image *image, const struct meta_record *record)
         if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_NODE_CHECKS &&
             image_checks_nodes(image))
             drop_node_checks(image);
+        if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_JOURNAL)
+            drop_resources(image, needs_journal);
         if (record->feature.level > 0)
             map_put_str(&image->features, record->feature.name,
                         (void *)(intptr_t)(record->feature.level + 1));

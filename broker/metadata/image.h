@@ -65,6 +65,7 @@ enum resource_type {
     RESOURCE_DELETED_TOPIC = 121, /* In the metadata only: see deleted_topics.h. */
     RESOURCE_TABLE = 122,         /* The same: see tables.h. */
     RESOURCE_STORE_HOLDS = 123,   /* The same: see store_holds.h and controller/places.h. */
+    RESOURCE_GROWING_TOPIC = 125, /* The same: see controller/default_factor.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 

@@ -2,6 +2,7 @@
 #include "broker/server/config_report.h"
 
 #include "broker/config/config_review.h"
+#include "common/config_dirs.h"
 #include "common/logger.h"
 #include "common/version.h"
 
@@ -34,12 +35,12 @@ enum err config_report_rejected(const struct config *config, struct buf *why)
 
 void config_report_log(const struct config *config, const struct logger *logger)
 {
-    const char *dirs = config_given(config, "log.dirs");
+    const char *dirs = config_log_dirs(config);
     struct config_review review;
     log_event(logger, LOG_INFO, "config", "starting",
               "roles=%s listeners=%s log.dirs=%s version=" CAIRN_VERSION " commit=%s data_format=%d",
-              config_text(config, "process.roles"), config_text(config, "listeners"),
-              dirs ? dirs : config_text(config, "log.dir"), cairn_commit(), CAIRN_DATA_FORMAT);
+              config_text(config, "process.roles"), config_text(config, "listeners"), dirs ? dirs : "",
+              cairn_commit(), CAIRN_DATA_FORMAT);
     config_review_init(&review, config);
     for (size_t i = 0; i < review.findings.count; i++) {
         const struct config_finding *finding = &review.findings.items[i];

@@ -3,6 +3,7 @@
 #include "broker/shell/locks.h"
 
 #include "broker/shell/shell.h"
+#include "common/config_dirs.h"
 #include "storage/segment.h"
 
 #include <errno.h>
@@ -131,9 +132,12 @@ static struct str find_dir(const char *list, const char *dir)
 
 enum err lock_dirs(struct config *config, struct buf *why)
 {
-    const char *given = config_given(config, "log.dirs"),
-               *metadata = config_given(config, "metadata.log.dir");
-    const char *list = given ? given : config_text(config, "log.dir");
+    const char *list = config_log_dirs(config), *metadata = config_given(config, "metadata.log.dir");
+    if (!list) {
+        buf_printf(why, NO_LOG_DIRS_TEXT);
+        return ERR_INVALID;
+    }
+
     struct str item;
     for (const char *at = list; list_next(&at, &item);) {
         char dir[SEGMENT_PATH_MAX];

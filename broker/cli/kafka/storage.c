@@ -4,6 +4,7 @@
 #include "broker/cli/kafka/releases.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/shell/shell.h"
+#include "common/config_dirs.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -59,9 +60,11 @@ static void read_node(struct storage *storage, const struct opts *opts)
     opts_need(opts, "config");
     if (shell_read_config(&storage->config, opts_text(opts, "config"), &why))
         opts_fail(opts, "%.*s", (int)why.size, (char *)why.data);
-    const char *dirs = config_given(&storage->config, "log.dirs");
+    const char *dirs = config_log_dirs(&storage->config);
     const char *metadata = config_given(&storage->config, "metadata.log.dir");
-    for (const char *at = dirs ? dirs : config_text(&storage->config, "log.dir"); list_next(&at, &item);) {
+    if (!dirs)
+        opts_fail(opts, NO_LOG_DIRS_TEXT);
+    for (const char *at = dirs; list_next(&at, &item);) {
         add_place(storage, item);
         first = first.size > 0 ? first : item;
     }

@@ -365,6 +365,7 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_DELETED_TOPIC:
     case RESOURCE_TABLE:
     case RESOURCE_STORE_HOLDS:
+    case RESOURCE_GROWING_TOPIC:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(

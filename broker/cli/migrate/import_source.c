@@ -6,6 +6,7 @@
 #include "broker/cli/table.h"
 #include "broker/client/terminal.h"
 #include "broker/shell/config_file.h"
+#include "common/config_dirs.h"
 #include "common/siphash.h"
 
 #include <errno.h>
@@ -45,7 +46,14 @@ static bool list_dirs(struct import *import)
     const char *apart = config_given(&import->config, "metadata.log.dir");
     bool good = true, metadata = !apart;
     struct str item;
-    for (const char *at = config_text(&import->config, key); list_next(&at, &item); metadata = false)
+
+    const char *list = config_log_dirs(&import->config);
+    if (!list && strcmp(import->direction->source, "Kafka") != 0) {
+        findings_refuse(&import->findings, NO_LOG_DIRS_TEXT);
+        return false;
+    }
+
+    for (const char *at = list ? list : KAFKA_DEFAULT_LOG_DIR; list_next(&at, &item); metadata = false)
         if (import->roles.broker || metadata)
             good &= add_dir(import, key, item, import->roles.broker, metadata);
     if (apart)

@@ -7,6 +7,7 @@
  */
 #include "broker/cli/restore/restore.h"
 #include "broker/cluster/restored.h"
+#include "common/config_dirs.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -26,8 +27,7 @@ bool restore_once_skips(struct restore_command *restore)
     if (!arg_flag(node->args, "--once"))
         return false;
 
-    const char *key = config_given(&node->config, "log.dirs") ? "log.dirs" : "log.dir";
-    const char *lists[] = {config_text(&node->config, key), config_given(&node->config, "metadata.log.dir")};
+    const char *lists[] = {config_log_dirs(&node->config), config_given(&node->config, "metadata.log.dir")};
     bool has_data = false, was_interrupted = false;
     for (size_t i = 0; i < countof(lists); i++)
         for (struct str dir; lists[i] && list_next(&lists[i], &dir);) {

@@ -10,6 +10,7 @@
 #include "broker/metadata/restored_brokers.h"
 #include "broker/server/file_identity.h"
 #include "broker/shell/shell.h"
+#include "common/config_dirs.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -79,13 +80,13 @@ static bool check_dir(struct restore_command *restore, const struct import_dir *
 bool restore_target_check(struct restore_command *restore)
 {
     struct import *node = &restore->node;
-    const char *key = config_given(&node->config, "log.dirs") ? "log.dirs" : "log.dir";
+    const char *list = config_log_dirs(&node->config);
     const char *apart = config_given(&node->config, "metadata.log.dir");
     struct str item;
-    for (const char *at = config_text(&node->config, key); list_next(&at, &item);)
+    for (const char *at = list; list_next(&at, &item);)
         add_dir(node, item, true, !apart && node->dirs.count == 0);
     if (node->dirs.count == 0)
-        findings_refuse(&node->findings, "%s names no directory", key);
+        findings_refuse(&node->findings, list ? "log.dirs names no directory" : NO_LOG_DIRS_TEXT);
     if (apart)
         add_dir(node, str_of(apart), false, true);
     /* A dry run shows what the store has, also on a node that is running. */
