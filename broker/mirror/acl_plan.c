@@ -153,6 +153,8 @@ static bool is_on_promoted(struct planner *self, const struct acl *acl)
 static bool changes_promoted(struct planner *self, const struct acl *acl)
 {
     const struct plan_topic *topic;
+    if (!covers_topic(self, acl, PLAN_PROMOTED) || has(self, self->facts->here, acl))
+        return false;
 
     for (size_t at = 0; (topic = next_topic(self, acl, PLAN_PROMOTED, &at));)
         if (!is_implied(self, self->facts->here, with_name(*acl, ACL_LITERAL, topic->name)))

@@ -12,6 +12,8 @@
  *   - Whatever the settings are, a copy stays while the source has the ACL and clients here may depend on it.
  *   - Only ACLs that the mirror has made are removed.
  *
+ * A topic that the source has deleted counts as promoted: the source's ACLs are no longer about its records.
+ *
  * ACLs on the cluster, on tokens and on users are never copied: the source's admins would be admins here, and
  * with allow.everyone.if.no.acl.found the first of them would lock out our brokers.
  *

@@ -1,8 +1,12 @@
 /*
- * sync_acls.c - the task SYNC_ACLS:  Metadata --> DescribeAcls --> UpdateMirror --> are the changes here?
+ * sync_acls.c - the task SYNC_ACLS:
+ *
+ *     Metadata --> DescribeAcls --> Metadata again, if there are changes --> UpdateMirror --> are they here?
  *
  * acl_plan.h has the rules. The plan includes the source's topics that are not created here yet, and
  * SYNC_TOPICS waits for it wherever such a topic would be open to a user whom the source denies.
+ *
+ * The second Metadata finds a topic that was deleted after the first, whose ACLs may be gone already.
  */
 #include "broker/mirror/sync.h"
 
@@ -17,6 +21,8 @@ struct acls_work {
     struct update_mirror_request *request;
     struct str *coming; /* The topics that the mirror is about to create. */
     size_t coming_count;
+    struct str *copied; /* The mirrored topics that the source had when the plan was made. */
+    size_t copied_count;
 };
 
 static const struct acl_rules *rules_of(const struct sync_task *task)
@@ -106,22 +112,27 @@ static void list_acls(struct sync_task *task, const struct describe_acls_respons
     }
 }
 
-static void list_topics(const struct sync_task *task, struct acl_facts *facts)
+static void list_topics(struct sync_task *task, struct acl_facts *facts)
 {
-    const struct acls_work *work = task->work;
+    struct acls_work *work = task->work;
     const struct image *image = sync_image(task);
     const struct topic *topic;
 
+    work->copied = arena_alloc(&task->arena, image->topics.count * sizeof *work->copied);
     for (size_t at = 0; image_next_visible(image, &at, &topic);) {
         struct plan_topic listed = {str_of(topic->name), PLAN_LOCAL};
         struct mirrored_topic mirrored;
         if (topic_is_internal(listed.name))
             continue;
 
-        if (sync_topic(task, listed.name, &mirrored))
+        bool is_mirrored = sync_topic(task, listed.name, &mirrored) != NULL;
+        const struct source_topic *source = is_mirrored ? sync_source_of(task, listed.name, &mirrored) : NULL;
+        if (source) {
             listed.kind = PLAN_MIRRORED;
-        else if (mirrored.promoted_epoch)
+            work->copied[work->copied_count++] = source->name;
+        } else if (is_mirrored || mirrored.promoted_epoch) {
             listed.kind = PLAN_PROMOTED;
+        }
         facts->shared |= !str_is(str_of(mirrored.mirror), task->sync->mirror->name);
         vec_push(&facts->topics, listed);
     }
@@ -152,7 +163,7 @@ static void put_changes(struct sync_task *task, const acl_list *acls, bool remov
     }
 }
 
-static void send_plan(struct sync_task *task, const struct acl_plan *plan)
+static void put_plan(struct sync_task *task, const struct acl_plan *plan)
 {
     struct update_mirror_request *request = ((struct acls_work *)task->work)->request;
 
@@ -172,10 +183,9 @@ static void send_plan(struct sync_task *task, const struct acl_plan *plan)
     put_changes(task, &plan->remove, true);
     request->forget_acls.items = arena_alloc(&task->arena, CHANGES_MAX * sizeof(struct str));
     for (size_t i = 0; i < plan->forget.count && i < CHANGES_MAX; i++)
-        request->forget_acls.items[request->forget_acls.count++] = plan->forget.items[i];
+        request->forget_acls.items[request->forget_acls.count++] =
+            arena_str(&task->arena, plan->forget.items[i]);
 
-    if (request->acls.count || request->forget_acls.count)
-        sync_send_update(task, request);
     task->incomplete |= plan->add.count + plan->remove.count > CHANGES_MAX;
 }
 
@@ -194,7 +204,7 @@ static void compare(struct sync_task *task, const struct describe_acls_response 
     list_topics(task, &facts);
 
     if (acl_plan_make(&facts, &plan))
-        send_plan(task, &plan);
+        put_plan(task, &plan);
     else
         sync_fail(task,
                   "ACLs are not copied: there would be %d or more, or thousands on one resource; set "
@@ -222,6 +232,38 @@ static void confirm(struct sync_task *task)
     map_free(&task->sync->guarded);
     for (size_t i = 0; !task->source_failed && !task->incomplete && i < work->coming_count; i++)
         map_put_str(&task->sync->guarded, work->coming[i], task);
+}
+
+static void send_changes(struct sync_task *task)
+{
+    const struct acls_work *work = task->work;
+    task->next = confirm;
+
+    for (size_t i = 0; i < work->copied_count; i++) {
+        struct mirrored_topic mirrored = image_mirrored_topic(sync_image(task), work->copied[i]);
+        if (!sync_source_of(task, work->copied[i], &mirrored)) {
+            if (!task->source_failed)
+                sync_retry(task, "the source's topics have changed while its ACLs were read");
+            work->request->acls.count = 0;
+            return;
+        }
+    }
+
+    if (work->request->acls.count || work->request->forget_acls.count)
+        sync_send_update(task, work->request);
+}
+
+static void recheck_topics(struct sync_task *task)
+{
+    const struct acls_work *work = task->work;
+    if (!work->request->acls.count || !work->copied_count) {
+        send_changes(task);
+        return;
+    }
+
+    map_free(&task->source_topics);
+    sync_ask_metadata(task, NULL, -1);
+    task->next = send_changes;
 }
 
 /* ---- DescribeAcls ---- */
@@ -300,7 +342,7 @@ static void describe(struct sync_task *task)
                        &(struct sync_call){SOURCE_ANY, API_DESCRIBE_ACLS, DESCRIBE_ACLS_MIN,
                                            DESCRIBE_ACLS_MAX, on_acls, NULL},
                        on_unsupported, &arena, request);
-    task->next = confirm;
+    task->next = recheck_topics;
 }
 
 static void begin(struct sync_task *task)
