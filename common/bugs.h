@@ -276,6 +276,9 @@ enum bug {
     BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
     BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
 
+    BUG_FORMER_RIGHTS_IGNORED, /* Z9 with only,scripted-faults: today's ACLs alone decide on an undelete. */
+    BUG_UNDELETED_UNGUARDED,   /* Z9 with only,scripted-faults: an undeleted topic gets no ACLs back. */
+
     BUG_BACKOFF_FORGOTTEN, /* Q7 with only,share-waits,aimed-faults: a new leader delivers retries at once. */
     BUG_DELAY_BY_FIRST,    /* Q7 with only,share-waits: a batch is due with its first record. */
     BUG_WAITING_PASSED,    /* Q2 with only,share-waits: the start offset passes waiting records. */

@@ -62,11 +62,22 @@ struct acl {
 
 /* ---- acls.c: the bindings of a cluster, each once ---- */
 
+/* Of the operations, permissions, principals and hosts of some bindings, in any order. It is stored. */
+struct acl_digest {
+    uint64_t words[2];
+};
+
+struct acl_digest acl_digest_of(const struct acl *acl);
+void acl_digest_toggle(struct acl_digest *digest, const struct acl *acl); /* Adds it, or takes it out. */
+
 struct acl_set { /* All for one pattern. Never changes while somebody else holds it. */
     int refs;
     char *name;
     VEC(struct acl) list;
+    struct acl_digest digest;
 };
+
+typedef VEC(const struct acl_set *) acl_sets;
 
 struct acls {
     struct map sets[ACL_RESOURCES][ACL_PATTERNS]; /* Name -> struct acl_set. */
@@ -85,6 +96,8 @@ void acls_add(struct acls *acls, const struct acl *acl);    /* One that is not t
 void acls_remove(struct acls *acls, const struct acl *acl); /* One that is there. */
 /* Texts are borrowed until the next change. */
 void acls_each(const struct acls *acls, void (*each)(void *context, const struct acl *acl), void *context);
+/* The sets that are about this resource. The list is to be freed. */
+acl_sets acls_covering(const struct acls *acls, enum acl_resource resource, struct str name);
 bool acl_fits(const struct acl *filter, const struct acl *acl);
 /* Can this stand in the metadata? NULL: yes; or what is wrong with it. */
 const char *acl_fault(const struct acl *acl);
@@ -118,6 +131,10 @@ struct acl_who {
 
 bool acl_may(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource,
              struct str name);
+/* The same by these sets in place of who->acls, and by `open` in place of who->rules->open. */
+bool acl_may_by(const struct acl_who *who, enum acl_operation operation, const acl_sets *sets, bool open);
+bool acl_is_about(const struct acl *acl, const struct acl_who *who);
+bool acl_covers(const struct acl *acl, enum acl_operation operation);
 /* Is there any resource of this kind for which he may? */
 bool acl_may_somewhere(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource);
 /* What can be done with such a resource, a bit for each operation. */

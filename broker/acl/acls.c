@@ -2,6 +2,27 @@
 #include "broker/acl/acl.h"
 
 #include "common/check.h"
+#include "common/siphash.h"
+
+/* ---- digests ---- */
+
+struct acl_digest acl_digest_of(const struct acl *acl)
+{
+    const uint64_t right[2] = {(uint64_t)acl->operation, (uint64_t)acl->permission};
+    uint64_t with_host[2];
+    struct acl_digest digest;
+
+    siphash128(right, acl->host.data, (size_t)acl->host.size, with_host);
+    siphash128(with_host, acl->principal.data, (size_t)acl->principal.size, digest.words);
+    return digest;
+}
+
+void acl_digest_toggle(struct acl_digest *digest, const struct acl *acl)
+{
+    struct acl_digest one = acl_digest_of(acl);
+    digest->words[0] ^= one.words[0];
+    digest->words[1] ^= one.words[1];
+}
 
 /* ---- one set ---- */
 
@@ -70,6 +91,7 @@ static struct acl_set *own_set(struct map *table, struct acl_set *set)
         return set;
     struct str name = str_of(set->name);
     struct acl_set *copy = set_new(name);
+    copy->digest = set->digest;
     for (size_t i = 0; i < set->list.count; i++)
         vec_push(&copy->list, keep(copy, &set->list.items[i]));
     set_unref(map_put_str(table, name, copy));
@@ -110,6 +132,7 @@ void acls_add(struct acls *acls, const struct acl *acl)
     set = own_set(table, set);
     verify(set_find(set, acl) == set->list.count);
     vec_push(&set->list, keep(set, acl));
+    acl_digest_toggle(&set->digest, acl);
     acls->count++;
 }
 
@@ -123,6 +146,7 @@ void acls_remove(struct acls *acls, const struct acl *acl)
     verify(at < set->list.count);
     struct acl gone = set->list.items[at];
     vec_remove(&set->list, at);
+    acl_digest_toggle(&set->digest, &gone);
     acls->count--;
     if (set->list.count == 0) {
         note_length(acls, acl, -1);
@@ -170,6 +194,27 @@ void acls_each(const struct acls *acls, void (*each)(void *context, const struct
                 for (size_t i = 0; i < set->list.count; i++)
                     each(context, &set->list.items[i]);
         }
+}
+
+static void push_set(acl_sets *sets, const struct map *table, struct str name)
+{
+    const struct acl_set *set = map_get_str(table, name);
+    if (set)
+        vec_push(sets, set);
+}
+
+acl_sets acls_covering(const struct acls *acls, enum acl_resource resource, struct str name)
+{
+    acl_sets sets = {0};
+    push_set(&sets, &acls->sets[resource][ACL_LITERAL], name);
+    push_set(&sets, &acls->sets[resource][ACL_LITERAL], STR("*"));
+
+    for (size_t i = 0; i < acls->lengths[resource].count; i++) {
+        int32_t size = acls->lengths[resource].items[i].size;
+        if (size <= name.size)
+            push_set(&sets, &acls->sets[resource][ACL_PREFIXED], (struct str){name.data, size});
+    }
+    return sets;
 }
 
 /* ---- filters ---- */

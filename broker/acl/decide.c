@@ -63,7 +63,7 @@ void acl_rules_free(struct acl_rules *rules)
 
 /* ---- bindings ---- */
 
-static bool is_about(const struct acl *acl, const struct acl_who *who)
+bool acl_is_about(const struct acl *acl, const struct acl_who *who)
 {
     const char *name = acl->principal.data + USER_TYPE_SIZE;
     int32_t size = acl->principal.size - USER_TYPE_SIZE;
@@ -73,7 +73,7 @@ static bool is_about(const struct acl *acl, const struct acl_who *who)
            acl_host_fits(acl->host, who->host);
 }
 
-static bool covers(const struct acl *acl, enum acl_operation operation)
+bool acl_covers(const struct acl *acl, enum acl_operation operation)
 {
     enum acl_operation own = (enum acl_operation)acl->operation;
     if (own == ACL_ALL || own == operation)
@@ -90,18 +90,24 @@ struct verdict {
     bool allowed, denied;
 };
 
-static void consult(const struct acl_who *who, enum acl_operation operation, const struct map *sets,
-                    struct str name, struct verdict *verdict)
+static void consult_set(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
+                        struct verdict *verdict)
 {
-    const struct acl_set *set = sets->count ? map_get_str(sets, name) : NULL;
     verdict->found |= set != NULL;
     for (size_t i = 0; set && i < set->list.count && !verdict->denied; i++) {
         const struct acl *acl = &set->list.items[i];
-        if (!covers(acl, operation) || !is_about(acl, who))
+        if (!acl_covers(acl, operation) || !acl_is_about(acl, who))
             continue;
         verdict->denied |= acl->permission == ACL_DENY;
         verdict->allowed |= acl->permission == ACL_ALLOW;
     }
+}
+
+static void consult(const struct acl_who *who, enum acl_operation operation, const struct map *sets,
+                    struct str name, struct verdict *verdict)
+{
+    if (sets->count)
+        consult_set(who, operation, map_get_str(sets, name), verdict);
 }
 
 /* `whole`: of a resource with this name; otherwise of all whose names begin with it. */
@@ -136,6 +142,17 @@ bool acl_may(const struct acl_who *who, enum acl_operation operation, enum acl_r
         return false;
     struct verdict verdict = judge(who, operation, resource, name, true);
     return !verdict.denied && (verdict.found ? verdict.allowed : who->rules->open);
+}
+
+bool acl_may_by(const struct acl_who *who, enum acl_operation operation, const acl_sets *sets, bool open)
+{
+    if (!who->rules->on || is_super(who))
+        return true;
+
+    struct verdict verdict = {0};
+    for (size_t i = 0; i < sets->count; i++)
+        consult_set(who, operation, sets->items[i], &verdict);
+    return !verdict.denied && (verdict.found ? verdict.allowed : open);
 }
 
 bool acl_may_somewhere(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource)

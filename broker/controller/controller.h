@@ -90,6 +90,12 @@ struct controller {
         int64_t expiry_ms;   /* The time by which one expires: the nodes agree that it has come. */
         int64_t reviewed_ms; /* By the monotonic clock. */
         struct str user;     /* Who sent the request in hand. */
+
+        /* For deleted_acls.h. */
+        struct acl_who client;  /* The sender again, with the node's rules. All zero outside a request. */
+        bool was_denied;        /* The request in hand lacks a right of the time of a deletion. */
+        size_t acl_bytes;       /* How much is stored; 0: it has to be counted. */
+        uint64_t swept_version; /* One more than the image's topics_version at the last sweep. */
     } deletions;
     struct allowance {     /* Of whoever asks, in partitions that come or go. */
         struct rate *rate; /* NULL: there is no limit. */

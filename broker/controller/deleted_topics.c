@@ -3,6 +3,7 @@
 
 #include "broker/controller/backups.h"
 #include "broker/controller/delete_protection.h"
+#include "broker/controller/deleted_acls.h"
 #include "broker/controller/registry_ids.h"
 #include "broker/controller/registry_topic.h"
 #include "broker/metadata/levels.h"
@@ -105,6 +106,7 @@ void controller_delete_topic(struct controller *controller, const struct topic *
               topic->name, uuid_print(topic->id, id), (long long)deleted_retention_ms(&controller->settings));
 
     note_deletion(controller, str_of(topic->name));
+    controller_record_acls(controller, str_of(topic->name));
     controller_decide(controller, &record);
     verify(image_is_deleted(controller->image, record.topic.id));
 }
@@ -113,7 +115,8 @@ void controller_delete_topic(struct controller *controller, const struct topic *
 
 int64_t controller_deleted_deadline(const struct controller *controller)
 {
-    return controller->image->deleted.count ? controller->deletions.reviewed_ms + REVIEW_MS : INT64_MAX;
+    bool has_work = controller->image->deleted.count > 0 || controller_has_recorded_acls(controller);
+    return has_work ? controller->deletions.reviewed_ms + REVIEW_MS : INT64_MAX;
 }
 
 static bool has_expired(const struct controller *controller, const struct deleted_topic *deleted,
@@ -151,6 +154,7 @@ void controller_review_deleted(struct controller *controller, int64_t now_ms)
         controller_delete_permanently(controller, deleted->topic,
                                       is_expired ? DELETED_RETENTION " has passed" : "too many partitions");
     }
+    controller_sweep_acls(controller);
     vec_free(&list);
 }
 
@@ -200,6 +204,7 @@ void controller_describe_deleted(const struct controller *controller, struct are
                                  struct describe_deleted_topics_response *response)
 {
     deleted_topic_list list = image_deleted_topics(controller->image);
+    struct deleted_acls_reader rights = controller_former_rights(controller);
     response->retention_ms = deleted_retention_ms(&controller->settings);
     if (controller_may_quietly(controller, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME))
         response->full_disk =
@@ -209,7 +214,8 @@ void controller_describe_deleted(const struct controller *controller, struct are
     response->topics.count = 0;
     for (size_t i = 0; i < list.count; i++) {
         const struct deleted_topic *deleted = &list.items[i];
-        if (!controller_may_quietly(controller, ACL_DESCRIBE, ACL_TOPIC, deleted->name))
+        if (!former_rights_allow(&rights, deleted->topic, ACL_DESCRIBE) ||
+            !controller_may_quietly(controller, ACL_DESCRIBE, ACL_TOPIC, deleted->name))
             continue;
 
         response->topics.items[response->topics.count++] = (struct describe_deleted_topics_response_topic){
@@ -221,5 +227,6 @@ void controller_describe_deleted(const struct controller *controller, struct are
             .expires_ms = deleted->time_ms + response->retention_ms,
             .principal = deleted->principal};
     }
+    deleted_acls_reader_free(&rights);
     vec_free(&list);
 }

@@ -5,6 +5,7 @@
  * Nothing is decided until all checks have passed.
  */
 #include "broker/controller/backups.h"
+#include "broker/controller/deleted_acls.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/tiers.h"
 #include "broker/metadata/cut_topics.h"
@@ -15,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 3, DECIMAL = 10 };
+enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 4, DECIMAL = 10 };
 
 struct alteration {
     struct topic_configs configs; /* Of `topic`, with those of the request. */
@@ -26,6 +27,7 @@ struct alteration {
     struct str new_name;
     const struct topic *topic;
     const struct topic *replaced; /* It has the new name; NULL: no topic has. */
+    struct acl_comparison acls;   /* What keeps `topic` as protected as it was. */
 };
 
 static int16_t refuse(const struct alteration *self, int16_t error, struct str message)
@@ -125,6 +127,38 @@ static int16_t refuse_several(const struct alteration *self, const topic_list *f
     return refuse(self, KE_DUPLICATE_RESOURCE, message);
 }
 
+/* Leaves those on which the client had the rights when they were deleted. false: that leaves none. */
+static bool check_former_rights(const struct alteration *self, topic_list *found)
+{
+    struct deleted_acls_reader rights = controller_former_rights(self->controller);
+    bool needs_read = self->request->action == DELETED_TOPIC_UNDELETE;
+    size_t count = 0;
+
+    for (size_t i = 0; i < found->count; i++) {
+        const struct topic *topic = found->items[i];
+        if (!topic->is_deleted || has_bug(BUG_FORMER_RIGHTS_IGNORED) ||
+            (former_rights_allow(&rights, topic, ACL_DELETE) &&
+             (!needs_read || former_rights_allow(&rights, topic, ACL_READ))))
+            found->items[count++] = topic;
+    }
+    deleted_acls_reader_free(&rights);
+
+    found->count = count;
+    self->controller->deletions.was_denied = count == 0;
+    return count > 0;
+}
+
+static int16_t refuse_stranger(const struct alteration *self)
+{
+    bool needs_read = self->request->action == DELETED_TOPIC_UNDELETE;
+    return refuse(
+        self, KE_TOPIC_AUTHORIZATION_FAILED,
+        arena_printf(self->arena,
+                     "This needs the %s on topic '%.*s' also by the ACLs of the time of its deletion. "
+                     "Ask a user who had that, or a super user.",
+                     needs_read ? "rights READ and DELETE" : "right DELETE", STR_ARG(self->request->name)));
+}
+
 static int16_t find_topic(struct alteration *self)
 {
     topic_list found = find_candidates(self);
@@ -132,6 +166,8 @@ static int16_t find_topic(struct alteration *self)
 
     if (found.count == 0)
         error = refuse_unknown(self);
+    else if (!check_former_rights(self, &found))
+        error = refuse_stranger(self);
     else if (found.count > 1)
         error = refuse_several(self, &found);
     else
@@ -337,6 +373,7 @@ static void raise_epochs(struct controller *controller, struct uuid id)
 static void forget_deletion(const struct alteration *self)
 {
     const struct str keys[] = {STR(DELETED_KEY_NAME), STR(DELETED_KEY_TIME), STR(DELETED_KEY_PRINCIPAL),
+                               STR(DELETED_KEY_ACLS),
                                arena_printf(self->arena, DELETED_KEY_HAD "%.*s", STR_ARG(self->new_name))};
 
     for (size_t i = 0; i < countof(keys); i++)
@@ -358,6 +395,10 @@ static void undelete(struct alteration *self)
         self->response->replaced_id = self->replaced->id;
         controller_delete_topic(controller, self->replaced);
     }
+
+    struct str changed_acls = controller_change_acls(controller, &self->acls, self->arena);
+    if (changed_acls.size > 0)
+        warn(self, changed_acls);
 
     /* The configs come first, so that no broker applies the old retention. */
     set_configs(self, arena_str(self->arena, str_of(self->topic->name)));
@@ -381,6 +422,11 @@ static int16_t check_undelete(struct alteration *self)
         error = find_topic(self);
     if (!error)
         error = check_new_name(self);
+    if (!error && !controller_plan_acls(self->controller, self->topic, self->new_name, &self->acls))
+        error =
+            refuse(self, KE_POLICY_VIOLATION,
+                   STR("So many ACLs on this name have changed since the deletion that the topic cannot be "
+                       "kept as protected as it was. Take back those changes first."));
     if (!error)
         error = check_configs(self);
     if (!error)
@@ -431,6 +477,7 @@ void controller_alter_deleted(struct controller *controller,
                               .new_name = request->new_name.size >= 0 ? request->new_name : request->name};
     response->warnings.items = arena_alloc(arena, WARNINGS_MAX * sizeof *response->warnings.items);
     response->warnings.count = 0;
+    controller->deletions.was_denied = false;
 
     int16_t error = check(&self);
     if (!error)
@@ -438,6 +485,7 @@ void controller_alter_deleted(struct controller *controller,
     response->error_code = error;
     if (error) {
         response->warnings.count = 0;
+        acl_comparison_free(&self.acls);
         return;
     }
 
@@ -448,4 +496,5 @@ void controller_alter_deleted(struct controller *controller,
         undelete(&self);
     else
         controller_delete_permanently(controller, self.topic, "it was requested");
+    acl_comparison_free(&self.acls);
 }

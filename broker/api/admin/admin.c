@@ -132,9 +132,11 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
         if (api->view->acl_rules.on)                                        \
             controller->asker = (struct asker){may_ask, request};           \
         controller->observer = (struct observer){audit_change, request};    \
-        controller->deletions.user = request_who(request).user;             \
+        controller->deletions.client = request_who(request);                \
+        controller->deletions.user = controller->deletions.client.user;     \
         call;                                                               \
         controller->deletions.user = STR_NULL;                              \
+        controller->deletions.client = (struct acl_who){0};                 \
         controller->observer = (struct observer){0};                        \
         controller->asker = (struct asker){0};                              \
         reply_when_committed(api, request, response, spread);               \
@@ -162,6 +164,7 @@ ADMIN_HANDLER(delete_topics, delete_topics_response, true, set_allowance(api, re
               response->throttle_time_ms = pause_of(&controller->allowance))
 ADMIN_HANDLER(alter_deleted_topic, alter_deleted_topic_response, true, set_allowance(api, request, 0);
               controller_alter_deleted(controller, request->body, arena, response);
+              audit_former_denial(request, controller->deletions.was_denied);
               response->throttle_time_ms = pause_of(&controller->allowance))
 ADMIN_HANDLER(describe_deleted_topics, describe_deleted_topics_response, false,
               controller_describe_deleted(controller, arena, response))

@@ -121,6 +121,17 @@ static void audit_election(const struct request *request, const struct meta_part
                       topic_name(request, partition->topic_id), partition->index, partition->leader);
 }
 
+void audit_former_denial(const struct request *request, bool was_denied)
+{
+    const struct alter_deleted_topic_request *asked = request->body;
+    if (was_denied)
+        audit_request(request, AUDIT_DENIAL, "authorization denied",
+                      "request=%s operation=%s resource_type=TOPIC resource=%.*s client=%.*s",
+                      wire_apis[request->key].name,
+                      asked->action == DELETED_TOPIC_UNDELETE ? "READ" : "DELETE",
+                      STR_ARG(audit_text(asked->name)), STR_ARG(audit_text(request->client_id)));
+}
+
 void audit_mirror_change(const struct request *request, int16_t error)
 {
     static const char *const events[] = {

@@ -16,6 +16,8 @@ void audit_change(const void *request, const struct meta_record *record);
 /* The same for an AlterMirror request as a whole, with the error code of its response. */
 void audit_mirror_change(const struct request *request, int16_t error);
 void audit_table_dropped(const struct request *request, const struct drop_table_response *response);
+/* An AlterDeletedTopic request may have lacked a right of the time of the deletion. */
+void audit_former_denial(const struct request *request, bool was_denied);
 void audit_controller_unregistered(const struct request *request, int16_t error);
 
 #endif

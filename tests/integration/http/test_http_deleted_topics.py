@@ -131,6 +131,12 @@ def test_the_routes_run_with_the_rights_of_the_caller(clusters):
 
     for operation in "Delete", "Read", "Create":
         allow(cluster, "alice", operation, "--topic", "t")
+    assert deleted_ids(alice) == []
+    assert "time of its deletion" in alice.post(UNDELETE, status=403)["error"]["message"]
+
+    admin.post(UNDELETE)
+    cluster.cairn("acl", "remove", "alice", "read", "--topic", "t", "--deny")
+    admin.delete("/v1/topics/t", status=204)
     assert [topic["user"] for topic in alice.get(LIST)["topics"]] == ["admin"]
     assert alice.post(UNDELETE, {"newName": "mine"}, 403)["error"]["code"] == "CLUSTER_AUTHORIZATION_FAILED"
     assert alice.post(UNDELETE)["name"] == "t"

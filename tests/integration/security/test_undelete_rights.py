@@ -18,7 +18,9 @@ def test_each_right_is_needed_and_each_step_is_audited(clusters):
         return connection.call("alter_deleted_topic", 0, action=action, name=name, new_name=new_name, **request)["error_code"]
 
     cluster.create("t")
+    allow(cluster, "eve", "All", "--topic", "t")
     cluster.cairn("topic", "delete", "t")
+    cluster.cairn("kafka-acls", "--remove", "--force", "--topic", "t")
     assert connection.call("describe_deleted_topics", 0)["topics"] == []
     assert alter(DELETE_PERMANENTLY) == alter(DELETE_PERMANENTLY, "absent") == TOPIC_DENIED
 
