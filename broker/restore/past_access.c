@@ -8,8 +8,12 @@
  * A cluster that was restored since has metadata of its own, in a later generation. The rule is applied again
  * with the latest of those.
  *
+ * A topic that was deleted since RETURNS with its records, and so with the ACLs that guarded them: see
+ * acl_plan_return(). The newest metadata says nothing of who may read it.
+ *
  * With --restore-access, what was removed or changed returns. The later DENY ACLs still stay.
  */
+#include "broker/metadata/deleted_acls.h"
 #include "broker/metadata/rules.h"
 #include "broker/restore/past.h"
 
@@ -143,12 +147,16 @@ static bool would_be_open(const struct comparing *self, const struct acl *acl)
 static void on_earlier_acl(void *context, const struct acl *acl)
 {
     struct comparing *self = context;
-    if (acls_has(&self->newest->acls, acl))
-        return;
-
-    note_acl(self, acl, describe_removal(self));
-    if (!self->returns)
+    if (!self->returns && !acls_has(&self->newest->acls, acl))
         image_apply(self->image, &(struct meta_record){.type = META_ACL_GONE, .acl = *acl});
+}
+
+static void note_removal(void *context, const struct acl *acl)
+{
+    const struct comparing *self = context;
+    bool returns_with_topic = !self->returns && acls_has(&self->image->acls, acl);
+    if (!returns_with_topic && !acls_has(&self->newest->acls, acl))
+        note_acl(self, acl, describe_removal(self));
 }
 
 static void on_newest_acl(void *context, const struct acl *acl)
@@ -168,13 +176,89 @@ static void on_newest_acl(void *context, const struct acl *acl)
     image_apply(self->image, &(struct meta_record){.type = META_ACL, .acl = *acl});
 }
 
-/* A topic that was deleted along with its ACLs would return unprotected. */
+/* ---- topics that were deleted since ---- */
+
+static bool has_kept_name(const struct comparing *self, const struct topic *topic)
+{
+    const struct topic *newest = image_topic(self->newest, str_of(topic->name));
+    return newest && uuid_eq(newest->id, topic->id);
+}
+
+static void guard_topic(struct comparing *self, const struct acl_return *topic, struct acl_comparison *plan)
+{
+    acl_plan_return(plan, topic);
+
+    for (size_t i = 0; i < plan->changes.count; i++) {
+        const struct acl_change *change = &plan->changes.items[i];
+        note_acl(self, &change->acl,
+                 change->is_removal ? "is left out, so that the topic is as protected as before its deletion"
+                                    : "is added, so that the topic is as protected as before its deletion");
+        image_apply(self->image, &(struct meta_record){.type = change->is_removal ? META_ACL_GONE : META_ACL,
+                                                       .acl = change->acl});
+    }
+}
+
+static void guard_returning_topics(struct comparing *self, const struct image *then)
+{
+    struct acl_comparison plan = {0};
+    const struct topic *topic;
+
+    for (size_t at = 0; image_next_visible(self->image, &at, &topic);) {
+        const struct topic *former = image_visible_topic(then, topic->id);
+        bool has_own_acls = self->returns && then != self->then && image_visible_topic(self->then, topic->id);
+        if (!former || has_own_acls || has_kept_name(self, topic))
+            continue;
+
+        struct str name = str_of(topic->name);
+        struct acl_coverage before = {acls_covering(&then->acls, ACL_TOPIC, str_of(former->name)),
+                                      self->is_open};
+        struct acl_coverage now = {acls_covering(&self->image->acls, ACL_TOPIC, name), self->is_open};
+        guard_topic(self, &(struct acl_return){.topic = name, .then = &before, .now = &now}, &plan);
+        vec_free(&before.sets);
+        vec_free(&now.sets);
+    }
+    acl_comparison_free(&plan);
+}
+
+/* For the topics that past_image.c has taken from there as deleted. The controller removes the other sets. */
+static void copy_recorded_acls(struct image *image, const struct image *later)
+{
+    const struct config_set *sets = image_config_set(later, RESOURCE_DELETED_TOPIC, DELETED_ACL_SETS);
+    const char *value;
+    struct str key;
+
+    for (size_t at = 0; sets && map_next_key(&sets->values, &at, &key, &value);)
+        image_apply(image,
+                    &(struct meta_record){.type = META_CONFIG,
+                                          .config = {sets->type, DELETED_ACL_SETS, key, str_of(value)}});
+}
+
+/* ---- other resources that have lost all ACLs ---- */
+
+static bool covers_remaining_topic(const struct comparing *self, const struct acl *acl)
+{
+    const struct topic *topic = image_topic(self->image, acl->name);
+    if (acl->pattern == ACL_LITERAL && !str_is(acl->name, "*"))
+        return topic && has_kept_name(self, topic);
+
+    for (size_t at = 0; image_next_visible(self->image, &at, &topic);) {
+        struct acl filter = *acl;
+        filter.pattern = ACL_MATCH;
+        filter.name = str_of(topic->name);
+        if (acl_fits(&filter, acl) && has_kept_name(self, topic))
+            return true;
+    }
+    return false;
+}
+
 static void check_protection(void *context, const struct acl *acl)
 {
     const struct comparing *self = context;
     struct restore *restore = self->past->restore;
     const struct acl_set *set = map_get_str(&self->then->acls.sets[acl->resource][acl->pattern], acl->name);
     if (!would_be_open(self, acl) || !acl_fits(acl, &set->list.items[0]))
+        return;
+    if (acl->resource == ACL_TOPIC && !covers_remaining_topic(self, acl))
         return;
 
     struct str problem =
@@ -193,7 +277,9 @@ static bool admits_without_acls(const struct restore *restore, const struct imag
            str_is(str_of(rules_value(newest, RULES_ACCESS, ALLOW_EVERYONE_CONFIG)), "true");
 }
 
-static void compare(struct restore_past *past, const struct image *then, const struct image *newest)
+/* `between` is the number of past->backups that lie between the two images. */
+static void compare(struct restore_past *past, const struct image *then, const struct image *newest,
+                    size_t between)
 {
     struct comparing self = {.past = past,
                              .then = then,
@@ -206,6 +292,15 @@ static void compare(struct restore_past *past, const struct image *then, const s
     compare_tokens(&self);
     acls_each(&self.then->acls, on_earlier_acl, &self);
     acls_each(&self.newest->acls, on_newest_acl, &self);
+
+    /* An ACL may have been added between the last checkpoint before the time and the time itself. */
+    guard_returning_topics(&self, then);
+    for (size_t i = between; i > 0; i--) {
+        guard_returning_topics(&self, past_image_of(&past->backups.items[i]));
+        copy_recorded_acls(self.image, past_image_of(&past->backups.items[i]));
+    }
+
+    acls_each(&self.then->acls, note_removal, &self);
     acls_each(&self.then->acls, check_protection, &self);
 }
 
@@ -217,7 +312,7 @@ static void compare_generation(struct restore_past *past, const struct restore_s
         struct image *then = image_clone(past->metadata.image);
         findings_differ(past->notes, "users and ACLs are also compared with the later generation %016llx",
                         (unsigned long long)later->generation);
-        compare(past, then, later->set.metadata->image);
+        compare(past, then, later->set.metadata->image, 0);
         image_free(then);
     } else if (!past->restore->options.time.restores_access) {
         findings_refuse(
@@ -254,7 +349,8 @@ static void compare_latest_generation(struct restore_past *past)
 
 bool past_access_choose(struct restore_past *past)
 {
-    compare(past, past_image_of(&vec_last(&past->backups)), past_image_of(&past->backups.items[0]));
+    size_t between = past->backups.count > 2 ? past->backups.count - 2 : 0;
+    compare(past, past_image_of(&vec_last(&past->backups)), past_image_of(&past->backups.items[0]), between);
     compare_latest_generation(past);
     return past->restore->findings->refusals.count == 0;
 }
