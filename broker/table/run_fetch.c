@@ -7,6 +7,7 @@
  */
 #include "broker/table/run.h"
 
+#include "broker/acl/compare.h"
 #include "broker/metadata/tiers.h"
 #include "broker/registry/registry.h"
 #include "common/bugs.h"
@@ -317,7 +318,10 @@ static void ask_epochs(struct table_run *run, const int32_t *indexes, int32_t co
 
 /* ---- schemas ---- */
 
-/* A producer could otherwise show the readers of its topic the schema of another one. */
+/*
+ * Whoever may describe the topic sees the table's columns. So the registry has to show a subject that is not
+ * the topic's own to all of them, whether or not a topic of that name exists.
+ */
 static bool may_read_schema(void *context, const struct registry_right *right)
 {
     const struct table_run *run = context;
@@ -326,8 +330,22 @@ static bool may_read_schema(void *context, const struct registry_right *right)
     bool is_reference =
         wanted.size > reference.size && memcmp(wanted.data, reference.data, (size_t)reference.size) == 0;
 
-    return !view->acl_rules.on || is_reference || str_eq(right->name, run->copy.topic) ||
-           str_is(right->name, run->access.record.first_name) || !image_topic(view->image, right->name);
+    if (!view->acl_rules.on || str_eq(right->name, run->copy.topic))
+        return true;
+
+    /* The ACLs may change later, and a producer alone does not decide that two topics share a schema. */
+    bool was_own = str_is(right->name, run->access.record.first_name);
+    if (!is_reference && image_topic(view->image, right->name) && !was_own)
+        return false;
+
+    const struct acls *acls = &view->image->acls;
+    struct acl_coverage table = {acls_covering(acls, ACL_TOPIC, run->copy.topic), view->acl_rules.open};
+    struct acl_coverage subject = {acls_covering(acls, ACL_TOPIC, right->name), view->acl_rules.open};
+    bool is_shown = acl_describe_implies(&table, &subject);
+
+    vec_free(&table.sets);
+    vec_free(&subject.sets);
+    return is_shown;
 }
 
 static void on_schema(void *context, const struct registry_outcome *outcome)
