@@ -275,6 +275,9 @@ enum bug {
     BUG_RENAMED_UNREAD,    /* Z3 with only,scripted-faults: a renamed replica serves none of its records. */
     BUG_OFFSETS_NOT_MOVED, /* Z4 with only,scripted-faults: a group loses its offsets for a deleted topic. */
     BUG_NAMESAKE_UNMARKED, /* Z5 with only,scripted-faults: a deleted topic gets no transaction markers. */
+    BUG_MARKER_OVERTAKEN,  /* Z5 with only,scripted-faults: a transaction overtakes a deferred marker. */
+    BUG_DELETED_HOLDS_TXN, /* Z6 with only,scripted-faults: a transaction waits for a deleted topic. */
+    BUG_DELETED_HOLDS_CUT, /* Z7 with only,backup,undelete: the cut waits for a deleted topic. */
 
     BUG_FORMER_RIGHTS_IGNORED, /* Z9 with only,scripted-faults: today's ACLs alone decide on an undelete. */
     BUG_UNDELETED_UNGUARDED,   /* Z9 with only,scripted-faults: an undeleted topic gets no ACLs back. */
