@@ -59,12 +59,28 @@ static enum err keep_all(struct partition *partition, const char *name, struct a
     return err;
 }
 
+/* The journal may have brought back all records up to the end of the last segment. */
+static bool reaches_end_of(struct plog *log, const struct aside_part *last)
+{
+    struct segment *active = plog_active(log);
+    int64_t pos;
+    int32_t size;
+    if (last->base < active->base || last->base >= log->end_offset)
+        return false;
+
+    return !plog_locate(log, active, last->base, &pos, &size) && active->size - pos >= last->end_pos;
+}
+
 /* If the log has not opened, all of them stay. */
 static void keep_only_removed(struct partition *partition, struct aside_copy *copy)
 {
     int64_t last_base = partition->log ? plog_active(partition->log)->base : -1;
     char path[SEGMENT_PATH_MAX + NUMBER_TEXT + sizeof ".log"];
     size_t first = 0;
+
+    const struct aside_part *last = &copy->parts.items[copy->parts.count - 1];
+    if (partition->log && reaches_end_of(partition->log, last))
+        last_base = last->base;
 
     for (; first < copy->parts.count && copy->parts.items[first].base <= last_base; first++) {
         snprintf(path, sizeof path, "%s/%020lld.log", copy->path, (long long)copy->parts.items[first].base);

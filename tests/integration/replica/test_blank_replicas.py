@@ -112,7 +112,7 @@ def test_a_replica_that_never_had_a_log_is_created_once_all_volumes_are_back(clu
 
 
 def test_a_log_whose_segment_files_are_removed_after_a_crash_stays_offline(clusters):
-    cluster = clusters(2, replica_high_watermark_checkpoint_interval_ms=100)
+    cluster = clusters(2, replica_high_watermark_checkpoint_interval_ms=100, log_write_caching="true")
     node = cluster.nodes[1]
     cluster.place("t", "1")
     write(cluster, EARLY)

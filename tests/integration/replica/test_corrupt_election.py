@@ -5,8 +5,8 @@ from support.cluster import wait_for
 from support.segments import settle_replicas
 
 
-def test_the_segments_after_a_missing_one_are_set_aside(clusters):
-    cluster = clusters(1)
+def elected_without_a_segment(clusters, **settings):
+    cluster = clusters(1, **settings)
     node = cluster.nodes[1]
     cluster.create("t", segment_bytes=100)
     for number in range(5):
@@ -21,6 +21,18 @@ def test_the_segments_after_a_missing_one_are_set_aside(clusters):
     cluster.start()
     wait_for(lambda: "are offline" in cluster.run("doctor").stdout, "the finding")
     cluster.accept_loss("t")
+    return cluster, disk
+
+
+def test_records_that_the_journal_has_come_back_and_are_not_called_lost(clusters):
+    cluster, disk = elected_without_a_segment(clusters)
+
+    assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end").split() == [f"value-{n}" for n in range(5)]
+    assert not list(disk.glob("t-0.*-stray")) and "set aside" not in cluster.run("doctor").stdout
+
+
+def test_the_segments_after_a_missing_one_are_set_aside(clusters):
+    cluster, disk = elected_without_a_segment(clusters, log_write_caching="true")
 
     assert cluster.leader("t") and cluster.cairn("consume", "t", "--until-end") == "value-0\nvalue-1\n"
     kept = sorted(disk.glob("t-0.*-stray/*.log"))

@@ -92,11 +92,12 @@ def test_they_are_copied_back_after_a_crash_amid_deletions(clusters, tmp_path, i
     assert cluster.cairn("consume", "t", "--until-end").split() == VALUES[first:]
 
 
-@pytest.mark.parametrize("index, is_put_back", [(1, True), (-1, True), (-1, False)])
-def test_a_sole_replica_does_not_take_them_for_a_power_failure(clusters, index, is_put_back):
+@pytest.mark.parametrize("index, is_put_back, is_journaled",
+                         [(1, True, True), (-1, True, True), (-1, False, True), (-1, False, False)])
+def test_a_sole_replica_does_not_take_them_for_a_power_failure(clusters, index, is_put_back, is_journaled):
     cluster = clusters(1, **SETTINGS)
     node = cluster.nodes[1]
-    fill(cluster, "1")
+    fill(cluster, "1", f"write.caching={str(not is_journaled).lower()}")
     node.kill()
     forget_checkpoints(node)
     first_lost = int(segments(node)[index].stem)
@@ -113,7 +114,8 @@ def test_a_sole_replica_does_not_take_them_for_a_power_failure(clusters, index, 
     if not is_put_back:
         cluster.accept_loss("t")
     assert cluster.leader("t")
-    assert cluster.cairn("consume", "t", "--until-end").split() == (VALUES if is_put_back else VALUES[:first_lost])
+    expected = VALUES if is_put_back or is_journaled else VALUES[:first_lost]
+    assert cluster.cairn("consume", "t", "--until-end").split() == expected
 
 
 def test_the_segments_after_them_stay_if_nothing_is_known_to_be_flushed(clusters):
