@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MARK = '#' };
+enum { MARK = '#', ID_MARK = '@' };
 
 static const char sum_name[] = "#crc32c ";
 
@@ -22,25 +22,44 @@ static void put_with_sum(struct buf *text, const struct buf *lines)
     buf_printf(text, "%s%zu %lld\n", sum_name, lines->size, sum_of(lines->data, lines->size));
 }
 
+/* It is above zero, so that the copy has it too. */
+static int64_t number_of(struct uuid topic_id)
+{
+    return (int64_t)crc32c(0, topic_id.bytes, sizeof topic_id.bytes) + 1;
+}
+
+/* Returns how many lines it has added to the two. */
+static size_t put_line(const struct checkpoint_entry *entry, bool is_id, struct buf *lines, struct buf *copy)
+{
+    int64_t value = is_id ? number_of(entry->topic_id) : entry->offset;
+    size_t pos = lines->size;
+
+    if (is_id)
+        buf_put_u8(lines, ID_MARK);
+    buf_put(lines, entry->topic, strlen(entry->topic));
+    buf_put_u8(lines, ' ');
+    buf_put_decimal(lines, entry->partition);
+    buf_put_u8(lines, ' ');
+    buf_put_decimal(lines, value);
+    buf_put_u8(lines, '\n');
+    if (value == 0)
+        return 1;
+
+    buf_put_u8(copy, MARK);
+    buf_put(copy, lines->data + pos, lines->size - pos);
+    return 2;
+}
+
 void checkpoint_text_put(const struct checkpoint_entry *entries, size_t count, struct buf *text)
 {
     struct buf lines = {0}, copy = {0};
-    size_t copied = 0;
+    size_t line_count = 0;
     for (size_t i = 0; i < count; i++) {
-        size_t pos = lines.size;
-        buf_put(&lines, entries[i].topic, strlen(entries[i].topic));
-        buf_put_u8(&lines, ' ');
-        buf_put_decimal(&lines, entries[i].partition);
-        buf_put_u8(&lines, ' ');
-        buf_put_decimal(&lines, entries[i].offset);
-        buf_put_u8(&lines, '\n');
-        if (entries[i].offset == 0)
-            continue;
-        buf_put_u8(&copy, MARK);
-        buf_put(&copy, lines.data + pos, lines.size - pos);
-        copied++;
+        line_count += put_line(&entries[i], false, &lines, &copy);
+        if (!uuid_is_zero(entries[i].topic_id))
+            line_count += put_line(&entries[i], true, &lines, &copy);
     }
-    buf_printf(text, "0\n%zu\n", count ? count + copied + 2 : 0);
+    buf_printf(text, "0\n%zu\n", count ? line_count + 2 : 0);
     if (count) {
         put_with_sum(text, &lines);
         put_with_sum(text, &copy);
@@ -117,4 +136,17 @@ enum checkpoint_health checkpoint_text_read(const char *text, size_t size, struc
         return CHECKPOINT_LOST;
     read_lines(at, *at == MARK, offsets);
     return *at == MARK ? CHECKPOINT_MENDED : CHECKPOINT_GOOD;
+}
+
+struct checkpoint_key checkpoint_id_key(const char *name)
+{
+    struct checkpoint_key key;
+    snprintf(key.text, sizeof key.text, "%c%s", ID_MARK, name);
+    return key;
+}
+
+bool checkpoint_is_of_other_topic(const struct map *starts, const char *name, struct uuid topic_id)
+{
+    intptr_t number_plus_one = (intptr_t)map_get_str(starts, str_of(checkpoint_id_key(name).text));
+    return number_plus_one && number_plus_one - 1 != number_of(topic_id);
 }

@@ -19,17 +19,23 @@
  * and leaves them out when it writes the file (but see log_dir.c for the cleaner's). So a checksum is not
  * older than its lines, as one in a file of its own could be after a crash, or after Kafka had the directory.
  * A file without any is believed.
+ *
+ * A name does not say which topic an entry is of, and an operator may move a log next to the entries of an
+ * earlier topic with its name. So each log start offset has a second line, `@orders 0 N`, where N is derived
+ * from the topic's id. That speaks for all four files, since a name leaves them before it is used again.
  */
 #ifndef STORAGE_CHECKPOINT_TEXT_H
 #define STORAGE_CHECKPOINT_TEXT_H
 
 #include "common/buf.h"
 #include "common/map.h"
+#include "common/uuid.h"
 
 struct checkpoint_entry {
     const char *topic;
     int32_t partition;
     int64_t offset;
+    struct uuid topic_id; /* Zero: it is not recorded. */
 };
 
 enum checkpoint_health {
@@ -42,5 +48,14 @@ enum checkpoint_health {
 void checkpoint_text_put(const struct checkpoint_entry *entries, size_t count, struct buf *text);
 /* Adds "NAME-N" -> offset plus one. Any `size` bytes will do, with a zero behind them. */
 enum checkpoint_health checkpoint_text_read(const char *text, size_t size, struct map *offsets);
+
+/* The key among those offsets of the topic id that is recorded for the log "NAME-N". */
+struct checkpoint_key {
+    char text[304];
+};
+struct checkpoint_key checkpoint_id_key(const char *name);
+
+/* Do the log start offsets record another topic id for that log? */
+bool checkpoint_is_of_other_topic(const struct map *starts, const char *name, struct uuid topic_id);
 
 #endif

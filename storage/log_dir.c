@@ -320,15 +320,21 @@ void log_dir_forget(struct log_dir *dir, const char *partition)
 {
     for (int i = 0; i < CHECKPOINT_COUNT; i++)
         map_remove_str(&dir->offsets[i], str_of(partition));
+    map_remove_str(&dir->offsets[CHECKPOINT_START], str_of(checkpoint_id_key(partition).text));
+}
+
+static void copy_entry(struct log_dir *dir, const struct log_dir *origin, int which, const char *key)
+{
+    void *offset_plus_one = map_get_str(&origin->offsets[which], str_of(key));
+    if (offset_plus_one)
+        map_put_str(&dir->offsets[which], str_of(key), offset_plus_one);
 }
 
 void log_dir_copy_offsets(struct log_dir *dir, const struct log_dir *origin, const char *partition)
 {
-    for (int i = 0; i < CHECKPOINT_COUNT; i++) {
-        void *offset_plus_one = map_get_str(&origin->offsets[i], str_of(partition));
-        if (offset_plus_one)
-            map_put_str(&dir->offsets[i], str_of(partition), offset_plus_one);
-    }
+    for (int i = 0; i < CHECKPOINT_COUNT; i++)
+        copy_entry(dir, origin, i, partition);
+    copy_entry(dir, origin, CHECKPOINT_START, checkpoint_id_key(partition).text);
 }
 
 static void prepared_path(const struct log_dir *dir, enum checkpoint which, char path[SEGMENT_PATH_MAX])

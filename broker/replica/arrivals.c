@@ -27,7 +27,7 @@ static bool has_just_left(const struct log_dir *origin, const struct log_dir *di
     return is_of_last_process && is_gone_from(origin, name);
 }
 
-/* Then the entries of `dir` may be of an earlier topic with that name, and the log does without them. */
+/* Then the entries of `dir` are outdated, and the log does without them. */
 static bool was_elsewhere_since(const struct replicas *replicas, const struct log_dir *dir, const char *name)
 {
     for (size_t i = 0; i < replicas->dirs.count; i++) {
@@ -58,6 +58,23 @@ enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *d
         return ARRIVAL_FROM_DIR;
     }
     return ARRIVAL_UNKNOWN;
+}
+
+bool arrivals_has_foreign_offsets(const struct log_dir *dir, const char *name, struct uuid topic_id)
+{
+    return checkpoint_is_of_other_topic(&dir->offsets[CHECKPOINT_START], name, topic_id);
+}
+
+enum arrival arrivals_drop_foreign_offsets(const struct replicas *replicas, struct log_dir *dir,
+                                           const char *name, struct uuid topic_id)
+{
+    log_dir_forget(dir, name);
+    enum arrival arrival = arrivals_examine(replicas, dir, name);
+
+    /* Those that it has just taken from another directory may be foreign too. */
+    if (arrivals_has_foreign_offsets(dir, name, topic_id))
+        log_dir_forget(dir, name);
+    return arrival;
 }
 
 static const struct log_dir *find_recorded_dir(const struct partition *partition)
@@ -130,7 +147,7 @@ enum err arrivals_save_ends(const struct replicas *replicas, const struct log_di
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         if (partition->dir != dir && partition->log)
             vec_push(&ends, ((struct checkpoint_entry){partition->home, partition->index,
-                                                       partition_figures(partition).end_offset}));
+                                                       partition_figures(partition).end_offset, UUID_ZERO}));
 
     enum err err = log_dir_save_ends_elsewhere(dir, ends.items, ends.count);
     vec_free(&ends);

@@ -18,6 +18,7 @@
 #define BROKER_REPLICA_ARRIVALS_H
 
 #include "common/err.h"
+#include "common/uuid.h"
 
 #include <stdbool.h>
 
@@ -34,6 +35,13 @@ enum arrival {
 /* At startup, before the log `name` is opened. It gets the checkpoints of the directory that it comes from.
  */
 enum arrival arrivals_examine(const struct replicas *replicas, struct log_dir *dir, const char *name);
+
+/* For any thread, once the log's topic id is known: are the directory's checkpoints of another topic? */
+bool arrivals_has_foreign_offsets(const struct log_dir *dir, const char *name, struct uuid topic_id);
+
+/* Then the log does without them, and is examined again. */
+enum arrival arrivals_drop_foreign_offsets(const struct replicas *replicas, struct log_dir *dir,
+                                           const char *name, struct uuid topic_id);
 
 /* Whether a log that is not in its recorded directory is the replica all the same. */
 bool arrivals_accept(const struct partition *partition);

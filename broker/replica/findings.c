@@ -33,6 +33,7 @@ struct found { /* What is called like the directory of a replica. */
     struct uuid topic_id; /* Zero: it is none, or nobody has seen which. */
     enum err unseen;      /* Why not. */
     enum arrival arrival;
+    bool has_foreign_offsets; /* It is not opened until the node's own thread has dropped them. */
     struct opened_log opened;
     bool done; /* Or no thread has come to it, or another one had the descriptors at that moment. */
 };
@@ -172,6 +173,11 @@ static bool open_found(const struct shelf *shelf, const struct logger *logger, s
     found->done = !err_may_pass(err);
     if (uuid_is_zero(found->topic_id))
         return !found->unseen;
+
+    found->has_foreign_offsets = arrivals_has_foreign_offsets(dir, found->name, found->topic_id);
+    if (found->has_foreign_offsets)
+        return true;
+
     bool is_clean = dir->clean && found->arrival == ARRIVAL_NONE;
     found->opened = replica_open_log(shelf->replicas, dir,
                                      &(struct log_to_open){.name = found->name,
@@ -226,6 +232,10 @@ static void take_found(struct finding *finding, const struct shelf *shelf, struc
     struct replicas *replicas = finding->replicas;
     if (!found->done)
         open_found(shelf, replicas->logger, found);
+    if (found->has_foreign_offsets) {
+        found->arrival = arrivals_drop_foreign_offsets(replicas, shelf->dir, found->name, found->topic_id);
+        open_found(shelf, replicas->logger, found);
+    }
     if (found->unseen)
         note_unseen(finding, found->unseen);
     struct str topic = {found->name, found->topic_size};

@@ -7,7 +7,7 @@ struct checkpoint_round {
     struct log_dir *dir;
     uint64_t number;
     struct arena names; /* The entries' topics, which may be deleted during the round. */
-    VEC(struct checkpoint_entry) entries[CHECKPOINT_COUNT];
+    checkpoint_entries entries[CHECKPOINT_COUNT];
     VEC(const char *) changing; /* The directories of logs whose pending changes it waits for. */
     unsigned prepared;          /* A bit for each file that has a durable NAME.next. */
     bool is_adopted;
@@ -116,6 +116,22 @@ static void prepare(struct job *job)
     }
 }
 
+void partition_add_checkpoint_entries(struct partition *partition, enum checkpoint which, const char *home,
+                                      const char *other_home, checkpoint_entries *entries)
+{
+    struct checkpoint_entry entry = {.topic = home,
+                                     .partition = partition->index,
+                                     .offset = partition_checkpoint_value(partition, which),
+                                     .topic_id = which == CHECKPOINT_START ? partition->topic_id : UUID_ZERO};
+    if (entry.offset < 0)
+        return;
+
+    vec_push(entries, entry);
+    entry.topic = other_home;
+    if (other_home)
+        vec_push(entries, entry);
+}
+
 static void add_partition(struct checkpoint_round *round, struct partition *partition)
 {
     const char *topic = arena_str(&round->names, str_of(partition->home)).data;
@@ -123,13 +139,8 @@ static void add_partition(struct checkpoint_round *round, struct partition *part
     if (other)
         other = arena_str(&round->names, str_of(other)).data;
 
-    for (enum checkpoint which = 0; which < CHECKPOINT_COUNT; which++) {
-        int64_t value = partition_checkpoint_value(partition, which);
-        if (value >= 0)
-            vec_push(&round->entries[which], ((struct checkpoint_entry){topic, partition->index, value}));
-        if (value >= 0 && other)
-            vec_push(&round->entries[which], ((struct checkpoint_entry){other, partition->index, value}));
-    }
+    for (enum checkpoint which = 0; which < CHECKPOINT_COUNT; which++)
+        partition_add_checkpoint_entries(partition, which, topic, other, &round->entries[which]);
 
     if (!partition->checkpoint.has_new_start)
         return;

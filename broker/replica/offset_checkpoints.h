@@ -22,7 +22,13 @@
 void offset_checkpoints_begin(struct replicas *replicas);
 void offset_checkpoints_begin_in(struct replicas *replicas, struct log_dir *dir); /* It must be idle. */
 
-/* The value for a checkpoint that is about to be written. -1: there is none. */
+typedef VEC(struct checkpoint_entry) checkpoint_entries;
+
+/* Adds what a checkpoint that is about to be written has of the partition, under one or two names. */
+void partition_add_checkpoint_entries(struct partition *partition, enum checkpoint which, const char *home,
+                                      const char *other_home, checkpoint_entries *entries);
+
+/* The value for such a checkpoint. -1: there is none. */
 int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which);
 
 #endif

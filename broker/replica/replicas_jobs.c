@@ -164,21 +164,15 @@ int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint 
     return value;
 }
 
-typedef VEC(struct checkpoint_entry) entry_list;
-
 static void take_entries(const struct replicas *replicas, const struct log_dir *dir, enum checkpoint which,
-                         entry_list *entries)
+                         checkpoint_entries *entries)
 {
     struct partition *partition;
     entries->count = 0;
-    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        int64_t value = partition->dir == dir ? partition_checkpoint_value(partition, which) : -1;
-        const char *other = partition_other_home(partition);
-        if (value >= 0)
-            vec_push(entries, ((struct checkpoint_entry){partition->home, partition->index, value}));
-        if (value >= 0 && other)
-            vec_push(entries, ((struct checkpoint_entry){other, partition->index, value}));
-    }
+    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
+        if (partition->dir == dir)
+            partition_add_checkpoint_entries(partition, which, partition->home,
+                                             partition_other_home(partition), entries);
 }
 
 bool partition_is_noted_beyond(const struct partition *partition, int64_t offset)
@@ -201,7 +195,7 @@ void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum 
 enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir)
 {
     enum err worst = OK;
-    entry_list entries = {0};
+    checkpoint_entries entries = {0};
     for (int which = 0; which < CHECKPOINT_COUNT && worst != ERR_IO; which++) {
         take_entries(replicas, dir, (enum checkpoint)which, &entries);
         worst =

@@ -93,9 +93,9 @@ static bool close_log(struct restore *restore, struct local_log *local, enum err
     err = err ? err : plog_save(log);
     err = err ? err : plog_flush_now(log, true);
     vec_push(&local->target->ends,
-             ((struct checkpoint_entry){local->topic->name, local->index, log->end_offset}));
-    vec_push(&local->target->starts,
-             ((struct checkpoint_entry){local->topic->name, local->index, log->start_offset}));
+             ((struct checkpoint_entry){local->topic->name, local->index, log->end_offset, UUID_ZERO}));
+    vec_push(&local->target->starts, ((struct checkpoint_entry){local->topic->name, local->index,
+                                                                log->start_offset, local->topic->id}));
     plog_close(log);
     return restore_check_write(restore, err, local->path);
 }

@@ -114,7 +114,9 @@ static void add_log(struct survey *survey, const char *name, const struct meta_p
         image_mirrored_topic(image, str_of(image_topic_by_id(image, partition->topic_id)->name));
     log->key = (struct journal_key){partition->topic_id, partition->index};
     log->promoted_epoch = partition->index < mirrored.promoted_partitions ? mirrored.promoted_epoch : 0;
-    for (int which = 0; which < CHECKPOINT_COUNT; which++) {
+    bool is_foreign =
+        checkpoint_is_of_other_topic(&survey->offsets[CHECKPOINT_START], name, partition->topic_id);
+    for (int which = 0; which < CHECKPOINT_COUNT && !is_foreign; which++) {
         intptr_t plus_one = (intptr_t)map_get_str(&survey->offsets[which], str_of(name));
         log->offsets[which] = plus_one > 0 ? plus_one - 1 : 0;
     }

@@ -166,8 +166,8 @@ def test_deleted_records_stay_deleted_when_no_directory_knows_the_log(clusters, 
 
 
 @pytest.mark.parametrize("deleted", [0, 1])
-@pytest.mark.parametrize("end", [stop, crash])
-def test_the_checkpoint_of_an_earlier_topic_deletes_no_records(clusters, tmp_path, end, deleted):
+@pytest.mark.parametrize("end, change", [(stop, move), (crash, move), (stop, retire_disk)])
+def test_the_checkpoint_of_an_earlier_topic_deletes_no_records(clusters, tmp_path, end, change, deleted):
     cluster = with_topic(clusters, 1)
     node = cluster.nodes[1]
     delete_before(cluster, tmp_path, 3)
@@ -183,8 +183,12 @@ def test_the_checkpoint_of_an_earlier_topic_deletes_no_records(clusters, tmp_pat
 
     for name, content in outdated.items():
         (other_disk(node) / name).write_bytes(content)
-    move(node)
-    restart(cluster)
+    change(node)
+    if change is retire_disk:  # The outdated directory does not know where the log should end.
+        assert_offline(cluster)
+        cluster.accept_loss("t")
+    else:
+        restart(cluster)
     assert read(cluster) == LATE[deleted:]
 
 

@@ -142,7 +142,7 @@ Test(checkpoints, an_unchanged_file_is_not_written)
 
 Test(checkpoints, a_round_never_replaces_a_newer_file)
 {
-    const struct checkpoint_entry newer = {"t", 0, 30};
+    const struct checkpoint_entry newer = {.topic = "t", .offset = 30};
     struct buf text = {0};
     checkpoint_text_put(&newer, 1, &text);
 

@@ -82,7 +82,7 @@ static void open_log(struct world *world)
 static bool checkpoint(struct world *world, int64_t recovery_point)
 {
     struct log_dir dir = {.disk = world->disk, .path = (char *)(uintptr_t) "/d"};
-    struct checkpoint_entry entry = {"t", 0, recovery_point};
+    struct checkpoint_entry entry = {.topic = "t", .offset = recovery_point};
     return log_dir_checkpoint(&dir, CHECKPOINT_RECOVERY, &entry, 1) == OK;
 }
 

@@ -103,7 +103,8 @@ Test(log_dir, no_wrong_bit_makes_it_another_one)
 Test(log_dir, a_checkpoint_that_has_lost_a_line_with_its_end_is_not_called_good)
 {
     struct buf text = {0};
-    checkpoint_text_put((struct checkpoint_entry[]){{"t", 0, 5}, {"u", 0, 17}}, 2, &text);
+    checkpoint_text_put(
+        (struct checkpoint_entry[]){{.topic = "t", .offset = 5}, {.topic = "u", .offset = 17}}, 2, &text);
     for (size_t size = text.size - 1; size > 0; size--) {
         struct map offsets = {0};
         text.data[size] = 0;
@@ -149,7 +150,9 @@ static const char *const checkpoints[CHECKPOINT_COUNT] = {
 /* To be freed. */
 static char *written(struct disk *disk, enum checkpoint which)
 {
-    static const struct checkpoint_entry entries[] = {{"t", 0, 30}, {"t", 1, 0}, {"crc32c", 12, 1717}};
+    static const struct checkpoint_entry entries[] = {{.topic = "t", .offset = 30, .topic_id = {{1}}},
+                                                      {.topic = "t", .partition = 1},
+                                                      {.topic = "crc32c", .partition = 12, .offset = 1717}};
     struct log_dir *dir = open_dir(disk);
     cr_assert_eq(log_dir_checkpoint(dir, which, entries, countof(entries)), OK);
     log_dir_close(dir);
@@ -161,7 +164,9 @@ static bool is_as_written(const struct log_dir *dir, enum checkpoint which)
 {
     bool has_zero = log_dir_offset(dir, which, "t-1", -1) == 0;
     return log_dir_offset(dir, which, "t-0", 0) == 30 && log_dir_offset(dir, which, "crc32c-12", 0) == 1717 &&
-           dir->offsets[which].count == 2u + has_zero;
+           dir->offsets[which].count == 3u + has_zero &&
+           checkpoint_is_of_other_topic(&dir->offsets[which], "t-0", (struct uuid){{2}}) &&
+           !checkpoint_is_of_other_topic(&dir->offsets[which], "t-0", (struct uuid){{1}});
 }
 
 Test(log_dir, no_flipped_bit_changes_a_checkpoint)
