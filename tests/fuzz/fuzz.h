@@ -89,6 +89,7 @@ void fuzz_tier_key(const uint8_t *data, size_t size);
 void fuzz_principal(const uint8_t *data, size_t size);
 void fuzz_certificate(const uint8_t *data, size_t size);
 void fuzz_acl(const uint8_t *data, size_t size);
+void fuzz_deleted_acls(const uint8_t *data, size_t size);
 void fuzz_rules(const uint8_t *data, size_t size);
 void fuzz_json(const uint8_t *data, size_t size);
 /* kerberos.c */

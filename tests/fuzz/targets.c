@@ -43,23 +43,24 @@ const struct fuzz_target fuzz_targets[] = {
     {"registry_records", fuzz_registry_records},
     {"registry_calls", fuzz_registry_calls},
     {"mirror_settings", fuzz_mirror_settings},
-    {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
-    {"tier_state", fuzz_tier_state},   /* Remote segments, backups, holds and the last recovery. */
-    {"signers", fuzz_signers},         /* A node's keys in the metadata. */
-    {"tier_claim", fuzz_tier_claim},   /* A claim on the object store. */
-    {"tier_key", fuzz_tier_key},       /* Keys in a listing of the object store. */
-    {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
-    {"export", fuzz_export},           /* The same, for `cairn export`. */
-    {"admin", fuzz_admin},             /* HTTP to a living node. */
-    {"login", fuzz_login},             /* Credentials in HTTP requests. */
-    {"origin", fuzz_origin},           /* Host, Origin and the URLs of consoles. */
-    {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
-    {"certificate", fuzz_certificate}, /* Names in certificates. */
-    {"keystore", fuzz_keystore},       /* JKS and PEM stores. */
-    {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
-    {"rules", fuzz_rules},             /* The configs that a node reports. */
-    {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
-    {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
+    {"tier_index", fuzz_tier_index},     /* The index object of a remote segment, past its checksum. */
+    {"tier_state", fuzz_tier_state},     /* Remote segments, backups, holds and the last recovery. */
+    {"signers", fuzz_signers},           /* A node's keys in the metadata. */
+    {"tier_claim", fuzz_tier_claim},     /* A claim on the object store. */
+    {"tier_key", fuzz_tier_key},         /* Keys in a listing of the object store. */
+    {"startup", fuzz_startup},           /* What a node finds of the cluster's metadata when it starts. */
+    {"export", fuzz_export},             /* The same, for `cairn export`. */
+    {"admin", fuzz_admin},               /* HTTP to a living node. */
+    {"login", fuzz_login},               /* Credentials in HTTP requests. */
+    {"origin", fuzz_origin},             /* Host, Origin and the URLs of consoles. */
+    {"principal", fuzz_principal},       /* ssl.principal.mapping.rules */
+    {"certificate", fuzz_certificate},   /* Names in certificates. */
+    {"keystore", fuzz_keystore},         /* JKS and PEM stores. */
+    {"acl", fuzz_acl},                   /* Bindings: names, prefixes, hosts and nets. */
+    {"deleted_acls", fuzz_deleted_acls}, /* Those that a deleted topic had. */
+    {"rules", fuzz_rules},               /* The configs that a node reports. */
+    {"import", fuzz_import},             /* Apache Kafka's metadata log; plan files. */
+    {"checkpoint", fuzz_checkpoint},     /* Checkpoints in the remote store. */
     {"kerberos_rules", fuzz_kerberos_rules},
     {"kerberos_ticket", fuzz_kerberos_ticket},
     {"records_cursor", fuzz_records_cursor}, /* The parameters `from` and `cursor` of the HTTP API. */

@@ -2,6 +2,7 @@
 #include "broker/acl/acl.h"
 #include "broker/cli/kafka/json.h"
 #include "broker/cli/text_file.h"
+#include "broker/metadata/deleted_acls.h"
 #include "broker/net/principal.h"
 #include "broker/shell/tls_parts.h"
 #include "tests/fuzz/fuzz.h"
@@ -100,6 +101,45 @@ void fuzz_acl(const uint8_t *data, size_t size)
     verify(copy.count == acls.count);
     acls_free(&copy);
     acls_free(&acls);
+}
+
+static void set_deleted_key(struct image *image, struct str name, struct str key, struct str value)
+{
+    image_apply(image, &(struct meta_record){.type = META_CONFIG,
+                                             .config = {RESOURCE_DELETED_TOPIC, name, key, value}});
+}
+
+/* A line of references, then the set that each of them names. What is read can be stored again. */
+void fuzz_deleted_acls(const uint8_t *data, size_t size)
+{
+    struct cursor in = cursor_of(data, size);
+    struct image *image = image_new();
+    const struct topic topic = {.name = (char[]){"t"}};
+    set_deleted_key(image, STR("t"), STR(DELETED_KEY_TIME), STR("7"));
+    set_deleted_key(image, STR("t"), STR(DELETED_KEY_ACLS), take_line(&in));
+
+    struct str text = take_line(&in), digest;
+    struct str references = deleted_acls_references(image, &topic, &(bool){false});
+    while (deleted_acls_next(&references, &(enum acl_resource){ACL_TOPIC}, &digest))
+        set_deleted_key(image, DELETED_ACL_SETS, digest, text);
+
+    struct deleted_acls_reader reader = {.image = image};
+    struct acl_coverage then;
+    struct acl_comparison plan = {0};
+    bool is_known = deleted_acls_read(&reader, &topic, ACL_TOPIC, &then);
+    verify(is_known || (then.sets.count == 0 && !then.is_open));
+
+    acl_plan_return(&plan, &(struct acl_return){STR("t"), &then, &(struct acl_coverage){.is_open = true}});
+    for (size_t i = 0; i < plan.changes.count; i++) {
+        struct meta_record record = {.type = META_ACL, .acl = plan.changes.items[i].acl};
+        verify(image_fits(image, &record));
+        image_apply(image, &record);
+    }
+
+    acl_comparison_free(&plan);
+    vec_free(&then.sets);
+    deleted_acls_reader_free(&reader);
+    image_free(image);
 }
 
 /* ---- files for Kafka's commands ---- */

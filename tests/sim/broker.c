@@ -151,6 +151,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     undelete_settings(plan, out);
     mistakes_settings(machine, out);
     ordinary_settings(plan, out);
+    script_rights_settings(machine, out);
     if (broker && plan->script && plan->script->settings)
         buf_printf(out, "%s", plan->script->settings);
     buf_printf(out, "log.level=%s\n",

@@ -431,6 +431,29 @@ def test_no_resource_opens_to_all_users_for_lack_of_acls(clusters, tmp_path):
     assert acls_of(cluster) == [("alice", "allow"), ("bob", "allow")]
 
 
+@pytest.mark.parametrize("is_open", ["true", "false"])
+def test_a_deleted_topic_returns_with_the_acls_that_guarded_it(clusters, tmp_path, is_open):
+    cluster = start_secured(clusters, tmp_path, allow_everyone_if_no_acl_found=is_open)
+    fill(cluster, "gone-kept", "gone-erased", "owned", "remaining")
+    cluster.cairn("acl", "add", "eve", "read", "--topic", "gone-", "--prefix")
+    cluster.cairn("acl", "add", "eve", "read", "--topic", "gone", "--prefix", "--deny")
+    cluster.cairn("acl", "add", "alice", "read", "--topic", "owned")
+    before = settled_moment(cluster)
+
+    cluster.cairn("topic", "delete", "gone-kept")
+    for topic in "gone-erased", "owned":
+        cluster.cairn("topic", "delete", topic, "--permanent")
+    cluster.cairn("acl", "remove", "eve", "read", "--topic", "gone", "--prefix", "--deny")
+    cluster.cairn("acl", "remove", "alice")
+    settled_moment(cluster)
+
+    notes = go_back(cluster, before)
+    for topic in "gone-kept", "gone-erased":
+        assert f"DENY READ for User:eve from host * on LITERAL TOPIC {topic} is added" in notes
+    owner = [("alice", "allow")] if is_open == "true" else []
+    assert acls_of(cluster) == [*owner, ("eve", "allow"), ("eve", "deny"), ("eve", "deny")]
+
+
 # ---- bad times, missing objects and plans ----
 
 def test_a_time_outside_the_window_names_it(cluster, tmp_path):

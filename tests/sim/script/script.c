@@ -8,8 +8,8 @@ enum { SCRIPTS_PER_SEED = 4 };
 
 static const struct script *script_at(size_t index)
 {
-    const struct script *const lists[] = {group_scripts,  share_scripts, schema_scripts,
-                                          backup_scripts, move_scripts,  undelete_scripts};
+    const struct script *const lists[] = {group_scripts, share_scripts,    schema_scripts, backup_scripts,
+                                          move_scripts,  undelete_scripts, rights_scripts};
 
     for (size_t i = 0; i < countof(lists); i++)
         for (const struct script *script = lists[i]; script->name; script++)

@@ -9,6 +9,7 @@
  *   steps.c     requests, faults and waiting         shares.c    share-partitions and dead letters
  *   moves.c     the balancer and reassignments       schemas.c   the registry
  *   backups.c   the backup and the restore           undelete.c  deleted topics
+ *   rights.c    the ACLs of deleted topics
  */
 #ifndef TESTS_SIM_SCRIPT_H
 #define TESTS_SIM_SCRIPT_H
@@ -43,7 +44,7 @@ struct script {
 };
 
 extern const struct script group_scripts[], share_scripts[], schema_scripts[], backup_scripts[],
-    move_scripts[], undelete_scripts[];
+    move_scripts[], undelete_scripts[], rights_scripts[];
 
 /* ---- script.c ---- */
 
@@ -92,6 +93,10 @@ void script_fill(struct machine *machine, const char *path);
 void script_fail_reads(struct script_run *run,
                        const char *topic); /* On all brokers, for want of descriptors. */
 void script_mend(struct script_run *run);  /* All disks and links. */
+
+/* ---- rights.c ---- */
+
+void script_rights_settings(const struct machine *machine, struct buf *out); /* For the file of any node. */
 
 /* ---- shares.c ---- */
 
