@@ -88,8 +88,18 @@ void mirror_acl_key(const struct acl *acl, struct buf *key)
                STR_ARG(acl->principal), STR_ARG(acl->host));
 }
 
-const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS] = {"share.auto.offset.reset",
-                                                                "share.isolation.level"};
+const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS] = {
+    "share.auto.offset.reset",
+    "share.isolation.level",
+    "share.delivery.delay.ms",
+    "share.partition.max.waiting.records",
+    "share.retry.backoff.max.ms",
+    "share.retry.backoff.ms",
+    "share.delivery.count.limit",
+    "share.record.lock.duration.ms",
+    "errors.deadletterqueue.copy.record.enable",
+    "errors.deadletterqueue.topic.name",
+};
 
 struct str mirror_group_config_key(struct str group, const char *name, struct arena *arena)
 {

@@ -96,8 +96,9 @@ int32_t mirror_sync_broker(const struct image *image);
 /* Appends the key under which RESOURCE_MIRROR_ACL lists an ACL that the mirror has made. */
 void mirror_acl_key(const struct acl *acl, struct buf *key);
 
-/* The configs of a share group that are copied: they decide which records it gets. */
-enum { MIRROR_GROUP_CONFIGS = 2 };
+/* The configs of a share group that are copied: they decide which records it gets, when, and where the failed
+ * ones go. */
+enum { MIRROR_GROUP_CONFIGS = 10 };
 extern const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS];
 /* The key under which RESOURCE_MIRROR has the source's last value of one. Absent: the default. */
 struct str mirror_group_config_key(struct str group, const char *name, struct arena *arena);

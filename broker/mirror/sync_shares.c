@@ -73,10 +73,17 @@ static void on_no_configs(struct sync_task *task, void *item)
 
     if (!image_config(sync_image(task), RESOURCE_GROUP, str_of(group->id), "share.auto.offset.reset"))
         sync_problem(task,
-                     "share.auto.offset.reset and share.isolation.level of share group %s are not copied: "
-                     "the source does not describe them; give the mirror's user the DescribeConfigs right on "
-                     "the group, or set them here",
+                     "the configs of share group %s are not copied: the source does not describe them; give "
+                     "the mirror's user the DescribeConfigs right on the group, or set "
+                     "share.auto.offset.reset and the others here",
                      group->id);
+}
+
+static const char *default_of(const char *name)
+{
+    const struct topic_option *option = group_option(str_of(name));
+
+    return option->broker_name ? broker_option(str_of(option->broker_name))->value : option->option.value;
 }
 
 static void take_config(struct sync_task *task, const struct source_group *group, const char *name,
@@ -86,8 +93,7 @@ static void take_config(struct sync_task *task, const struct source_group *group
     struct str key = mirror_group_config_key(str_of(group->id), name, &task->arena);
     const char *copied = map_get_str(&sync_settings(task)->values, key);
 
-    if (value.size < 0 || value.size > VALUE_BYTES_MAX ||
-        str_is(value, copied ? copied : group_option(str_of(name))->option.value))
+    if (value.size < 0 || value.size > VALUE_BYTES_MAX || str_is(value, copied ? copied : default_of(name)))
         return;
 
     update->group_configs.items[update->group_configs.count++] = (struct update_mirror_request_group_config){
