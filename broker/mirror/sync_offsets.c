@@ -3,7 +3,7 @@
 
 #include "protocol/kafka_error.h"
 
-enum { LIST_GROUPS_MAX = 5 };
+enum { LIST_GROUPS_MAX = 5, DESCRIBE_ACLS_MIN = 1, DESCRIBE_ACLS_MAX = 3 };
 /* From 2 on it yields all topics, from 8 on of several groups; 10 has no topic names. */
 enum { OFFSET_FETCH_MIN = 2, OFFSET_FETCH_BATCHES = 8, OFFSET_FETCH_MAX = 9 };
 enum { BATCH_GROUPS = 100, SINGLE_CALLS = 32 }; /* At one broker in one wave. */
@@ -315,6 +315,58 @@ static void forget_unlisted(struct sync_task *task)
     fetch_wave(task);
 }
 
+static bool has_planned_promotion(const struct sync_task *task)
+{
+    const struct topic *topic;
+    struct mirrored_topic mirrored;
+
+    for (size_t at = 0;
+         (topic = image_next_mirrored(sync_image(task), str_of(task->sync->mirror->name), &at));)
+        if (sync_topic(task, str_of(topic->name), &mirrored) && mirrored.promoting && !mirrored.forced)
+            return true;
+    return false;
+}
+
+static void on_cluster_right(struct sync_task *task, void *item, const void *body)
+{
+    const struct describe_acls_response *response = body;
+    (void)item;
+    if (response->error_code != KE_CLUSTER_AUTHORIZATION_FAILED)
+        return;
+
+    sync_problem(task,
+                 "group offsets may be missing: the source lists only the groups that the mirror's user "
+                 "may describe; give it the Describe right on the source cluster, or name the groups in "
+                 "mirror.groups.include");
+    task->source_failed |= has_planned_promotion(task);
+}
+
+static void on_unknown_right(struct sync_task *task, void *item)
+{
+    (void)task;
+    (void)item;
+}
+
+/*
+ * Without Describe on the cluster, ListGroups leaves out groups and reports no error. DescribeAcls needs the
+ * same right, and does report it. A user who has chosen the groups knows which ones to expect.
+ */
+static void ask_cluster_right(struct sync_task *task)
+{
+    if (map_get_str(&sync_settings(task)->values, STR("mirror.groups.include")))
+        return;
+
+    struct arena arena = {0};
+    struct describe_acls_request *request = wire_new(&arena, describe_acls_request);
+    request->resource_type_filter = ACL_CLUSTER;
+    request->pattern_type_filter = request->operation = request->permission_type = ACL_ANY;
+    request->resource_name_filter = request->principal_filter = request->host_filter = STR_NULL;
+    sync_call_optional(task,
+                       &(struct sync_call){SOURCE_ANY, API_DESCRIBE_ACLS, DESCRIBE_ACLS_MIN,
+                                           DESCRIBE_ACLS_MAX, on_cluster_right, NULL},
+                       on_unknown_right, &arena, request);
+}
+
 static void list_groups(struct sync_task *task)
 {
     const struct source_topic *offsets = map_get_str(&task->source_topics, OFFSETS_TOPIC);
@@ -335,6 +387,7 @@ static void list_groups(struct sync_task *task)
             &(struct sync_call){listing->broker_id, API_LIST_GROUPS, 0, LIST_GROUPS_MAX, on_groups, listing},
             &arena, request);
     }
+    ask_cluster_right(task);
     task->next = forget_unlisted;
 }
 

@@ -11,7 +11,7 @@ from support.share_dlq import configure, set_level, wait_for_failure
 
 SMALL = {"num_io_threads": 3, "offsets_topic_num_partitions": 1, "share_coordinator_state_topic_num_partitions": 1}
 SECURED = {"super_users": "User:ANONYMOUS", **SMALL, **AUTHORIZER}
-GROUP_CONFIGS, UNKNOWN_TOPIC, INT64_MAX = 32, 3, str(2 ** 63 - 1)
+GROUP_CONFIGS, SET_ON_GROUP, UNKNOWN_TOPIC, INT64_MAX = 32, 8, 3, str(2 ** 63 - 1)
 
 
 class Foreign(MockSource):
@@ -180,6 +180,57 @@ def test_a_share_group_goes_on_at_its_start_offset(clusters, forced):
     assert call(running(target), "describe_configs", 2, resources=[asked])["results"][0]["configs"][0]["value"] == "read_committed"
 
 
+def test_a_queue_keeps_its_delay_retries_and_dead_letters(clusters):
+    source, target = clusters(1, **SMALL), clusters(1, **SMALL)
+    configs = {"share.delivery.delay.ms": "0", "share.retry.backoff.ms": "400000", "share.retry.backoff.max.ms": "500000",
+               "share.partition.max.waiting.records": "20000", "share.delivery.count.limit": "10",
+               "share.record.lock.duration.ms": "60000", "errors.deadletterqueue.topic.name": "dlq.t",
+               "errors.deadletterqueue.copy.record.enable": "true"}
+    source.create("t")
+    source.cairn("topic", "create", "dlq.t", "--config", "errors.deadletterqueue.group.enable=true")
+    source.cairn("config", "set", *map("=".join, configs.items()), "--group", "queue")
+    source.cairn("produce", "t", "--timestamp", "+30m", text="later\n")
+    source.cairn("produce", "t", text="now\n")
+    for group in "queue", "plain":
+        set_start(source, group, "t", 0)
+
+    def set_here(group):
+        asked = {"resource_type": GROUP_CONFIGS, "resource_name": group, "configuration_keys": None}
+        found = call(running(target), "describe_configs", 2, resources=[asked])["results"][0]["configs"]
+        return {config["name"]: config["value"] for config in found if config["config_source"] == SET_ON_GROUP}
+
+    mirror(target, source, r"t|dlq\.t")
+    wait_for(lambda: set_here("queue") == configs, "the configs")
+    source.cairn("config", "unset", "share.delivery.count.limit", "--group", "queue")
+    target.cairn("mirror", "promote", "m")
+    assert set_here("queue") == {**configs, "share.delivery.count.limit": "5"} and set_here("plain") == {}
+    assert target.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "queue", "--max-messages", 1).split() == ["now"]
+
+
+@pytest.mark.parametrize("remedy", ["right", "groups", "force"])
+def test_a_promotion_waits_while_the_source_may_hide_groups(clusters, remedy):
+    source, target = clusters(1, allow_everyone_if_no_acl_found="true", **SMALL, **AUTHORIZER), clusters(1, **SMALL)
+    source.create("t")
+    write(source, "t", 2)
+    for group in "seen", "hidden":
+        commit(source, group, "t", 1)
+    denied = acl(CLUSTER, "kafka-cluster", "ANONYMOUS", DESCRIBE, DENY), acl(GROUP, "hidden", "ANONYMOUS", DESCRIBE, DENY)
+    add_acls(source, acl(CLUSTER, "kafka-cluster", "ANONYMOUS", ALL), acl(GROUP, "hidden", "ANONYMOUS", ALL), *denied)
+
+    mirror(target, source, "t", **{"acl.sync.enable": "false"})
+    problem(target, "group offsets may be missing", "mirror.groups.include")
+    wait_for(lambda: committed(target, "seen", "t")[0] == 1, "the offset of the listed group")
+    target.cairn("mirror", "promote", "m", "t", "--timeout", 0, status=1)
+    problem(target, "the promotion of topic t", "group offsets")
+
+    if remedy == "right":
+        remove_acls(source, *denied)
+    elif remedy == "groups":
+        alter(target, "mirror.groups.include=seen")
+    target.cairn("mirror", "promote", "m", "t", *["--force"] * (remedy == "force"))
+    assert committed(target, "hidden", "t")[0] == (1 if remedy == "right" else -1)
+
+
 def test_a_start_offset_waits_for_its_records_and_a_reset_here_lasts(clusters):
     source, target = clusters(1, **SMALL), clusters(1, **SMALL)
     source.create("t")
@@ -282,7 +333,7 @@ def test_a_source_without_acls_and_configs_is_promoted_with_all_records(clusters
                                             ("describe_acls", "acl.sync.enable"), ("describe_configs", "topic.config.sync.enable")])
 def test_a_promotion_names_the_setting_that_ends_it(clusters, foreign, fault, setting):
     target = clusters(1, **SECURED)
-    mirror(target, foreign, "t")
+    mirror(target, foreign, "t", **{"mirror.groups.include": "g"})
     wait_for(lambda: status(target)["synced"], "the first sync")
     if fault == "offset_fetch":  # The mock lacks it.
         foreign.groups = [{"group_id": "g", "protocol_type": "consumer"}]
