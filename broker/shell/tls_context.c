@@ -90,7 +90,7 @@ static enum err check_truststore_stays(const struct tls *tls, const struct tls *
     if (!tls->has_truststore || fresh->has_truststore || !tls_verifies_peer(fresh))
         return OK;
 
-    buf_printf(why, "without a truststore every CA of the operating system would be trusted; set "
+    buf_printf(why, "without a truststore no client's certificate would be trusted; set "
                     "ssl.truststore.location to another store instead of deleting it");
     return ERR_INVALID;
 }

@@ -365,16 +365,21 @@ static enum err load_truststore(const struct config *config, const char *listene
 
     /* An empty value may come from a variable that was not set. Kafka does not start with it. */
     const char *empty = config_listener_text(config, listener, location) ? location : certificates;
-    if (tls->side == TLS_SERVER && tls_verifies_peer(tls) && config_listener_text(config, listener, empty)) {
-        buf_printf(why,
-                   "%s is empty, so every CA of the operating system would be trusted; give it a value, or "
-                   "remove the key",
-                   empty);
+    bool checks_clients = tls->side == TLS_SERVER && tls_verifies_peer(tls);
+    if (checks_clients && config_listener_text(config, listener, empty)) {
+        buf_printf(why, "%s is empty, so no client's certificate would be trusted; give it a value", empty);
         return ERR_INVALID;
     }
 
+    /* Anybody can get a certificate from a public CA, so such a one is no login. */
     tls->has_truststore = false;
-    SSL_CTX_set_default_verify_paths(tls->context);
+    if (checks_clients)
+        buf_printf(&tls->warnings,
+                   "%sssl.client.auth has no truststore, so no client's certificate is trusted; set "
+                   "ssl.truststore.location",
+                   tls->warnings.size ? "; " : "");
+    else
+        SSL_CTX_set_default_verify_paths(tls->context);
     return OK;
 }
 

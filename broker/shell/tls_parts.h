@@ -16,7 +16,7 @@ struct tls {
     SSL_CTX *next;                            /* Read, but not in use; NULL: none. */
     BIO_METHOD *bio;                          /* By which OpenSSL reaches the socket below. */
     bool check_host;                          /* ssl.endpoint.identification.algorithm */
-    bool has_truststore, next_has_truststore; /* false: it trusts the CAs of the operating system. */
+    bool has_truststore, next_has_truststore; /* false: a client trusts the system's CAs, a listener none. */
     bool trusts_nobody;                       /* See tls_trust_nobody(). `lock` covers it. */
     int64_t setup_ms;
     struct buf warnings; /* See tls_warnings(). */

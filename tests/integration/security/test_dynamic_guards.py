@@ -171,7 +171,7 @@ def test_the_only_truststore_is_deleted_only_with_its_listener(start, pki):
     change(node, {**added, TRUSTSTORE: str(pki.current.crt)})
     wait_for(lambda: is_open(node, PORT), "the listener")
     for value in None, "":
-        assert "every CA of the operating system" in alter(node, {TRUSTSTORE: value})[1]
+        assert "no client's certificate would be trusted" in alter(node, {TRUSTSTORE: value})[1]
     assert replace_all(node, "1", added) == INVALID_REQUEST
 
     change(node, dict.fromkeys([*added, TRUSTSTORE]))

@@ -57,6 +57,19 @@ def test_the_truststore_of_the_jvm_options_decides(prepare, pki, tmp_path, varia
     assert admitted(node, pki.member, pki.outsider, None) == [pki.member]
 
 
+@pytest.mark.parametrize("auth", ["required", "requested"])
+def test_the_systems_cas_admit_a_client_only_if_they_are_named(prepare, pki, auth):
+    node = prepare({"ssl.client.auth": auth})
+    node.cluster.start()
+    assert admitted(node, pki.member, pki.outsider) == []
+    wait_for(lambda: "set ssl.truststore.location" in node.log(), "the warning")
+
+    node.stop()
+    node.cluster.settings["ssl.truststore.location"] = pki.system.crt
+    node.cluster.start()
+    assert admitted(node, pki.member, pki.outsider) == [pki.outsider]
+
+
 def test_what_cannot_be_honoured_stops_the_start(prepare, pki, tmp_path):
     (tmp_path / "empty").write_bytes(jks("secret"))
     (tmp_path / "security").write_text("jdk.certpath.disabledAlgorithms=MD5, EC keySize < 384\n")
