@@ -105,6 +105,19 @@ static bool is_empty_check(const char *name, const char *value)
     return !*value && (text_ends_with(name, "ssl.client.auth") || strstr(name, "sasl.oauthbearer.expected."));
 }
 
+/* If it returns true, it has replaced `reason`. A stored dynamic config is not checked: it stops no node. */
+static bool drops_records(const struct config *config, const char *name, const char *value,
+                          struct buf *reason)
+{
+    struct buf own = {0};
+    if (!guard_is_misspelt_retention(config, name, value, &own))
+        return false;
+
+    buf_free(reason);
+    *reason = own;
+    return true;
+}
+
 static void review_keys(struct config_review *review, const struct config *config, bool known)
 {
     struct buf reason = {0};
@@ -115,6 +128,8 @@ static void review_keys(struct config_review *review, const struct config *confi
         struct config_finding finding = {.origin = config_origin(config, key)};
         reason.size = 0;
         finding.verdict = (known ? review_known : review_unknown)(config, name, value, &reason);
+        if (!known && finding.verdict == CONFIG_IGNORED && drops_records(config, name, value, &reason))
+            finding.verdict = CONFIG_REJECTED;
         if (finding.verdict == CONFIG_IN_FORCE && is_empty_check(name, value)) {
             finding.verdict = CONFIG_ADJUSTED;
             buf_printf(&reason,

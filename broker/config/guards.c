@@ -4,6 +4,7 @@
 #include "broker/sasl/oauth.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 /* ---- guards that name Java code ---- */
 
@@ -128,7 +129,7 @@ static const struct native_guard {
     {"ssl.enabled.protocols", ""},
     {"ssl.endpoint.identification.algorithm", ""},
     {"ssl.principal.mapping.rules", "DEFAULT"},
-    {"ssl.truststore.certificates", ""}, /* Without them every CA of the machine is trusted. */
+    {"ssl.truststore.certificates", ""}, /* Without them a wider store may apply. */
     {"ssl.truststore.location", ""},
 };
 
@@ -330,5 +331,56 @@ bool guard_is_misspelt(const struct config *config, const char *name, const char
     else
         buf_printf(reason, "did you mean %s%s? Correct the key, or remove it",
                    misprefixed && meant->per_listener ? LISTENER_PREFIX "NAME." : "", meant->name);
+    return true;
+}
+
+/* ---- misspelt configs that keep records ---- */
+
+/* The milliseconds in one unit of the config `name`. 0: it is no retention time. */
+static int64_t retention_unit_ms(const struct topic_option *retention, const char *name)
+{
+    for (size_t i = 0; i < countof(retention->older); i++)
+        if (strcmp(name, retention->older[i]) == 0)
+            return retention->older_unit[i];
+    return strcmp(name, retention->broker_name) == 0;
+}
+
+static bool keeps_more(const struct config *config, const char *name, const char *value)
+{
+    bool deletes = mentions(config_text(config, "log.cleanup.policy"), "delete");
+    if (strcmp(name, "log.cleanup.policy") == 0)
+        return deletes && strcasecmp(value, "compact") == 0;
+    if (strcmp(name, "remote.backup.enable") == 0)
+        return strcasecmp(value, "true") == 0 && !config_given(config, name);
+
+    const struct topic_option *retention = topic_option(STR("retention.ms"));
+    int64_t unit_ms = retention_unit_ms(retention, name);
+    if (!deletes || unit_ms == 0)
+        return false;
+
+    char number[NUMBER_TEXT];
+    long long in_force_ms = strtoll(config_topic_default(config, retention, number), NULL, 10);
+    long long wanted = strtoll(value, NULL, 10);
+    return in_force_ms >= 0 && (wanted < 0 || wanted > in_force_ms / unit_ms);
+}
+
+bool guard_is_misspelt_retention(const struct config *config, const char *name, const char *value,
+                                 struct buf *reason)
+{
+    char folded[OPTION_NAME_MAX] = "", prefixed[OPTION_NAME_MAX];
+    fold(name, folded);
+    const char *rest = skip_prefix(skip_prefix(folded, "kafka"), "cfg");
+    const struct option *meant = closest_option(rest);
+
+    /* A topic's configs have the same names without "log.". */
+    text_join(prefixed, sizeof prefixed, STR("log"), rest);
+    meant = meant ? meant : closest_option(prefixed);
+    if (!meant || !keeps_more(config, meant->name, value))
+        return false;
+
+    buf_printf(reason,
+               "unknown key that looks like a config that keeps records, which the node would run without; "
+               "did you mean %s? Correct the key, or remove it",
+               meant->name);
     return true;
 }

@@ -18,6 +18,10 @@ bool guard_is_lost(const char *name, const char *wanted, const char *in_force);
 /* Is the unknown key `name` a misspelt guard, whose `value` the node would run without? */
 bool guard_is_misspelt(const struct config *config, const char *name, const char *value, struct buf *reason);
 
+/* Is the unknown key `name` a misspelt config whose `value` would keep records that the node deletes? */
+bool guard_is_misspelt_retention(const struct config *config, const char *name, const char *value,
+                                 struct buf *reason);
+
 /* Is the unknown key `name` a check of tokens in the wrong place? It has no listener prefix, and `listener`
  * may be NULL. */
 bool guard_is_stray_oauth(const struct config *config, const char *listener, const char *name,

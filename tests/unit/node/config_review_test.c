@@ -98,6 +98,27 @@ Test(config_review, keys_that_guard_nothing_get_a_warning)
     expect(CONFIG_IGNORED, cases, countof(cases));
 }
 
+Test(config_review, a_misspelt_config_that_keeps_records_is_rejected)
+{
+    static const char *const keep_more[][2] = {
+        {"log.retension.hours=169", "did you mean log.retention.hours?"},
+        {"log.retention.hour=-1", "did you mean log.retention.hours?"},
+        {"log.retention.minute=20000", "did you mean log.retention.minutes?"},
+        {"KAFKA_LOG_RETENTION_MS=-1", "did you mean log.retention.ms?"},
+        {"retention.ms=604800001", "did you mean log.retention.ms?"},
+        {"cleanup.policy=compact", "did you mean log.cleanup.policy?"},
+        {"remote.backup.enabled=true", "did you mean remote.backup.enable?"},
+    };
+    static const char *const keep_no_more[][2] = {
+        {"log.retension.hours=168", "did you mean log.retention.hours?"},
+        {"retention.bytes=-1", "did you mean log.retention.bytes?"},
+        {"cleanup.policy=compact,delete", "did you mean log.cleanup.policy?"},
+        {"remote.backup.enabled=false", "did you mean remote.backup.enable?"},
+    };
+    expect(CONFIG_REJECTED, keep_more, countof(keep_more));
+    expect(CONFIG_IGNORED, keep_no_more, countof(keep_no_more));
+}
+
 Test(config_review, a_misspelt_guard_is_rejected)
 {
     static const char *const cases[][2] = {
