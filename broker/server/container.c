@@ -4,10 +4,12 @@
 #include "broker/cluster/runtime.h"
 #include "broker/net/listeners.h"
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* ---- volumes ---- */
 
@@ -36,6 +38,59 @@ static bool is_data_path(const char *path)
             return true;
     }
     return false;
+}
+
+static bool next_data_path(FILE *mounts, char path[VOLUME_PATH_MAX])
+{
+    /* A line begins with the device and the mount point. A longer one than this is no data path. */
+    while (fscanf(mounts, "%*s %255s%*[^\n]", path) == 1)
+        if (is_data_path(path))
+            return true;
+    return false;
+}
+
+static bool has_file(const char *directory, const char *name)
+{
+    char path[PATH_MAX];
+    return snprintf(path, sizeof path, "%s/%s", directory, name) < PATH_MAX && access(path, F_OK) == 0;
+}
+
+static bool is_empty(const char *path)
+{
+    DIR *directory = opendir(path);
+    if (!directory)
+        return false;
+
+    bool has_entry = false;
+    for (const struct dirent *entry; !has_entry && (entry = readdir(directory));)
+        has_entry = entry->d_name[0] != '.' && strcmp(entry->d_name, "lost+found") != 0;
+    closedir(directory);
+    return !has_entry;
+}
+
+/* The lock file stands for a first start that was interrupted. */
+static bool is_for_data(const char *path)
+{
+    return has_file(path, "meta.properties") || has_file(path, ".lock") || is_empty(path);
+}
+
+bool container_find_data_volume(const char *own, char path[VOLUME_PATH_MAX])
+{
+    FILE *mounts = has_file(own, "meta.properties") ? NULL : fopen("/proc/self/mounts", "re");
+    if (!mounts)
+        return false;
+
+    /* A volume that has a node's data comes before an empty one. */
+    bool has_data = false, is_found = false;
+    for (char next[VOLUME_PATH_MAX]; !has_data && next_data_path(mounts, next);) {
+        has_data = has_file(next, "meta.properties");
+        if (has_data || (!is_found && is_for_data(next))) {
+            memcpy(path, next, sizeof next);
+            is_found = true;
+        }
+    }
+    fclose(mounts);
+    return is_found;
 }
 
 /* Compares files and not names, since a link or a second mount may lead to the same volume. */
@@ -72,11 +127,10 @@ static void check_volumes(const struct log_dirs *log_dirs)
     if (!mounts)
         return;
 
-    /* A line begins with the device and the mount point. A longer one than this is no data path. */
-    char path[256];
+    char path[VOLUME_PATH_MAX];
     const struct log_dir *used = log_dirs->dirs.count ? log_dirs->dirs.items[0] : log_dirs->metadata_dir;
-    while (fscanf(mounts, "%*s %255s%*[^\n]", path) == 1)
-        if (is_data_path(path) && is_unused_volume(log_dirs, path))
+    while (next_data_path(mounts, path))
+        if (is_unused_volume(log_dirs, path))
             log_event(&log_dirs->runtime->logger, LOG_WARN, "config",
                       "a volume at the data path of another image is unused, so the node's data may be lost "
                       "with the container; set KAFKA_LOG_DIRS to the volume, and move any data there first",

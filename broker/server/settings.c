@@ -4,6 +4,7 @@
 #include "broker/config/config_sources.h"
 #include "broker/http/access.h"
 #include "broker/net/listeners.h"
+#include "broker/server/container.h"
 #include "broker/server/log4j.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
@@ -89,6 +90,17 @@ static enum err read_overrides(struct draft *draft, int argc, char **argv, struc
     return OK;
 }
 
+/* The image's own volume is anonymous, and goes with the container. One that the user has mounted stays. */
+static void prefer_mounted_volume(struct layers *layers, const struct config *config)
+{
+    const struct draft_line *own = draft_last(&layers->defaults, STR("log.dirs"));
+    bool is_chosen = config_given(config, "log.dirs") || config_given(config, "log.dir");
+    char volume[VOLUME_PATH_MAX];
+
+    if (own && !is_chosen && container_find_data_volume(own->value.data, volume))
+        draft_add(&layers->defaults, (struct draft_line){.name = STR("log.dirs"), .value = str_of(volume)});
+}
+
 /* `path` NULL: there is no file. */
 static enum err read_layers(struct layers *layers, const char *path, int argc, char **argv,
                             struct config *config, struct buf *why)
@@ -100,9 +112,11 @@ static enum err read_layers(struct layers *layers, const char *path, int argc, c
         err = read_overrides(&layers->given, argc, argv, why);
     if (!err)
         err = providers_settle(&layers->given, &lookup_world, config, why);
-    if (!err && layers->in_image)
-        err = image_defaults_apply(&sources, &layers->defaults, &layers->given, config, why);
-    return err;
+    if (err || !layers->in_image)
+        return err;
+
+    prefer_mounted_volume(layers, config);
+    return image_defaults_apply(&sources, &layers->defaults, &layers->given, config, why);
 }
 
 static void layers_free(struct layers *layers)

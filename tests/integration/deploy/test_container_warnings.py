@@ -1,6 +1,7 @@
 """What a node in the image says of listeners on localhost and of unused volumes. Each has namespaces of its own."""
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -60,10 +61,27 @@ def said(log):
 
 
 @pytest.mark.parametrize("path", ["kafka/data", "kafka", "redpanda/data"])
-def test_an_unused_volume_is_named_and_the_data_stays(start, tmp_path, path):
-    log = start({path: "other"})
-    assert said(log) == [UNUSED] and f'volume="/var/lib/{path}" data="/var/lib/cairn"' in log
-    assert (tmp_path / "own/meta.properties").exists() and not any((tmp_path / "other").iterdir())
+def test_a_new_node_keeps_its_data_in_the_volume_of_another_image(start, tmp_path, path):
+    assert said(start({path: "other"})) == []
+    identity = (tmp_path / "other/meta.properties").read_text()
+    assert not any((tmp_path / "own").iterdir())
+
+    shutil.rmtree(tmp_path / "own")  # As `docker compose down` and `up` do.
+    assert said(start({path: "other"})) == []
+    assert (tmp_path / "other/meta.properties").read_text() == identity and not any((tmp_path / "own").iterdir())
+
+
+@pytest.mark.parametrize("reason", ["has data", "other files", "KAFKA_LOG_DIRS", "KAFKA_LOG_DIR"])
+def test_an_unused_volume_is_named_and_the_data_stays(start, tmp_path, reason):
+    (tmp_path / "other").mkdir()
+    if reason == "has data":
+        start()
+    elif reason == "other files":
+        (tmp_path / "other/setup.sh").touch()
+
+    log = start({"kafka/data": "other"}, **({reason: "/var/lib/cairn"} if reason.isupper() else {}))
+    assert said(log) == [UNUSED] and 'volume="/var/lib/kafka/data" data="/var/lib/cairn"' in log
+    assert (tmp_path / "own/meta.properties").exists() and not (tmp_path / "other/meta.properties").exists()
 
 
 @pytest.mark.parametrize("mounts, variables", [
