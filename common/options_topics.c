@@ -128,7 +128,7 @@ const struct topic_option topic_options[] = {
     {.name = "min.insync.replicas",
      .broker_name = "min.insync.replicas",
      .option = {.name = "min.insync.replicas", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .min = 1, .max = INT64_MAX,
-                .doc = "Smallest ISR (in-sync replica set) with which a partition accepts acks=all writes."}},
+                .doc = "Smallest ISR (in-sync replica set) with which a partition accepts acks=all writes. If nothing sets it: 2 for a partition with three or more replicas, otherwise 1."}},
     {.name = "preallocate",
      .broker_name = "log.preallocate",
      .option = {.name = "preallocate", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC,

@@ -13,6 +13,7 @@
 #include "broker/controller/maintenance.h"
 #include "broker/metadata/cordons.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
 #include "common/bugs.h"
@@ -366,7 +367,7 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
 static void add_topics(struct balancer_plan *plan, const struct controller *controller, bool may_have_factors)
 {
     const struct image *image = controller->image;
-    int32_t min_isr = (int32_t)topic_setting_int(&controller->settings, STR(""), "min.insync.replicas"), own;
+    int32_t min_isr = min_isr_config(&controller->settings, STR("")), own;
     struct topic *topic;
 
     for (size_t at = 0; map_next(&image->topics, &at, &topic);) {

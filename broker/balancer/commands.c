@@ -7,11 +7,13 @@
  */
 #include "broker/balancer/state.h"
 
+#include "broker/controller/default_factor.h"
 #include "broker/controller/lost_records.h"
 #include "broker/controller/maintenance.h"
 #include "broker/controller/owners.h"
 #include "broker/controller/store_holds.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 #include "common/marks.h"
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */
@@ -80,9 +82,8 @@ static bool keeps_writable(const struct command *command, const struct topic *to
             continue;
 
         if (!min_isr)
-            min_isr =
-                topic_setting_int(&command->controller->settings, str_of(topic->name), "min.insync.replicas");
-        if (state->replicas.count >= min_isr)
+            min_isr = min_isr_config(&command->controller->settings, str_of(topic->name));
+        if (min_isr == MIN_ISR_UNSET || state->replicas.count >= min_isr)
             continue;
 
         refuse(command, KE_NOT_ENOUGH_REPLICAS,
@@ -360,7 +361,7 @@ static bool is_factor_allowed(const struct command *command, const struct topic 
 {
     int32_t factor = command->request->replication_factor;
     int64_t min_isr =
-        topic_setting_int(&command->controller->settings, str_of(topic->name), "min.insync.replicas");
+        min_isr_for(min_isr_config(&command->controller->settings, str_of(topic->name)), factor);
     size_t brokers = command->controller->image->brokers.count;
     bool lowers = false;
 
@@ -406,8 +407,12 @@ static void set_replication(const struct command *command)
     }
 
     int32_t wanted = image_wanted_factor(controller->image, str_of(topic->name));
-    if (!is_factor_allowed(command, topic) || wanted == factor || (!wanted && has_factor(topic, factor)))
+    if (!is_factor_allowed(command, topic) || wanted == factor)
         return;
+    if (!wanted && has_factor(topic, factor)) {
+        default_factor_unmark(controller, command->request->topic);
+        return;
+    }
 
     struct inquiry inquiry = {
         .action = BALANCER_SET_REPLICATION, .broker_id = -1, .factor = factor, .topic_id = topic->id};
@@ -418,6 +423,7 @@ static void set_replication(const struct command *command)
     log_event(controller->logger, LOG_INFO, "balancer", "changing the replication factor of a topic",
               "topic=%s factor=%d", topic->name, factor);
     prepare_mark(command);
+    default_factor_unmark(controller, command->request->topic);
     controller_set_config(controller, RESOURCE_BALANCER, str_of(topic->name), STR(BALANCER_FACTOR),
                           arena_printf(command->call->arena, "%d", factor));
 }

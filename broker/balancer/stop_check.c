@@ -7,6 +7,7 @@
  * ISR.
  */
 #include "broker/balancer/state.h"
+#include "broker/metadata/min_isr.h"
 #include "common/shell_word.h"
 
 enum { SILENCE_MS = 3000 };   /* A node that was not heard for so long counts as stopped. */
@@ -49,14 +50,16 @@ static bool endangers(const struct controller *controller, const struct meta_par
     for (int32_t i = 0; i < partition->removing.count; i++)
         ids_remove(&later, partition->removing.ids[i]);
 
+    int32_t target = meta_target(partition).count;
     return falls_short(controller, &partition->isr, id, since_ms,
-                       least(min_isr, partition->replicas.count)) ||
-           falls_short(controller, &later, id, since_ms, least(min_isr, meta_target(partition).count));
+                       least(min_isr_of(min_isr, partition), partition->replicas.count)) ||
+           falls_short(controller, &later, id, since_ms, least(min_isr_for(min_isr, target), target));
 }
 
 static const char *remedy_for(const struct topic *topic, const struct meta_partition *partition,
                               int32_t min_isr, struct arena *arena)
 {
+    min_isr = min_isr_for(min_isr, meta_target(partition).count);
     if (meta_target(partition).count <= min_isr)
         return arena_printf(
                    arena,
@@ -82,8 +85,7 @@ static struct str partition_objection(const struct controller *controller, int32
                 continue;
 
             if (!min_isr)
-                min_isr = (int32_t)topic_setting_int(&controller->settings, str_of(topic->name),
-                                                     "min.insync.replicas");
+                min_isr = min_isr_config(&controller->settings, str_of(topic->name));
             if (endangers(controller, partition, id, since_ms, min_isr) && count++ == 0)
                 example = arena_printf(arena, "%s-%d. %s", topic->name, i,
                                        remedy_for(topic, partition, min_isr, arena));

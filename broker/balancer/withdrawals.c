@@ -6,6 +6,7 @@
  */
 #include "broker/balancer/planner.h"
 
+#include "broker/metadata/min_isr.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 
@@ -77,7 +78,8 @@ static bool is_unwanted(const struct planner *planner, int32_t index)
 
     if (state->move_reason == MOVE_REPLICATION)
         return topic->wanted_factor < meta_target(state).count;
-    return state->move_reason >= MOVE_RACK && (planner->is_repairing || state->isr.count < topic->min_isr);
+    return state->move_reason >= MOVE_RACK &&
+           (planner->is_repairing || state->isr.count < min_isr_of(topic->min_isr, state));
 }
 
 /* The replicas that a repair or a drain replaces, and that are in sync and may stay after all. */

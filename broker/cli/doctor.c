@@ -12,6 +12,7 @@
 #include "broker/diagnosis/findings.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/net/certificate.h"
 #include "broker/operations/balancer.h"
 #include "broker/shell/tls.h"
@@ -39,7 +40,7 @@ struct doctor {
     struct diagnosis diagnosis;
     struct patient *patients;
     int32_t patient_count, waiting;
-    struct map min_insync;  /* Topic -> its setting, plus one. */
+    struct map min_insync;  /* Topic -> its min_isr_config(), plus two. */
     struct map readable;    /* Topics of which all partitions have a reachable leader. */
     struct map reachable;   /* The set of brokers that respond at their advertised address. */
     int32_t unread_configs; /* Topics whose min.insync.replicas is not known. */
@@ -168,11 +169,13 @@ static void take_min_insync(struct doctor *doctor, struct str topic)
     const struct describe_configs_response_result *result = client_first(response->results);
     if (result->configs.count == 1) {
         value = atoll(arena_str(&doctor->arena, result->configs.items[0].value).data);
+        if (value == MIN_ISR_DEFAULT && result->configs.items[0].config_source == SETTING_DEFAULT)
+            value = MIN_ISR_UNSET; /* Not all of its partitions need that many. */
     } else {
         doctor->unread_configs++;
         doctor->config_error = result->error_code;
     }
-    map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 1));
+    map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 2));
 }
 
 /* Adds to those that are known. */
@@ -231,7 +234,7 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
     struct doctor *doctor = context;
     if (!map_get_str(&doctor->min_insync, topic->name))
         take_min_insync(doctor, topic->name);
-    int64_t least = (intptr_t)map_get_str(&doctor->min_insync, topic->name) - 1;
+    int64_t least = (intptr_t)map_get_str(&doctor->min_insync, topic->name) - 2;
     bool readable = topic->partitions.count > 0;
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_topic_partitions_response_partition *p = &topic->partitions.items[i];

@@ -1,4 +1,5 @@
 /* mirror_sync.c - UpdateMirror: the topics, configs and ACLs that the sync broker sends; see mirrors.h. */
+#include "broker/controller/default_factor.h"
 #include "broker/controller/mirrors.h"
 #include "broker/metadata/cordons.h"
 
@@ -28,9 +29,14 @@ static int16_t replication_factor(const struct update *self, int32_t at_source)
     int64_t brokers = 0;
     if (factor > 0)
         return (int16_t)factor;
+
+    const struct settings *settings = &self->controller->settings;
+    factor = broker_setting_int(settings, DEFAULT_FACTOR_CONFIG);
+    if (at_source <= factor && !broker_setting_given(settings, DEFAULT_FACTOR_CONFIG))
+        return -1; /* It grows like any other topic. */
+
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
         brokers += !broker_is_cordoned(image, &broker->info) && brokers < REPLICAS_MAX;
-    factor = broker_setting_int(&self->controller->settings, "default.replication.factor");
     factor = at_source > factor ? at_source : factor;
     return (int16_t)(factor < brokers ? factor : brokers > 0 ? brokers : 1);
 }

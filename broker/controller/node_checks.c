@@ -114,6 +114,7 @@ void node_checks_on_request(struct controller *controller, int32_t former_level)
 {
     int32_t level = image_feature(controller->image, CAIRN_FEATURE);
     set_hold(controller, JOURNAL_HOLD, level == CAIRN_NODE_CHECKS && former_level > level);
+    controller->review_due = true; /* The default of min.insync.replicas depends on the level. */
 
     bool had_node_checks = former_level >= CAIRN_NODE_CHECKS;
     if (had_node_checks == image_checks_nodes(controller->image)) {

@@ -17,6 +17,7 @@
 #include "broker/controller/settling.h"
 #include "broker/metadata/levels.h"
 
+#include "broker/metadata/min_isr.h"
 #include "common/bugs.h"
 
 bool controller_can_lead(const struct controller *controller, const struct meta_partition *partition,
@@ -177,8 +178,9 @@ static void set_blank_apart(struct meta_partition *next, struct id_list *list)
 }
 
 /* KIP-966: who left the ISR while it was below the minimum still has all that was committed. */
-static void note_eligible(const struct meta_partition *old, struct meta_partition *next, int32_t min_isr)
+static void note_eligible(const struct meta_partition *old, struct meta_partition *next, int32_t config)
 {
+    int32_t min_isr = min_isr_of(config, next);
     keep(&next->eligible, &next->replicas);
     keep(&next->last_eligible, &next->replicas);
     keep(&next->offline, &next->replicas);
@@ -256,15 +258,15 @@ static void end_move(struct meta_partition *next, int32_t min_isr)
 
     struct meta_partition done = *next;
     controller_finish_reassignment(&done);
-    if (done.isr.count >= min_isr || done.isr.count == done.replicas.count)
+    if (done.isr.count >= min_isr_of(min_isr, &done) || done.isr.count == done.replicas.count)
         *next = done;
 }
 
 bool controller_settle(struct controller *controller, const struct topic *topic, struct meta_partition *next,
                        enum election how)
 {
-    int64_t min_isr = topic_setting_int(&controller->settings, str_of(topic->name), "min.insync.replicas");
-    return controller_settle_with(controller, topic, next, (struct settling){how, (int32_t)min_isr});
+    int32_t min_isr = min_isr_config(&controller->settings, str_of(topic->name));
+    return controller_settle_with(controller, topic, next, (struct settling){how, min_isr});
 }
 
 bool controller_settle_with(struct controller *controller, const struct topic *topic,
@@ -439,7 +441,7 @@ void controller_alter_partition(struct controller *controller, const struct alte
 static bool relieve(struct controller *controller, const struct topic *topic, struct meta_partition *next,
                     int32_t id)
 {
-    int64_t least = topic_setting_int(&controller->settings, str_of(topic->name), "min.insync.replicas");
+    int32_t least = min_isr_needed(&controller->settings, topic, next);
     struct id_list others = {0};
     for (int32_t i = 0; i < next->isr.count; i++)
         if (next->isr.ids[i] != id && controller_can_lead(controller, next, next->isr.ids[i]))

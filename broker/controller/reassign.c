@@ -7,6 +7,7 @@
  */
 #include "broker/controller/controller.h"
 
+#include "broker/controller/default_factor.h"
 #include "broker/metadata/balancing.h"
 #include "broker/metadata/cordons.h"
 #include "broker/metadata/deleted_topics.h"
@@ -232,7 +233,11 @@ void controller_reassign(struct controller *controller,
                                      ? cancel(controller, topic, &next, &result->error_message)
                                      : start(controller, topic, &next, move->replicas.items,
                                              move->replicas.count, arena, &result->error_message);
+            if (!result->error_code && meta_target(&next).count < has)
+                default_factor_unmark(controller, asked->name);
         }
+        if (!response->error_code)
+            default_factor_review(controller, asked->name);
     }
     map_free(&seen);
 }

@@ -3,10 +3,9 @@
 
 #include "broker/controller/settling.h"
 #include "broker/metadata/large.h"
+#include "broker/metadata/min_isr.h"
 
 #include <stdlib.h>
-
-#define MIN_ISR "min.insync.replicas"
 
 struct pass {
     struct controller *controller;
@@ -36,7 +35,7 @@ static void find_partitions(struct pass *pass, const struct topic *topic)
 static void change_partitions(struct pass *pass, const struct topic *topic)
 {
     struct controller *controller = pass->controller;
-    const char *own = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), MIN_ISR);
+    const char *own = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), MIN_ISR_CONFIG);
     struct settling settling = {ELECT_NEEDED, own ? (int32_t)strtoll(own, NULL, 10) : pass->default_min_isr};
 
     for (size_t i = 0; i < pass->indexes.count; i++) {
@@ -61,8 +60,7 @@ struct leaderless controller_change_replicas(struct controller *controller, int3
     struct pass pass = {.controller = controller,
                         .broker_id = id,
                         .change = change,
-                        .default_min_isr =
-                            (int32_t)topic_setting_int(&controller->settings, STR(""), MIN_ISR)};
+                        .default_min_isr = min_isr_config(&controller->settings, STR(""))};
 
     const struct topic *topic;
     for (size_t at = 0; map_next(&controller->image->topics, &at, (void *)&topic);) {

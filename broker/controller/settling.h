@@ -7,7 +7,7 @@
 
 struct settling {
     enum election how;
-    int32_t min_isr; /* The topic's min.insync.replicas. */
+    int32_t min_isr; /* The topic's min_isr_config(). */
 };
 
 bool controller_settle_with(struct controller *controller, const struct topic *topic,

@@ -11,8 +11,11 @@
 #include <stdlib.h>
 
 #include "broker/controller/assignments.h"
+#include "broker/controller/created_configs.h"
+#include "broker/controller/default_factor.h"
 #include "broker/controller/delete_protection.h"
 #include "broker/controller/deleted_topics.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/mirrors.h"
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
@@ -110,11 +113,8 @@ static int16_t plan_topic(struct controller *controller, const struct create_top
 {
     if (asked->assignments.count > 0)
         return plan_manual(controller, asked, arena, plan, message);
-    const struct settings *settings = &controller->settings;
     plan->partitions = partitions_of(controller, asked);
-    plan->replicas = asked->replication_factor == -1
-                         ? (int32_t)broker_setting_int(settings, "default.replication.factor")
-                         : asked->replication_factor;
+    plan->replicas = asked->replication_factor == -1 ? default_factor(controller) : asked->replication_factor;
     if (plan->partitions <= 0)
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("Number of partitions was set to an invalid non-positive value."));
@@ -132,10 +132,10 @@ static int16_t plan_topic(struct controller *controller, const struct create_top
  */
 static void note_absent(const struct controller *controller, struct meta_partition *partition)
 {
-    struct str topic = str_of(image_topic_by_id(controller->image, partition->topic_id)->name);
+    const struct topic *topic = image_topic_by_id(controller->image, partition->topic_id);
     if (partition->isr.count == 0 ||
         image_feature(controller->image, "eligible.leader.replicas.version") == 0 ||
-        partition->isr.count >= topic_setting_int(&controller->settings, topic, "min.insync.replicas"))
+        partition->isr.count >= min_isr_needed(&controller->settings, topic, partition))
         return;
     for (int32_t i = 0; i < partition->replicas.count; i++)
         if (!ids_has(&partition->isr, partition->replicas.ids[i]))
@@ -256,52 +256,11 @@ static void create(struct controller *controller, const struct create_topics_req
     }
     for (int32_t i = 0; i < plan->partitions; i++)
         decide_partition(controller, result->topic_id, i, &plan->placed[i]);
+    if (asked->replication_factor == -1 && asked->assignments.count <= 0)
+        default_factor_mark(controller, asked->name);
     controller_review_table(controller, asked->name);
     log_event(controller->logger, LOG_INFO, "controller", "created a topic",
               "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->partitions, plan->replicas);
-}
-
-/* The configs of a topic that overrides none, in the order of topic_options. */
-static struct create_topics_response_config *default_configs(const struct controller *controller,
-                                                             struct arena *arena)
-{
-    struct create_topics_response_topic plain = {0};
-    wire_array(arena, &plain.configs, create_topics_response_config, (int32_t)topic_option_count);
-    for (size_t i = 0; i < topic_option_count; i++) {
-        const struct topic_option *option = &topic_options[i];
-        struct create_topics_response_config *out = &plain.configs.items[i];
-        char number[NUMBER_TEXT];
-        out->name = str_of(option->name);
-        out->value =
-            arena_str(arena, str_of(topic_setting(&controller->settings, STR(""), option->name, number)));
-        out->config_source = (int8_t)topic_default_source(&controller->settings, option);
-    }
-    return plain.configs.items;
-}
-
-/* Its settings as they will be, for clients that show what they have made. Topics share `defaults`. */
-static void put_configs(struct create_topics_response_config *defaults,
-                        const struct create_topics_request_topic *asked, struct arena *arena,
-                        struct create_topics_response_topic *result)
-{
-    result->configs.items = defaults;
-    result->configs.count = (int32_t)topic_option_count;
-    if (asked->configs.count <= 0)
-        return;
-    result->configs.items = arena_alloc(arena, topic_option_count * sizeof *defaults);
-    memcpy(result->configs.items, defaults, topic_option_count * sizeof *defaults);
-    for (int32_t own = 0; own < asked->configs.count; own++) {
-        const struct create_topics_request_config *config = &asked->configs.items[own];
-        const struct topic_option *option = topic_option(config->name);
-        if (!option)
-            continue;
-        struct create_topics_response_config *out = &result->configs.items[option - topic_options];
-        *out = defaults[option - topic_options];
-        if (config->value.size >= 0) {
-            out->value = config->value;
-            out->config_source = SETTING_TOPIC;
-        }
-    }
 }
 
 static bool may_create(const struct controller *controller, struct str name)
@@ -377,7 +336,7 @@ void controller_create_topics(struct controller *controller, const struct create
                               struct arena *arena, struct create_topics_response *response)
 {
     bool excessive = is_excessive(controller, request);
-    struct create_topics_response_config *defaults = default_configs(controller, arena);
+    struct created_configs shared = {0};
     struct map times = {0}; /* How often each name is there. */
     wire_array(arena, &response->topics, create_topics_response_topic, request->topics.count);
     for (int32_t i = 0; i < request->topics.count; i++)
@@ -395,7 +354,7 @@ void controller_create_topics(struct controller *controller, const struct create
             result->num_partitions = result->replication_factor = -1;
             result->configs.count = 0;
         } else if (!result->topic_config_error_code) {
-            put_configs(defaults, &request->topics.items[i], arena, result);
+            created_configs_put(controller, &shared, &request->topics.items[i], arena, result);
         }
     }
     map_free(&times);

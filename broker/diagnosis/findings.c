@@ -1,5 +1,6 @@
 /* findings.c - see findings.h. */
 #include "broker/diagnosis/findings.h"
+#include "broker/metadata/min_isr.h"
 #include "common/shell_word.h"
 
 enum { LATE_MS = 1000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
@@ -233,8 +234,8 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
 {
     int32_t out_of_sync = count_out_of_sync(diagnosis, partition);
     int32_t factor = partition->replica_count - partition->adding_count;
-    bool is_under_min_isr =
-        partition->isr_count < partition->min_isr && partition->isr_count < partition->replica_count;
+    int32_t min_isr = min_isr_for((int32_t)partition->min_isr, factor);
+    bool is_under_min_isr = partition->isr_count < min_isr && partition->isr_count < partition->replica_count;
 
     if (partition->leader < 0)
         count_one(diagnosis, &diagnosis->offline, partition);
@@ -244,8 +245,10 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
 
     diagnosis->moved += could_elect_preferred(diagnosis, partition);
     diagnosis->reassigned += partition->adding_count > 0;
-    if (partition->index == 0 && factor > 1 && partition->min_isr >= factor)
+    if (partition->index == 0 && factor > 1 && min_isr >= factor)
         report_no_spare_replica(diagnosis, partition, factor);
+    if (partition->replica_count == 1 && min_isr > 1 && diagnosis->brokers.count > 1)
+        count_one(diagnosis, &diagnosis->single_copy, partition);
 }
 
 static void report_out_of_sync(struct diagnosis *diagnosis, const struct diagnosed_broker *broker)
@@ -315,6 +318,12 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
             report_out_of_sync(diagnosis, &diagnosis->brokers.items[i]);
     for (size_t i = 0; i < diagnosis->unregistered.count; i++)
         report_unregistered(diagnosis, &diagnosis->unregistered.items[i]);
+    if (diagnosis->single_copy.count)
+        vec_push(&diagnosis->notes,
+                 TEXT(diagnosis,
+                      "%lld partitions have one replica although min.insync.replicas is higher, so acks=all "
+                      "waits for one disk only, for example %.*s. See cairn help topic set-replication",
+                      (long long)diagnosis->single_copy.count, STR_ARG(diagnosis->single_copy.example)));
     if (diagnosis->moved)
         vec_push(&diagnosis->notes,
                  TEXT(diagnosis,

@@ -64,6 +64,7 @@ struct diagnosis { /* All zero at first. */
     /* For diagnose_partition_totals(). */
     VEC(struct diagnosed_broker) brokers, unregistered;
     struct partition_tally offline, unwritable, unwritable_by_move;
+    struct partition_tally single_copy; /* One replica, although min.insync.replicas is higher. */
     int64_t moved, reassigned;
 };
 

@@ -1,13 +1,17 @@
 /* internal_topics.c - see internal_topics.h. */
 #include "broker/lifecycle/internal_topics.h"
 
+#include "broker/controller/default_factor.h"
+#include "broker/metadata/balancing.h"
 #include "broker/metadata/cordons.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replicas.h"
 #include "messages.h"
 
 enum { CHECK_MS = 1000, RETRY_MS = 60000, TIMEOUT_MS = 10000 };
+enum { MOVES_MAX = 200 }; /* Of one check, so that many partitions do not stall the controller. */
 
 typedef struct alter_partition_reassignments_request_topic topic_moves;
 
@@ -56,13 +60,14 @@ static bool has_rack(const struct image *image, const struct id_list *replicas, 
     return false;
 }
 
-/* Other racks first. Each partition begins its search at another broker, which spreads them. */
+/* Other racks first. Each partition and topic begins its search at another broker, which spreads them. */
 static struct id_list grow(const struct image *image, const struct meta_partition *partition,
                            struct candidates candidates, int32_t wanted)
 {
     struct id_list replicas = partition->replicas;
+    int32_t first = partition->index + partition->topic_id.bytes[0];
     for (int32_t i = 0; i < 2 * candidates.count && replicas.count < wanted; i++) {
-        const struct meta_broker *broker = candidates.brokers[(partition->index + i) % candidates.count];
+        const struct meta_broker *broker = candidates.brokers[(first + i) % candidates.count];
         if (!ids_has(&replicas, broker->id) &&
             (i >= candidates.count || !has_rack(image, &replicas, broker->rack)))
             ids_add(&replicas, broker->id);
@@ -72,44 +77,93 @@ static struct id_list grow(const struct image *image, const struct meta_partitio
     return replicas;
 }
 
-/* Fills `moves` with the partitions of one topic that this broker leads and that need more replicas. */
-static void plan_topic(struct internal_growth *growth, int index, struct arena *arena, topic_moves *moves)
+/* The moves of one check. */
+struct plan {
+    struct internal_growth *growth;
+    struct arena arena;
+    struct candidates candidates;
+    VEC(topic_moves) topics;
+    int32_t moving; /* The partitions in `topics`. */
+};
+
+struct target {
+    int32_t factor;
+    int32_t reached;    /* No step up to this is taken again. */
+    const char *config; /* It would set the factor. */
+};
+
+/* Plans the partitions that this broker leads. Returns the fewest replicas that a partition has, or 0. */
+static int32_t plan_topic(struct plan *plan, const struct topic *topic, struct target target)
 {
-    const struct internal_topic *own = &topics[index];
-    const struct topic *topic = image_topic(growth->view->image, str_of(own->name));
-    int32_t *reached = &growth->reached[index];
-    int32_t factor = (int32_t)config_int(growth->runtime->config, own->replicas);
-    if (!topic || config_given(growth->runtime->config, own->replicas) || *reached >= factor)
-        return;
-    if (index >= INTERNAL_TOPICS && !topic_is_registry_managed(growth->view->image, str_of(own->name)))
-        return;
-    struct candidates candidates = find_candidates(growth->view->image, arena);
-    int32_t wanted = candidates.count < factor ? candidates.count : factor, fewest = INT32_MAX, count = 0;
+    const struct internal_growth *growth = plan->growth;
+    int32_t wanted = plan->candidates.count < target.factor ? plan->candidates.count : target.factor;
+    int32_t min_isr = min_isr_for(min_isr_config(&growth->view->settings, str_of(topic->name)), wanted);
     /* With no replica to spare, writes would need every one of these brokers. */
-    if (wanted < factor &&
-        wanted <= topic_setting_int(&growth->view->settings, str_of(own->name), "min.insync.replicas"))
-        return;
-    wire_array(arena, &moves->partitions, alter_partition_reassignments_request_partition,
-               topic->partition_count);
+    if (wanted < target.factor && wanted <= min_isr)
+        return 0;
+
+    topic_moves moves = {.name = str_of(topic->name)};
+    int32_t fewest = INT32_MAX, count = 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *partition = &topic->partitions[i];
         int32_t has = partition->replicas.count - partition->removing.count;
         fewest = has < fewest ? has : fewest;
-        if (wanted <= *reached || has >= wanted || partition->leader != growth->runtime->id ||
-            partition->adding.count || partition->removing.count)
+        if (wanted <= target.reached || has >= wanted || partition->leader != growth->runtime->id ||
+            meta_is_moving(partition) || plan->moving == MOVES_MAX)
             continue;
-        struct id_list *replicas = arena_alloc(arena, sizeof *replicas);
-        *replicas = grow(growth->view->image, partition, candidates, wanted);
-        moves->partitions.items[count++] =
+
+        if (count == 0)
+            wire_array(&plan->arena, &moves.partitions, alter_partition_reassignments_request_partition,
+                       topic->partition_count - i);
+        struct id_list *replicas = arena_alloc(&plan->arena, sizeof *replicas);
+        *replicas = grow(growth->view->image, partition, plan->candidates, wanted);
+        moves.partitions.items[count++] =
             (struct alter_partition_reassignments_request_partition){i, {replicas->ids, replicas->count}};
+        plan->moving++;
     }
+
+    if (count == 0)
+        return fewest;
+    moves.partitions.count = count;
+    vec_push(&plan->topics, moves);
+    log_event(&growth->runtime->logger, LOG_INFO, "broker",
+              "adding replicas to a topic; set its replication factor to keep another number",
+              "topic=%s partitions=%d replicas=%d config=%s", topic->name, count, wanted, target.config);
+    return fewest;
+}
+
+static void plan_internal(struct plan *plan, int index)
+{
+    const struct internal_topic *own = &topics[index];
+    const struct config *config = plan->growth->runtime->config;
+    const struct image *image = plan->growth->view->image;
+    const struct topic *topic = image_topic(image, str_of(own->name));
+    int32_t *reached = &plan->growth->reached[index];
+    int32_t factor = (int32_t)config_int(config, own->replicas);
+    if (!topic || config_given(config, own->replicas) || *reached >= factor)
+        return;
+    if (index >= INTERNAL_TOPICS && !topic_is_registry_managed(image, str_of(own->name)))
+        return;
+
+    int32_t fewest = plan_topic(plan, topic, (struct target){factor, *reached, own->replicas});
     *reached = fewest > *reached ? fewest : *reached;
-    moves->name = str_of(own->name);
-    moves->partitions.count = count;
-    if (count)
-        log_event(&growth->runtime->logger, LOG_INFO, "broker",
-                  "adding replicas to an internal topic; set its replication factor to keep another number",
-                  "topic=%s partitions=%d replicas=%d config=%s", own->name, count, wanted, own->replicas);
+}
+
+static void plan_marked(struct plan *plan)
+{
+    const struct cluster_view *view = plan->growth->view;
+    if (plan->candidates.count < 2 || broker_setting_given(&view->settings, DEFAULT_FACTOR_CONFIG))
+        return;
+
+    const struct config_set *set;
+    for (size_t at = 0; plan->moving < MOVES_MAX && map_next(&view->image->configs, &at, &set);) {
+        const struct topic *topic =
+            set->type == RESOURCE_GROWING_TOPIC ? image_topic(view->image, str_of(set->name)) : NULL;
+        if (topic && !topic->is_deleted)
+            plan_topic(plan, topic,
+                       (struct target){.factor = image_growing_factor(view->image, str_of(set->name)),
+                                       .config = DEFAULT_FACTOR_CONFIG});
+    }
 }
 
 static int16_t first_error(const struct alter_partition_reassignments_response *response)
@@ -131,7 +185,7 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     growth->is_calling = false;
     if (is_rejected)
         log_event(&growth->runtime->logger, LOG_WARN, "broker",
-                  "the controller rejected more replicas for an internal topic; add them with "
+                  "the controller rejected more replicas for a topic; add them with "
                   "kafka-reassign-partitions",
                   "error=%s", kafka_error_name((int16_t)error));
     if (!growth->runtime->closing)
@@ -142,17 +196,19 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
 static void check_topics(struct timer *timer)
 {
     struct internal_growth *growth = container_of(timer, struct internal_growth, timer);
-    struct arena arena = {0};
-    topic_moves moves[GROWING_TOPICS] = {0};
-    struct alter_partition_reassignments_request request = {
-        .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = {moves, 0}};
+    struct plan plan = {.growth = growth};
     verify(!growth->is_calling);
-    for (int i = 0;
-         i < GROWING_TOPICS && growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum);
-         i++) {
-        plan_topic(growth, i, &arena, &moves[request.topics.count]);
-        request.topics.count += moves[request.topics.count].partitions.count > 0;
+    if (growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum)) {
+        plan.candidates = find_candidates(growth->view->image, &plan.arena);
+        for (int i = 0; i < GROWING_TOPICS; i++)
+            plan_internal(&plan, i);
+        plan_marked(&plan);
     }
+
+    struct alter_partition_reassignments_request request = {
+        .timeout_ms = TIMEOUT_MS,
+        .allow_replication_factor_change = true,
+        .topics = {plan.topics.items, (int32_t)plan.topics.count}};
     growth->is_calling = request.topics.count > 0;
     if (request.topics.count)
         channel_call(growth->quorum,
@@ -160,12 +216,13 @@ static void check_topics(struct timer *timer)
                      &request);
     else
         timer_set(&growth->runtime->timers, timer, env_now(growth->runtime->env) + CHECK_MS);
-    arena_free(&arena);
+    vec_free(&plan.topics);
+    arena_free(&plan.arena);
 }
 
 void internal_growth_start(struct internal_growth *growth)
 {
-    bool adapts = false;
+    bool adapts = !config_given(growth->runtime->config, DEFAULT_FACTOR_CONFIG);
     for (int i = 0; i < INTERNAL_TOPICS; i++)
         adapts |= !config_given(growth->runtime->config, topics[i].replicas);
     if (growth->timer.fire || !adapts)

@@ -1,14 +1,15 @@
 /*
- * internal_topics.h - internal topics get the replicas that they were created without.
+ * internal_topics.h - topics get the replicas that they were created without.
  *
  * WHY. Where its replication factor is not configured, an internal topic is created with one replica for each
  * registered broker, up to the default of 3, so that a small cluster works. If a broker was only late, the
- * offsets and transactions of the cluster would stay short of replicas for good.
+ * offsets and transactions of the cluster would stay short of replicas for good. The same holds for any
+ * other topic that was left to the default, and that the controller has marked: controller/default_factor.h.
  *
- * The leader of such a partition adds brokers by an ordinary reassignment. A process does so only until it
- * has seen the whole topic with that many replicas, so an operator can take some away, for example to remove
- * a broker. A factor that is configured is never adapted, as in Kafka. A step below the factor is left out
- * unless it exceeds min.insync.replicas.
+ * The leader of such a partition adds brokers by an ordinary reassignment. For an internal topic a process
+ * does so only until it has seen the whole topic with that many replicas, so an operator can take some away,
+ * for example to remove a broker. A factor that is configured is never adapted, as in Kafka. A step below the
+ * factor is left out unless it exceeds min.insync.replicas.
  *
  * OWNER: struct registration. THREAD: the node's.
  */

@@ -18,6 +18,15 @@ bool broker_is_cordoned(const struct image *image, const struct meta_broker *bro
     return broker->cordoned || broker->removing || broker_has_cordon_config(image, broker->id);
 }
 
+int32_t count_open_brokers(const struct image *image)
+{
+    struct image_broker *broker;
+    int32_t count = 0;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        count += !broker_is_cordoned(image, &broker->info);
+    return count;
+}
+
 const char *cordon_refusal(const struct image *image, int32_t id, struct arena *arena)
 {
     const struct meta_broker *broker = image_broker(image, id);

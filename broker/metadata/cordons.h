@@ -11,6 +11,7 @@ bool broker_has_cordon_config(const struct image *image, int32_t id);
 
 /* That config counts at once, also for a broker that is down and cannot report it. */
 bool broker_is_cordoned(const struct image *image, const struct meta_broker *broker);
+int32_t count_open_brokers(const struct image *image); /* Registered and not cordoned. They may be down. */
 
 /*
  * Why a manual assignment may not put a new replica on this broker, or NULL if it may. It may on a cordoned

@@ -35,8 +35,9 @@ static inline bool image_checks_nodes(const struct image *image)
 }
 
 /*
- * The level at which log directories have a journal, which an older release would not replay, and at which
- * the nodes compare log.write.caching. The controller sets it in the same way.
+ * The level at which log directories have a journal, which an older release would not replay, at which the
+ * nodes compare log.write.caching, and which has the defaults of min_isr.h and controller/default_factor.h.
+ * The controller sets it in the same way.
  */
 enum { CAIRN_JOURNAL = 9 };
 

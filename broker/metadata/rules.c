@@ -2,6 +2,7 @@
 #include "broker/metadata/rules.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 
 #include "common/sort.h"
 #include "common/vec.h"
@@ -40,7 +41,7 @@ const struct cluster_rule cluster_rules[RULE_COUNT] = {
     {"log.message.timestamp.type", "message.timestamp.type", "CreateTime", RULE_WORD, RULE_ON_BROKERS,
      RULE_COMPARED},
 
-    {"min.insync.replicas", "min.insync.replicas", "1", RULE_LARGEST, RULE_ON_BROKERS, RULE_SHARED},
+    {MIN_ISR_CONFIG, MIN_ISR_CONFIG, NULL, RULE_MIN_ISR, RULE_ON_BROKERS, RULE_SHARED},
     {LOG_WRITE_CACHING, WRITE_CACHING, "false", RULE_FLAG, RULE_ON_BROKERS, RULE_SHARED},
     {"log.flush.interval.messages", "flush.messages", LONG_MAX_TEXT, RULE_SMALLEST, RULE_ON_BROKERS,
      RULE_SHARED},
@@ -156,6 +157,8 @@ const char *rule_normalize(const struct cluster_rule *rule, struct str value, st
 static uint64_t rank_of(const struct cluster_rule *rule, const char *value)
 {
     uint64_t number = (uint64_t)strtoll(value, NULL, 10); /* This puts -1 first, and -2 second. */
+    if (rule->kind == RULE_MIN_ISR)
+        return strcmp(value, MIN_ISR_UNSET_TEXT) == 0 ? 2 * MIN_ISR_DEFAULT - 1 : 2 * number;
     return rule->kind == RULE_SMALLEST ? ~number : number;
 }
 

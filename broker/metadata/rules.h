@@ -48,10 +48,11 @@ enum rule_kind {
     RULE_LOCAL_LIMIT, /* The same, and -2 is the limit of both tiers. */
     RULE_LARGEST,
     RULE_SMALLEST,
-    RULE_POLICY, /* The items that both have. */
-    RULE_USERS,  /* The same. */
-    RULE_FLAG,   /* false. */
-    RULE_WORD,   /* Neither is safer. */
+    RULE_MIN_ISR, /* The larger, where MIN_ISR_UNSET_TEXT is between 1 and 2: see min_isr.h. */
+    RULE_POLICY,  /* The items that both have. */
+    RULE_USERS,   /* The same. */
+    RULE_FLAG,    /* false. */
+    RULE_WORD,    /* Neither is safer. */
 };
 
 /* On which nodes a config has an effect. */
@@ -67,7 +68,7 @@ enum rule_effect {
 struct cluster_rule {
     const char *name;       /* Of the broker config. */
     const char *topic_name; /* NULL: it is not the default of a topic config. */
-    const char *fallback;   /* The default. */
+    const char *fallback;   /* The default. NULL: min_isr_fallback(). */
     enum rule_kind kind;
     enum rule_scope scope;
     enum rule_effect effect;

@@ -2,6 +2,7 @@
 #include "broker/metadata/rules.h"
 
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/reach.h"
 #include "common/bugs.h"
 
@@ -125,7 +126,9 @@ const char *rule_on_node(const struct image *image, const struct cluster_rule *r
     const char *value = rule_dynamic(image, rule, id, arena);
     if (!value)
         value = rule_reported(image, rule, id);
-    return value ? value : rule->fallback;
+    if (!value)
+        value = rule->fallback;
+    return value ? value : min_isr_fallback(image);
 }
 
 /* ---- what the controller has derived ---- */

@@ -1,6 +1,7 @@
 /* settings.c - see settings.h. */
 #include "broker/metadata/settings.h"
 
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/rules.h"
 
 #include "common/duration.h"
@@ -95,7 +96,12 @@ static const char *topic_value(const struct settings *settings, struct str topic
 const char *topic_setting(const struct settings *settings, struct str topic, const char *name,
                           char number[NUMBER_TEXT])
 {
-    return topic_value(settings, topic, name, true, number);
+    if (strcmp(name, MIN_ISR_CONFIG) != 0)
+        return topic_value(settings, topic, name, true, number);
+
+    int32_t config = min_isr_config(settings, topic);
+    snprintf(number, NUMBER_TEXT, "%d", config);
+    return config == MIN_ISR_UNSET ? min_isr_shown(settings->image, topic, MIN_ISR_UNSET_TEXT) : number;
 }
 
 bool topic_requires_keys(const struct settings *settings, struct str topic)

@@ -1,6 +1,7 @@
 /* configs.c - see configs.h. */
 #include "broker/replica/configs.h"
 
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/rules.h"
 #include "broker/metadata/validation.h"
@@ -125,6 +126,7 @@ void replica_defaults_read(const struct settings *settings, struct replica_defau
     char number[NUMBER_TEXT];
     for (size_t key = 0; key < KEY_COUNT; key++)
         defaults->values[key] = keys[key].parse(topic_setting(settings, STR(""), keys[key].name, number));
+    defaults->values[KEY_MIN_ISR].number = min_isr_config(settings, STR("")); /* It may be unset. */
     defaults->keys_required = topic_requires_keys(settings, STR(""));
 
     const char *proved = broker_setting(settings, "log.scrub.on.read");
@@ -212,7 +214,8 @@ static void configure_appends(struct partition *partition, const union config_va
     partition->after_max_ms = values[KEY_AFTER_MAX_MS].number;
     partition->codec = (int)values[KEY_CODEC].number;
     partition->codec_level = codec_level(values);
-    partition->isr.min = (int32_t)values[KEY_MIN_ISR].number;
+    partition->isr.min_config = (int32_t)values[KEY_MIN_ISR].number;
+    partition->isr.min = min_isr_of(partition->isr.min_config, &partition->state);
 }
 
 static void configure_log(struct partition *partition, const union config_value *values)

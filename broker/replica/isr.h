@@ -47,7 +47,8 @@ struct follower {
 
 struct isr {
     int32_t self;
-    int32_t min; /* min.insync.replicas, never more than there are replicas. */
+    int32_t min;        /* min_isr_of() this partition. It may exceed the replicas. */
+    int32_t min_config; /* min_isr_config() of its topic. */
     int32_t count;
     struct follower followers[REPLICAS_MAX]; /* All replicas but the leader. */
     int64_t high_watermark;

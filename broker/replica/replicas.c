@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/recovery.h"
 #include "broker/replica/aside.h"
 #include "broker/replica/backed_up.h"
@@ -177,6 +178,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
     const struct meta_partition before = partition->state;
     bool moved_in = partition->moves_in;
     partition->state = *state;
+    partition->isr.min = min_isr_of(partition->isr.min_config, state);
     if (!same_leader)
         follower_drop_limits(partition);
     if (!known)

@@ -46,6 +46,8 @@ KNOWN = [
                "Cairn flushes records before it acknowledges them, unless a topic caches."),
     Difference("broker-configs", "\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", "", MIN_ISR),
     Difference("topic-configs", "DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2, ", "", MIN_ISR),
+    Difference("topic-configs", "DEFAULT_CONFIG:min.insync.replicas=1}", "DEFAULT_CONFIG:min.insync.replicas=2}",
+               "By default, a partition with three replicas needs two in sync."),
     *(Difference("metadata-quorum", '{"id": %d, ' % node, '{"id": %d, "directoryId": "DIRECTORY%d", ' % (node, node), VOTERS) for node in (1, 2, 3)),
     Difference("metadata-quorum", "# AAAAAAAAAAAAAAAAAAAAAA", "# DIRECTORY#", VOTERS, 3),
     Difference("rights-topics", "denied DESCRIBE TOPIC] deleteTopics by id: ok", "denied DESCRIBE TOPIC] deleteTopics by id: TopicAuthorizationException",

@@ -8,6 +8,7 @@
 #include "broker/api/common/access.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/rules.h"
 
 #include <stdio.h>
@@ -21,7 +22,8 @@ struct describing {
     const struct request *request;
     struct arena *arena;
     const struct describe_configs_request *asked;
-    struct map keys; /* That are wanted of this resource; none: all of them. */
+    struct map keys;  /* That are wanted of this resource; none: all of them. */
+    struct str topic; /* Empty for another kind of resource. */
     config_out *out;
 };
 
@@ -30,6 +32,10 @@ static void add_synonym(struct describing *d, const char *name, const char *valu
     config_out *out = d->out;
     if (out->synonyms.count == SYNONYMS_MAX || !value)
         return;
+
+    const struct image *image = d->api->view->image;
+    if (strcmp(name, MIN_ISR_CONFIG) == 0)
+        value = min_isr_shown(image, d->topic, source == SETTING_DEFAULT ? min_isr_fallback(image) : value);
     if (out->synonyms.count == 0) {
         out->config_source = (int8_t)source;
         out->value = arena_str(d->arena, str_of(value));
@@ -146,6 +152,7 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
     const struct admin_api *api = d->api;
     wire_array(d->arena, &result->configs, describe_configs_response_config, (int32_t)option_count);
     result->configs.count = 0;
+    d->topic = resource->resource_type == RESOURCE_TOPIC ? resource->resource_name : STR("");
     for (size_t i = 0; i < option_count; i++) {
         const struct topic_option *option = &options[i];
         if (!is_wanted(d, str_of(option->name)))
@@ -227,6 +234,7 @@ static void describe_broker(struct describing *d, const struct describe_configs_
 {
     const struct admin_api *api = d->api;
     bool all = str_empty(resource->resource_name);
+    d->topic = STR("");
     const struct config_set *own =
         image_config_set(api->view->image, RESOURCE_BROKER, resource->resource_name);
     const struct config_set *general = image_config_set(api->view->image, RESOURCE_BROKER, STR(""));

@@ -80,15 +80,6 @@ static void leave_out_reserved(struct api_common *common, struct create_topics_r
     request->topics.count = count;
 }
 
-static int32_t count_open_brokers(const struct image *image)
-{
-    struct image_broker *broker;
-    int32_t count = 0;
-    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
-        count += !broker_is_cordoned(image, &broker->info);
-    return count;
-}
-
 static void describe_internal(const struct api_common *common, const struct internal_topic *own,
                               struct arena *arena, struct create_topics_request_topic *topic)
 {

@@ -3,6 +3,8 @@
 
 #include "broker/cli/migrate/export_configs.h"
 #include "broker/cli/migrate/export_snapshot.h"
+#include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/min_isr.h"
 
 #include <stdio.h>
 
@@ -302,6 +304,41 @@ static void set_internal_topics(struct export_properties *properties)
     }
 }
 
+/* ---- the defaults of replication ---- */
+
+static bool has_two_replicas(const struct image *image)
+{
+    const struct topic *topic;
+    for (size_t at = 0; image_next_visible(image, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (topic->partitions[i].replicas.count == MIN_ISR_DEFAULT &&
+                !image_config(image, RESOURCE_TOPIC, str_of(topic->name), MIN_ISR_CONFIG))
+                return true;
+    return false;
+}
+
+/* Kafka's defaults are 1. Its min.insync.replicas is the same for a partition with two replicas. */
+static void set_replication(struct export_properties *properties)
+{
+    static const char factor_key[] = "default.replication.factor";
+    const struct image *image = properties->state->image;
+    const struct settings settings = {properties->config, image,
+                                      (int32_t)config_int(properties->config, "node.id")};
+    int64_t brokers = (int64_t)image->brokers.count, factor = config_int(properties->config, factor_key);
+
+    if (brokers > 1 && !broker_setting_given(&settings, factor_key))
+        set_number(properties, factor_key, brokers < factor ? brokers : factor);
+
+    if (brokers <= MIN_ISR_DEFAULT || min_isr_config(&settings, STR("")) != MIN_ISR_UNSET)
+        return;
+    if (has_two_replicas(image))
+        findings_differ(properties->findings,
+                        "in Kafka " MIN_ISR_CONFIG " is 1 where nothing sets it; set it to 2 for the topics "
+                        "that have three or more replicas");
+    else
+        set_number(properties, MIN_ISR_CONFIG, MIN_ISR_DEFAULT);
+}
+
 void export_properties_build(struct export_properties *properties)
 {
     const struct config *config = properties->config;
@@ -319,6 +356,7 @@ void export_properties_build(struct export_properties *properties)
     set_listeners(properties, roles);
     set_quorum(properties, roles);
     set_internal_topics(properties);
+    set_replication(properties);
     export_security(properties);
     if (roles.broker)
         findings_differ(properties->findings,

@@ -2,6 +2,7 @@
 #include "broker/cli/migrate/import.h"
 
 #include "broker/cli/cli.h"
+#include "broker/metadata/settings.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -25,6 +26,22 @@ static bool check_options(const struct import *import)
     return !wrong;
 }
 
+/* A single broker behaves as in Kafka. */
+static void note_replication_defaults(struct import *import)
+{
+    static const char *const defaults[][2] = {
+        {"default.replication.factor", "a new topic gets up to three replicas"},
+        {"min.insync.replicas", "a partition with three or more replicas needs two in sync"}};
+    const struct image *image = import->plan.image;
+    const struct settings settings = {&import->config, image, import->node_id};
+
+    for (size_t i = 0; image && image->brokers.count > 1 && i < countof(defaults); i++)
+        if (!broker_setting_given(&settings, defaults[i][0]))
+            findings_differ(&import->findings,
+                            "%s is not set, so %s. For Kafka's default, add --override %s=1", defaults[i][0],
+                            defaults[i][1], defaults[i][0]);
+}
+
 /* Only reads. */
 static void check_all(struct import *import)
 {
@@ -33,6 +50,7 @@ static void check_all(struct import *import)
     import_target_place(import);
     import_choice_make(import);
     import_config_convert(import);
+    note_replication_defaults(import);
     import_source_survey(import);
     if (import->has_target)
         import_target_check_space(import);

@@ -3,6 +3,7 @@
 #include "broker/http/routes/rest_cluster.h"
 #include "broker/http/samples.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/min_isr.h"
 
 #include <math.h>
 
@@ -27,10 +28,8 @@ static struct partition_health partition_health(const struct cluster_view *view)
             bool lacks_replica = partition->isr.count < partition->replicas.count;
             health.offline += partition->leader < 0;
             health.under_replicated += is_under_replicated(partition);
-            health.under_min_isr +=
-                partition->leader >= 0 && lacks_replica &&
-                partition->isr.count <
-                    topic_setting_int(&view->settings, str_of(topic->name), "min.insync.replicas");
+            health.under_min_isr += partition->leader >= 0 && lacks_replica &&
+                                    partition->isr.count < min_isr_needed(&view->settings, topic, partition);
         }
     return health;
 }

@@ -3,6 +3,7 @@
 #include "broker/http/routes/rest_balancer.h"
 #include "broker/http/routes/rest_groups.h"
 #include "broker/metadata/deleted_topics.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/quorum/voter_checks.h"
 
 enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10, LEADERLESS_RETRIES = 70 };
@@ -180,7 +181,7 @@ static void check_partitions(struct rest_call *call, struct examination *examina
             continue;
         examination->topics++;
         facts.is_internal = topic_is_internal(facts.topic);
-        facts.min_isr = topic_setting_int(&view->settings, facts.topic, "min.insync.replicas");
+        facts.min_isr = min_isr_config(&view->settings, facts.topic);
         for (; facts.index < topic->partition_count; facts.index++) {
             const struct meta_partition *partition = &topic->partitions[facts.index];
             facts.leader = partition->leader;

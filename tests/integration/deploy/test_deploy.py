@@ -172,10 +172,10 @@ def test_a_topic_that_a_client_needs_goes_by_the_settings_of_his_broker(clusters
     voters = {"controller_quorum_voters": "1@%s:%d" % (controller.host, CONTROLLER_PORT)}
     controller.start(process_roles="controller", listeners="CONTROLLER://%s:%d" % (controller.host, CONTROLLER_PORT),
                      num_partitions=5, **voters)
-    for node, own in (first, {"num_partitions": 3, "default_replication_factor": 2}), (second, {}):
+    for node, own in (first, {"num_partitions": 3, "default_replication_factor": 1}), (second, {}):
         node.start(process_roles="broker", listeners="PLAINTEXT://" + node.address, **voters, **own)
     subprocess.run([CAIRN, "ready", "--wait", str(GUARD_S), "--brokers", "2", "--bootstrap-server", first.address], check=True)
-    for node, replicas in (first, [2] * 3), (second, [1] * 5):
+    for node, replicas in (first, [1] * 3), (second, [2] * 5):
         topic = "by-%d" % node.id
         wait_for(node.answers, "the broker")
         subprocess.run(["kcat", "-b", node.address, "-L", "-m", str(GUARD_S), "-t", topic], check=True, capture_output=True)
