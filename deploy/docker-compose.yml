@@ -15,6 +15,7 @@ x-node: &node
   image: cairn
   pull_policy: never # The name is that of the local build, not of an image in a registry.
   restart: unless-stopped
+  stop_grace_period: 120s # For a controlled shutdown and a backup's last uploads. Docker's default is 10 s.
 
 x-settings: &settings
   KAFKA_LISTENERS: INTERNAL://:9092,EXTERNAL://:19092,CONTROLLER://:9093

@@ -1,6 +1,7 @@
 """The files under deploy/ are accepted by the tools that will read them."""
 
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -27,6 +28,18 @@ def test_compose_builds_once_pulls_nothing_and_publishes_on_loopback():
     assert {(service["image"], service["pull_policy"]) for service in services} == {("cairn", "never")}
     assert {port.rsplit(":", 2)[0] for service in services for port in service["ports"]} == {"127.0.0.1"}
     assert all("EXTERNAL://127.0.0.1:" in service["environment"]["KAFKA_ADVERTISED_LISTENERS"] for service in services)
+
+
+def test_every_deployment_leaves_time_for_a_controlled_shutdown():
+    def number(pattern, path):
+        return int(re.search(pattern, (ROOT / path).read_text())[1])
+
+    # The last uploads of a backup take longest. Moving leaderships and closing the logs get as much again.
+    needed_s = 2 * number(r'"remote.backup.shutdown.timeout.ms".*value = "(\d+)"', "common/options_tier.c") // 1000
+    services = yaml.safe_load((ROOT / "deploy/docker-compose.yml").read_text())["services"].values()
+    assert min(int(service["stop_grace_period"].removesuffix("s")) for service in services) >= needed_s
+    assert number(r"TimeoutStopSec=(\d+)", "deploy/cairn.service") >= needed_s
+    assert number(r"terminationGracePeriodSeconds: (\d+)", "deploy/helm/cairn/values.yaml") >= needed_s
 
 
 def test_install_keeps_settings_that_were_changed(tmp_path):

@@ -234,8 +234,9 @@ class Operator:
 
 
 @pytest.fixture
-def operator(cluster, terminal):
-    return Operator(cluster, terminal)
+def operator(clusters, terminal):
+    """Its files say nothing of replication, like those of the manual."""
+    return Operator(clusters(default_replication_factor="", min_insync_replicas=""), terminal)
 
 
 def test_every_section_of_operations_is_followed():

@@ -31,8 +31,10 @@ advertised.listeners={{ $advertised }}
 
 {{/* What `config` may override. Nothing depends on `replicas`, so that scaling restarts no pod. */}}
 {{- define "cairn.defaults" -}}
-default.replication.factor: {{ min 3 .Values.controllers }}
-min.insync.replicas: {{ min 2 .Values.controllers }}
+{{- if gt (int .Values.controllers) 1 }}
+default.replication.factor: 3
+min.insync.replicas: 2
+{{- end }}
 # A controller that starts with an empty volume becomes a voter again.
 controller.quorum.auto.join.enable: true
 {{- if and (include "cairn.balancesByDefault" .) (not (hasKey (.Values.config | default dict) "confluent.balancer.enable")) }}
