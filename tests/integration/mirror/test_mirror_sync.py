@@ -55,7 +55,7 @@ def deliver(target, broker_id, group, topic, offset, source_offset=None):
 
 
 @contextlib.contextmanager
-def old_versions(host, node):
+def old_versions(host, node, before_request=lambda key: None):
     """A proxy at `host` through which `node` has the API versions of Kafka 2.1."""
     newest = {api_keys()[name]: version for name, version in KAFKA_2_1.items()}
 
@@ -67,6 +67,7 @@ def old_versions(host, node):
         def handle(self):
             with contextlib.suppress(OSError), socket.create_connection((node.host, node.port)) as inner, inner.makefile("rb") as answers:
                 while request := read(self.rfile):
+                    before_request(struct.unpack_from(">h", request)[0])
                     inner.sendall(struct.pack(">i", len(request)) + request)
                     response = read(answers)
                     if response and struct.unpack_from(">hh", request) == (api_keys()["api_versions"], 0):
@@ -189,6 +190,29 @@ def test_groups_of_an_old_source_are_read_one_by_one_by_a_broker_without_describ
         mirror(target, source, "old", **{"bootstrap.servers": "%s:%d" % (host, BROKER_PORT)})
         wait_for(lambda: [committed(target, "group%d" % number, "old")[0] for number in range(50)] == list(range(50)), "the offsets")
         assert not status(target)["problems"]
+
+
+def test_acls_stay_when_their_topic_is_deleted_in_the_middle_of_a_round(clusters):
+    host, armed = own_address(), []
+    source = clusters(1, start=False, advertised_listeners="PLAINTEXT://%s:%d" % (host, BROKER_PORT), super_users="User:ANONYMOUS", **SMALL, **AUTHORIZER)
+    target = clusters(1, super_users="User:ANONYMOUS", **SMALL, **AUTHORIZER)
+    guard, later = acl(TOPIC, "t", "eve", permission=DENY), acl(TOPIC, "later", "ann")
+
+    def delete(key):
+        if key == api_keys()["describe_acls"] and armed and armed.pop():
+            call(source.nodes[1], "delete_topics", 3, topic_names=["t"])
+            remove_acls(source, guard)
+            add_acls(source, later)
+
+    with old_versions(host, source.nodes[1], delete):
+        source.start().create("t")
+        add_acls(source, guard)
+        mirror(target, source, ".*", **{"bootstrap.servers": "%s:%d" % (host, BROKER_PORT)})
+        wait_for(lambda: guard in acls(target) and partition_count(target, "t"), "the copy")
+
+        armed.append(True)
+        wait_for(lambda: later in acls(target), "a later round")
+        assert acls(target) == {guard, later}
 
 
 def test_acls_reach_only_what_is_mirrored(clusters):

@@ -139,12 +139,18 @@ def test_a_mirror_keeps_the_acls_of_a_topic_that_the_source_has_deleted(clusters
     assert readers(target) == ["alice"]
 
 
-@pytest.mark.parametrize("subject", ["payroll-value", "payroll-key", "payroll", "payroll-com.example.Pay", "com.example.Pay"])
-def test_a_table_shows_only_schemas_that_the_registry_shows_to_its_users(clusters, tmp_path, subject):
+@pytest.mark.parametrize("subject, is_reference", [("payroll-value", False), ("payroll-key", True), ("payroll", False),
+                                                   ("payroll-com.example.Pay", False), ("com.example.Pay", False)])
+def test_a_table_shows_only_schemas_that_the_registry_shows_to_its_users(clusters, tmp_path, subject, is_reference):
     def shows_schema(topic):
         cluster.create(topic, **ENABLED)
-        cluster.cairn("produce", topic, "--value-subject", subject, text='{"bonus": 1}')
-        return "bonus" in [column["name"] for column in wait_for_rows(cluster, topic, 1)["columns"]]
+        if is_reference:
+            (tmp_path / "own.avsc").write_text('{"type": "record", "name": "Own", "fields": [{"name": "pay", "type": "Pay"}]}')
+            cluster.cairn("schema", "register", f"{topic}-value", tmp_path / "own.avsc", "--reference", f"Pay={subject}:1")
+            cluster.cairn("produce", topic, "--value-subject", f"{topic}-value", text='{"pay": {"bonus": 1}}')
+        else:
+            cluster.cairn("produce", topic, "--value-subject", subject, text='{"bonus": 1}')
+        return "bonus" in str(wait_for_rows(cluster, topic, 1)["columns"])
 
     cluster = clusters(1, start=False, **table_settings(tmp_path))
     start_secured(cluster, (), schema_registry_listeners=f"http://{cluster.nodes[1].host}:8081")
