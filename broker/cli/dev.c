@@ -210,7 +210,7 @@ static bool make_directory(char *path)
     int error = 0;
     for (char *slash = strchr(path + 1, '/'); slash && !error; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        if (access(path, F_OK) != 0 && mkdir(path, 0777) != 0 && errno != EEXIST)
+        if (access(path, F_OK) != 0 && mkdir(path, file_mode_for_dir(path)) != 0 && errno != EEXIST)
             error = errno;
         *slash = '/';
     }

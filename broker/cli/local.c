@@ -45,7 +45,7 @@ static void make_table_store(const char *dir, char url[LOCAL_PATH])
     char full[PATH_MAX];
     if (!realpath(dir, full) || snprintf(url, LOCAL_PATH, "file://%s/tables", full) >= LOCAL_PATH)
         snprintf(url, LOCAL_PATH, "file://%s/tables", dir);
-    mkdir(url + strlen("file://"), 0777);
+    mkdir(url + strlen("file://"), S_IRWXU);
 }
 
 bool local_is_tiered(const char *dir, int id)

@@ -1,27 +1,26 @@
 /*
- * file_modes.h - which of the files that Cairn writes may hold credentials, and are for their owner alone.
+ * file_modes.h - who may read the files that Cairn writes: their owner, and nobody else by default.
+ *
+ * The operator shares a directory by giving its group access, and either taking that of other users or
+ * setting the setgid bit, as Kubernetes' fsGroup does. What is created in it is then open to the group too,
+ * within the umask, except for files with credentials. Nothing is ever open to all users.
  *
  * The path decides, so that a node and every command agree, and a temporary file is like the final one.
  */
 #ifndef BROKER_SHELL_FILE_MODES_H
 #define BROKER_SHELL_FILE_MODES_H
 
-#include "broker/metadata/image.h"
+#include "common/env.h"
 
 #include <sys/types.h>
 
-static inline bool path_holds_credentials(const char *path)
-{
-    const char *slash = strrchr(path, '/'), *name = slash ? slash : path;
-    bool is_metadata = strstr(path, "/" METADATA_TOPIC "-0") || strstr(name, "bootstrap.checkpoint");
-    bool is_checkpoint = strstr(path, "/checkpoints/") && strstr(name, ".metadata");
+mode_t file_mode_for(const char *path);
+mode_t file_mode_for_dir(const char *path);
 
-    return is_metadata || is_checkpoint || strstr(name, ".plan") || strstr(name, "server.properties");
-}
-
-static inline mode_t file_mode_for(const char *path)
-{
-    return path_holds_credentials(path) ? 0600 : 0644;
-}
+/*
+ * Creates a data directory or a store, or closes an existing one that is open to all users. Of a directory
+ * that this user cannot change, it closes the entries instead. Only a failure to create it is an error.
+ */
+NODISCARD enum err file_modes_make_private_dir(const char *path);
 
 #endif

@@ -5,6 +5,7 @@
 #include "broker/shell/dir_tasks.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/file_jobs.h"
+#include "broker/shell/file_modes.h"
 #include "broker/shell/journal_file.h"
 #include "broker/shell/last_write.h"
 #include "broker/shell/lookup.h"
@@ -372,7 +373,7 @@ static enum err disk_make_dir(struct disk *disk, const char *path)
     (void)disk;
     dir_tasks_await(path);
     snprintf(part, sizeof part, "%s", path);
-    if (mkdir(part, 0755) == 0 || errno == EEXIST)
+    if (mkdir(part, file_mode_for_dir(part)) == 0 || errno == EEXIST)
         return OK;
     if (errno != ENOENT)
         return err_of(errno);
@@ -382,7 +383,7 @@ static enum err disk_make_dir(struct disk *disk, const char *path)
             return err_of(errno);
         *slash = '/';
     }
-    return mkdir(part, 0755) && errno != EEXIST ? err_of(errno) : OK;
+    return mkdir(part, file_mode_for_dir(part)) && errno != EEXIST ? err_of(errno) : OK;
 }
 
 static enum err disk_sync_dir(struct disk *disk, const char *path)

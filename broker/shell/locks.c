@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/locks.h"
 
-#include "broker/shell/shell.h"
+#include "broker/shell/file_modes.h"
 #include "common/config_dirs.h"
 #include "storage/segment.h"
 
@@ -86,7 +86,7 @@ bool lock_dir(const char *dir, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX], pid[32];
     snprintf(path, sizeof path, "%s/.lock", dir);
-    enum err err = shell_disk.ops->make_dir(&shell_disk, dir);
+    enum err err = file_modes_make_private_dir(dir);
     if (err == ERR_IO && errno == EACCES) {
         buf_printf(why,
                    "%s: cannot create the directory: permission denied. Create it for the user that runs "

@@ -9,6 +9,7 @@
 #include "broker/cluster/restored.h"
 #include "broker/metadata/restored_brokers.h"
 #include "broker/server/file_identity.h"
+#include "broker/shell/file_modes.h"
 #include "broker/shell/shell.h"
 #include "common/config_dirs.h"
 
@@ -135,7 +136,7 @@ static bool claim(struct restore_command *restore, struct target *target)
 {
     struct import *node = &restore->node;
     const char *dir = target->dir->target, *path = join(restore, dir, RESTORE_MARKER);
-    if (shell_disk.ops->make_dir(&shell_disk, dir))
+    if (file_modes_make_private_dir(dir))
         return import_failed(node, "create", dir);
     if (!import_source_check_lock(node, target->dir) || !check_dir(restore, target->dir))
         return false;

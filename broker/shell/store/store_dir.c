@@ -18,6 +18,7 @@
 #include "broker/shell/store/store.h"
 
 #include "broker/shell/file_cache.h"
+#include "broker/shell/file_modes.h"
 #include "broker/shell/shell.h"
 #include "common/sort.h"
 #include "common/vec.h"
@@ -146,7 +147,7 @@ static int create_file(const struct dir_store *dir, char *path)
             return fd;
         for (char *slash = path + dir->root_size; (slash = strchr(slash + 1, '/'));) {
             *slash = '\0';
-            bool failed = mkdir(path, 0777) && errno != EEXIST && errno != ENOENT;
+            bool failed = mkdir(path, file_mode_for_dir(path)) && errno != EEXIST && errno != ENOENT;
             *slash = '/';
             if (failed)
                 return -1;
@@ -473,7 +474,8 @@ struct shell_store *store_dir_open(const char *path, bool create)
     dir->creates = create;
     dir->base = (struct shell_store){.store = {&ops, dir->url}, .close = dir_close};
     /* If this fails, every call says so: the node starts all the same. */
-    if (create && !has_root(dir) && shell_disk.ops->make_dir(&shell_disk, dir->root) == OK)
+    bool is_new = create && !has_root(dir);
+    if (create && file_modes_make_private_dir(dir->root) == OK && is_new)
         (void)!shell_disk.ops->sync_all(&shell_disk, dir->root);
     return &dir->base;
 }

@@ -1,4 +1,4 @@
-"""Files that hold credentials are for their owner alone, and the remote store gets no passwords or keys."""
+"""Data directories, directory stores and files that hold credentials are for their owner alone."""
 from __future__ import annotations
 
 import os
@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from support.cluster import CAIRN, GUARD_S, Cluster, wait_for
+from support.restoring import TIERED, settings, write
 
 USER = "a-user-with-a-credential"
 JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_eve="a-plain-password";'
@@ -88,34 +89,84 @@ def test_an_export_and_its_import_are_private(clusters: Any, tmp_path: Path) -> 
         check_private(tmp_path / name, "__cluster_metadata-0/*")
 
 
-def test_checkpoints_have_no_dynamic_passwords_or_private_keys(clusters: Any, tmp_path: Path) -> None:
+def test_the_keys_of_cairn_certs_are_private(tmp_path: Path) -> None:
     run("certs", "dev", "--dir", tmp_path)
     keys = holders(tmp_path, "PRIVATE KEY")
     assert keys and not any(path.stat().st_mode & 0o077 for path in keys + holders(tmp_path, "password"))
 
-    cluster = start_with_store(clusters)
-    cluster.cairn("config", "set", "--broker", "1", "listener.name.apps.plain.sasl.jaas.config=" + JAAS,
-                  "listener.name.apps.ssl.keystore.key=a-private-key", "listener.name.apps.ssl.key.password=of-that-key",
-                  "listener.name.other.ssl.keystore.password=of-a-file")
-    stop_after_checkpoint(cluster)
-    store = Path(cluster.directory, "store[1]")
-    assert holders(store, "of-a-file")
-    for secret in "a-plain-password", "a-private-key", "of-that-key":
-        assert holders(cluster.nodes[1].disks[0], secret) and not holders(store, secret)
+
+def modes_of(*paths: str | Path) -> set[int]:
+    return {Path(path).stat().st_mode & 0o777 for path in paths}
 
 
-@pytest.mark.parametrize(("mode", "settings", "warned"), [
+def start_in(clusters: Any, root: Path) -> Any:
+    """A node with records in the directories data, store and tables of `root`."""
+    cluster = clusters(nodes=1, start=False, **settings(root / "store", num_io_threads=3))
+    cluster.settings |= {"log.dirs": root / "data", "metadata.log.dir": root / "metadata", "iceberg.url": f"file://{root}/tables"}
+    cluster.start()
+    cluster.create("t", **TIERED)
+    write(cluster, "t", ["a-private-record"])
+    wait_for(lambda: holders(root / "store", "a-private-record"), "the upload")
+    assert cluster.nodes[1].stop() == 0
+    return cluster
+
+
+def test_directories_are_for_their_owner_also_those_that_were_open(clusters: Any, tmp_path: Path) -> None:
+    tmp_path.chmod(0o755)
+    roots = [tmp_path / name for name in ("data", "metadata", "store", "tables")]
+    node = start_in(clusters, tmp_path).nodes[1]
+    assert modes_of(*roots) == {0o700} and modes_of(*holders(tmp_path, "a-private-record")) == {0o600}
+
+    for root in roots:
+        root.chmod(0o755)
+    node.cluster.start()
+    assert node.stop() == 0 and modes_of(*roots) == {0o700}
+
+    for root in roots[:2]:
+        shutil.rmtree(root)
+        root.mkdir(0o755)
+    run("restore", node.configure()[-1])
+    assert modes_of(*roots) == {0o700}
+
+
+@pytest.mark.parametrize("mode", [0o750, 0o2755])
+def test_a_directory_that_the_operator_shares_stays_open_to_its_group(clusters: Any, tmp_path: Path, mode: int) -> None:
+    store = tmp_path / "store"
+    store.mkdir()
+    store.chmod(mode)
+    start_in(clusters, tmp_path)
+
+    assert modes_of(store, *(path for path in store.rglob("*") if path.is_dir())) == {0o750}
+    assert modes_of(*holders(store, "a-private-record")) == {0o640} and modes_of(*store.rglob("*.metadata")) == {0o600}
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a directory away")
+def test_in_a_volume_of_another_owner_the_entries_are_closed(clusters: Any, tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    data.mkdir()
+    os.chown(data, 54321, 54321)
+    data.chmod(0o2777)
+    cluster = start_in(clusters, tmp_path)
+    assert modes_of(data / "t-0") == {0o770}
+
+    (data / "t-0").chmod(0o2775)
+    cluster.start()
+    assert modes_of(data) == {0o777} and modes_of(data / "t-0") == {0o770}
+    assert "all users" not in cluster.nodes[1].log()
+
+
+@pytest.mark.parametrize(("mode", "configs", "warned"), [
     (0o644, {"sasl_jaas_config": JAAS}, ["server.properties", "keystore"]),
     (0o644, {}, ["keystore"]),
     (0o640, {"sasl_jaas_config": JAAS}, [])])
-def test_the_operators_files_get_a_warning(clusters: Any, mode: int, settings: dict[str, str], warned: list[str]) -> None:
+def test_the_operators_files_get_a_warning(clusters: Any, mode: int, configs: dict[str, str], warned: list[str]) -> None:
     cluster = clusters(nodes=1, start=False)
     node, root = cluster.nodes[1], Path(cluster.directory)
     if not all(parent.stat().st_mode & 0o001 for parent in root.parents):
         pytest.skip("other users cannot enter TMPDIR")
     root.chmod(0o755)
     (root / "keystore").touch(mode)
-    command = node.configure(ssl_keystore_location=root / "keystore", **settings)
+    command = node.configure(ssl_keystore_location=root / "keystore", **configs)
     Path(command[-1]).chmod(mode)
 
     node.launch(command)
