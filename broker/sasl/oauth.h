@@ -59,7 +59,7 @@ struct jwt_rules;
 
 /*
  * Applies sasl.oauthbearer.allow.unverified.* where `rules` have no issuer or no audiences, and logs a
- * warning for each. ERR_INVALID: such a config is false.
+ * warning for each. ERR_INVALID: such a config is false, or the issuer's is not set.
  */
 NODISCARD enum err oauth_review_unverified(const struct sasl_provider_args *args, struct arena *arena,
                                            struct jwt_rules *rules, struct buf *why);

@@ -1,9 +1,8 @@
 /*
  * oauth_unverified.c - sasl.oauthbearer.allow.unverified.audience and .issuer; see oauth.h.
  *
- * Kafka 4.4 does not start without an expected audience and issuer, unless these configs are true. Files that
- * have neither start in earlier versions of Kafka and Cairn, so here only an explicit false stops the start.
- * A config that is not set never accepts more tokens than those versions do.
+ * Kafka 4.4 does not start without an expected audience and issuer, unless these configs are true. So it is
+ * here for the issuer. Without an audience a node does start, as it then accepts only tokens that have none.
  */
 #include "broker/sasl/jwt.h"
 #include "broker/sasl/oauth.h"
@@ -13,7 +12,8 @@
 
 struct claim {
     const char *expected, *allow; /* The names of its configs. */
-    const char *if_allowed, *if_unset;
+    const char *if_allowed;
+    const char *if_unset; /* NULL: not set is as false. */
 };
 
 static const struct claim audience = {
@@ -27,10 +27,7 @@ static const struct claim audience = {
 static const struct claim issuer = {
     .expected = "sasl.oauthbearer.expected.issuer",
     .allow = "sasl.oauthbearer.allow.unverified.issuer",
-    .if_allowed = "OAUTHBEARER accepts tokens of any issuer that a key of the JWKS has signed",
-    .if_unset =
-        "OAUTHBEARER has no expected issuer, so it accepts any; set sasl.oauthbearer.expected.issuer, "
-        "or sasl.oauthbearer.allow.unverified.issuer=true if that is intended"};
+    .if_allowed = "OAUTHBEARER accepts tokens of any issuer that a key of the JWKS has signed"};
 
 enum permission { PERMISSION_UNSET, PERMISSION_GIVEN, PERMISSION_DENIED };
 
@@ -38,10 +35,10 @@ static enum permission review_claim(const struct sasl_provider_args *args, struc
                                     const struct claim *claim, struct buf *why)
 {
     const char *allow = oauth_setting(args, claim->allow, arena);
-    if (allow && strcasecmp(allow, "true") != 0) {
-        buf_printf(why,
-                   "%s is not set, and %s is false; set the former to the value in the provider's tokens",
-                   claim->expected, claim->allow);
+    if (allow ? strcasecmp(allow, "true") != 0 : !claim->if_unset) {
+        buf_printf(
+            why, "%s is not set; set it to the value in the provider's tokens, or set %s=true to accept any",
+            claim->expected, claim->allow);
         return PERMISSION_DENIED;
     }
 

@@ -43,6 +43,7 @@ def test_a_node_is_exported_to_kafka_4_4_and_imported_again(clusters, tmp_path):
         "listeners": f"PLAINTEXT://{node.address},CLIENT://{node.host}:{OAUTH_PORT},CONTROLLER://{node.host}:{CONTROLLER_PORT}",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT"})
     del cluster.settings["sasl.oauthbearer.expected.issuer"]
+    cluster.settings["sasl.oauthbearer.allow.unverified.issuer"] = "true"
     cluster.start()
     fill(cluster)
     add_subnets(cluster)

@@ -116,7 +116,7 @@ static int login_mechanism(struct export_properties *properties, const char *lis
 }
 
 /* Kafka 4.4 does not start without an expected issuer and audience, unless it is told to accept any. */
-static void set_unverified(struct export_properties *properties, const char *listener)
+static void check_unverified(struct export_properties *properties, const char *listener)
 {
     const struct sasl_setup setup = {
         .config = properties->config, .listener = listener, .mechanism = SASL_OAUTHBEARER};
@@ -125,13 +125,12 @@ static void set_unverified(struct export_properties *properties, const char *lis
         return;
 
     if (!sasl_config(&setup, "sasl.oauthbearer.expected.issuer") &&
-        !sasl_config(&setup, "sasl.oauthbearer.allow.unverified.issuer")) {
-        const char *key = listener_key(properties, listener, "sasl.oauthbearer.allow.unverified.issuer");
-        export_property_set(properties, key, "true");
-        findings_differ(properties->findings,
-                        "%s becomes true: the listener has no expected issuer, and accepts any in Cairn too",
-                        key);
-    }
+        !sasl_config(&setup, "sasl.oauthbearer.allow.unverified.issuer"))
+        findings_refuse(properties->findings,
+                        "listener %s has no expected issuer, without which Kafka 4.4 does not start. Set "
+                        "sasl.oauthbearer.expected.issuer with --override, or "
+                        "sasl.oauthbearer.allow.unverified.issuer=true to accept any",
+                        listener);
 
     /* Cairn then accepts only tokens without an audience, for which Kafka 4.4 has no config. */
     if (!sasl_config(&setup, "sasl.oauthbearer.expected.audience") &&
@@ -166,7 +165,7 @@ static void set_sasl(struct export_properties *properties, const char *listener,
         set_jaas(properties, &(struct use){listener, (enum sasl_mechanism)mechanism, mechanism == login});
     }
     if (is_enabled[SASL_OAUTHBEARER] && export_is_for_4_4(properties->state->image))
-        set_unverified(properties, listener);
+        check_unverified(properties, listener);
     buf_put_u8(&list, 0);
     if (accepts)
         export_property_set(properties, listener_key(properties, listener, "sasl.enabled.mechanisms"),

@@ -51,8 +51,9 @@ def test_kafka_4_4_gets_no_oauth_listener_that_it_would_refuse_or_open_wider(clu
     node.cluster.settings.update(settings)
     node.configure(listeners=f"PLAINTEXT://{node.address},CLIENT://{node.host}:9094,CONTROLLER://{node.host}:9093",
                    listener_security_protocol_map="CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT")
-    assert "listener CLIENT has no expected audience" in run_export(config_of(node), "--to", target_of(node), status=1)
+    said = run_export(config_of(node), "--to", target_of(node), status=1)
+    assert "listener CLIENT has no expected audience" in said and "listener CLIENT has no expected issuer" in said
 
     key = "listener.name.client.sasl.oauthbearer.allow.unverified.issuer"
-    assert key + " becomes true" in export(node, "--override", cure)
+    export(node, "--override", cure, "--override", key + "=true")
     assert properties_of(target_of(node))[key] == "true"

@@ -55,6 +55,7 @@ def test_claim_names_skew_and_a_listener_without_an_audience(start, provider):  
     node = start(provider.jwks_url, {OWN + "sasl.oauthbearer.sub.claim.name": "email", "sasl.oauthbearer.expected.audience": None,
                                      "listener.name.client.sasl.oauthbearer.clock.skew.seconds": 0,
                                      "sasl.oauthbearer.scope.claim.name": "scp", "sasl.oauthbearer.expected.issuer": None,
+                                     "sasl.oauthbearer.allow.unverified.issuer": "true",
                                      HANDLER: PACKAGE + "secured.OAuthBearerValidatorCallbackHandler"}, 'typo="x"')
     sign, good = provider.keys[0].sign, {"email": "a@b", "aud": None, "iss": "any", "scope": ""}
     assert outcome(node.oauth, sign(claims(**good))) == "User:a@b"

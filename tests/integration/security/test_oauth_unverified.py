@@ -2,6 +2,7 @@
 import pytest
 from support.cluster import GUARD_S
 from support.identity_provider import claims
+from support.listener_tools import MAP, alter, is_open, listeners, protocols
 from support.oauth_nodes import OWN, configure, provider, start  # noqa: F401
 from support.oauth_tools import INVALID, outcome, validator_settings
 
@@ -13,12 +14,26 @@ def outcomes(node, provider, claim):  # noqa: F811
     return [outcome(node.oauth, provider.keys[0].sign(claims(**{claim: value}))) for value in ("foreign", None)]
 
 
-def test_a_file_without_these_configs_starts_with_warnings_and_accepts_no_more(start, provider):  # noqa: F811
-    node = start(provider.jwks_url, {EXPECTED + "audience": None, EXPECTED + "issuer": None})
+def test_without_an_audience_only_tokens_without_one_are_accepted(start, provider):  # noqa: F811
+    node = start(provider.jwks_url, {EXPECTED + "audience": None})
     assert outcomes(node, provider, "aud") == [INVALID, ALICE]
-    assert outcome(node.oauth, provider.keys[0].sign(claims(aud=None, iss="foreign"))) == ALICE
-    for name in "audience", "issuer":
-        assert f"set {EXPECTED}{name}, or {ALLOW}{name}=true" in node.log()
+    assert f"set {EXPECTED}audience, or {ALLOW}audience=true" in node.log()
+
+
+@pytest.mark.parametrize("issuer", [None, ""])
+def test_without_an_issuer_a_node_does_not_start(clusters, provider, issuer):  # noqa: F811
+    node = configure(clusters, validator_settings("client", provider.jwks_url) | {EXPECTED + "issuer": issuer}).nodes[1]
+    assert node.process.wait(GUARD_S) != 0
+    assert f"{EXPECTED}issuer is not set" in node.log() and f"{ALLOW}issuer=true" in node.log()
+    node.process = None  # Its exit is no crash.
+
+
+def test_without_an_issuer_no_listener_is_added(clusters, provider):  # noqa: F811
+    node = clusters(nodes=1, sasl_oauthbearer_jwks_endpoint_url=provider.jwks_url).nodes[1]
+    own = {key: value for key, value in validator_settings("new", provider.jwks_url).items() if key.startswith("listener.")}
+    added = {"listeners": listeners(node, NEW=9096), MAP: protocols(NEW="SASL_PLAINTEXT"), **own,
+             "listener.name.new.sasl.enabled.mechanisms": "OAUTHBEARER"}
+    assert f"{EXPECTED}issuer is not set" in alter(node, added)[1] and not is_open(node, 9096)
 
 
 @pytest.mark.parametrize("name, claim, other", [("audience", "aud", "iss"), ("issuer", "iss", "aud")])
@@ -36,5 +51,5 @@ def test_false_stops_the_start_if_nothing_is_expected(clusters, start, provider,
     changes = {EXPECTED + name: None, ALLOW + name: "true", "listener.name.client." + ALLOW + name: "false"}
     node = configure(clusters, validator_settings("client", provider.jwks_url) | changes).nodes[1]
     assert node.process.wait(GUARD_S) != 0
-    assert f"{EXPECTED}{name} is not set, and {ALLOW}{name} is false" in node.log()
+    assert f"{EXPECTED}{name} is not set" in node.log()
     node.process = None  # Its exit is no crash.
