@@ -1,7 +1,7 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/checkpoint/checkpoint.h"
 
-#include "broker/metadata/dynamic_configs.h"
+#include "broker/checkpoint/secrets.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"
 #include "storage/tier.h"
@@ -76,50 +76,26 @@ static void put_text(struct buf *out, struct str text)
         buf_put(out, text.data, (size_t)text.size);
 }
 
-/*
- * Would a reader of the store get a login from this broker config? A restored broker opens only the listeners
- * of its file, so it has no use for a JAAS config. A private key goes with the rest of its keystore's
- * configs.
- */
-static bool is_login(const struct image *image, struct str broker, struct str key)
-{
-    const struct option *option = dynamic_config_of(key).option;
-    if (!option)
-        return false;
-    if (!strstr(option->name, "ssl.keystore.") && !strstr(option->name, "ssl.key."))
-        return option->type == OPTION_PASSWORD && !strstr(option->name, "ssl.truststore.");
-
-    char name[OPTION_NAME_MAX];
-    text_join(name, sizeof name, (struct str){key.data, key.size - (int32_t)strlen(option->name)},
-              "ssl.keystore.key");
-    return image_config(image, RESOURCE_BROKER, broker, name) != NULL;
-}
-
-/* A mirror's settings have the credentials for another cluster. */
-static bool is_left_out(const struct image *image, const struct meta_record *record)
-{
-    if (record->type != META_CONFIG)
-        return false;
-    if (record->config.type == RESOURCE_BROKER)
-        return is_login(image, record->config.name, record->config.key);
-    return record->config.type == RESOURCE_MIRROR || record->config.type == RESOURCE_MIRROR_ACL;
-}
-
 struct image_out {
-    const struct image *image;
+    const struct tier_checkpoint *checkpoint;
     struct buf *out;
 };
 
 static void put_record(void *context, const struct meta_record *record)
 {
     const struct image_out *to = context;
-    struct buf *out = to->out;
-    size_t start = out->size;
-    if (is_left_out(to->image, record))
-        return;
-    buf_put_u32(out, 0);
-    meta_encode(record, out);
-    set_size(out, start);
+    const struct tier_checkpoint *checkpoint = to->checkpoint;
+    struct meta_record stored = *record;
+    struct arena arena = {0};
+
+    if (!checkpoint->omits_secrets ||
+        secrets_omit(checkpoint->image, checkpoint->is_encrypted, &arena, &stored)) {
+        size_t start = to->out->size;
+        buf_put_u32(to->out, 0);
+        meta_encode(&stored, to->out);
+        set_size(to->out, start);
+    }
+    arena_free(&arena);
 }
 
 static void put_partition(struct buf *out, const struct checkpoint_partition *partition)
@@ -193,7 +169,7 @@ static void put_closing(struct buf *out, const struct tier_checkpoint *checkpoin
 
 static void put_leaders(struct buf *out, const struct tier_checkpoint *checkpoint)
 {
-    image_each_record(checkpoint->leaders, put_record, &(struct image_out){checkpoint->leaders, out});
+    image_each_record(checkpoint->leaders, put_record, &(struct image_out){checkpoint, out});
 }
 
 static void put_section(struct buf *out, const struct tier_checkpoint *checkpoint, enum section section,
@@ -282,7 +258,7 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
     if (version >= SCHEMAS_VERSION && checkpoint->kind < CHECKPOINT_RENEWAL)
         buf_put_u64(out, checkpoint->renews[CHECKPOINT_SCHEMAS]);
     if (checkpoint->kind == CHECKPOINT_METADATA)
-        image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint->image, out});
+        image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint, out});
     if (checkpoint->kind == CHECKPOINT_STATE)
         put_state(out, checkpoint);
     if (checkpoint->kind == CHECKPOINT_RENEWAL)

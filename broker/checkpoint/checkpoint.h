@@ -95,7 +95,8 @@ struct checkpoint_groups { /* All offsets in one partition of __consumer_offsets
 struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     enum checkpoint_kind kind;
     struct checkpoint_stamp stamp;
-    struct image *image; /* Of CHECKPOINT_METADATA. It is encoded without mirrors and logins. */
+    struct image *image;                 /* Of CHECKPOINT_METADATA. */
+    bool omits_secrets, is_encrypted;    /* How the image is encoded: see secrets.h. */
     VEC(struct checkpoint_topic) topics; /* These lists are of CHECKPOINT_STATE. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;

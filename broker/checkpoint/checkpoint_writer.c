@@ -377,6 +377,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
                           &(struct tier_checkpoint){.kind = CHECKPOINT_METADATA,
                                                     .stamp = round->stamp,
                                                     .image = round->image,
+                                                    .omits_secrets = true,
+                                                    .is_encrypted = round->encryption_key != NULL,
                                                     .renews[CHECKPOINT_SCHEMAS] = round->schemas_id});
         writer->last_metadata_offset = err ? -1 : round->stamp.metadata_offset;
         if (!err)

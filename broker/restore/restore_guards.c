@@ -8,6 +8,7 @@
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
 #include "broker/restore/plan.h"
+#include "broker/restore/restore_secrets.h"
 
 #define FLAG "--allow-weaker-security"
 #define CLIENT_AUTH "ssl.client.auth"
@@ -174,7 +175,7 @@ bool restore_guards_check(struct restore *restore)
         check_general(restore, &own->values, &listener);
         check_definition(restore, &own->values, &listener);
     }
-    return conclude(restore);
+    return conclude(restore) && restore_secrets_check(restore, &own->values);
 }
 
 bool restore_guards_check_dropped(struct restore *restore, const struct image *source)

@@ -20,6 +20,7 @@
 #include "broker/metadata/tier_claim.h"
 #include "broker/replica/cluster_time.h"
 #include "broker/restore/plan.h"
+#include "broker/restore/restore_secrets.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -377,6 +378,7 @@ bool restore_image_make(struct restore *restore, struct restore_draft *draft)
         review_topics(draft);
         image_each_record(draft->source->set.metadata->image, drop_node_record, draft);
         set_generations(draft);
+        restore_secrets_name(draft);
         fork_registry(draft);
         restore_tables_renew(restore, draft);
         record_time(restore, draft);

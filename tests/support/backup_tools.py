@@ -26,6 +26,9 @@ def backup_settings(store, interval_ms=200, **more):
                                            "log_retention_check_interval_ms": 100, **more})
 
 
+LASTING = "also has", "the store has no secrets"  # Notes that no later checkpoint ends.
+
+
 def wait_for_backup(cluster, *more):
     """Until a restore would have all that was done so far. Returns the dry run's report."""
     now_ms = time.time() * 1000
@@ -33,7 +36,7 @@ def wait_for_backup(cluster, *more):
     def report():
         found = json.loads(run(cluster.nodes[1], "--dry-run", "--new", "-o", "json", *more).stdout)[0]
         is_whole = (found["cut_ms"] or 0) > now_ms and found["backed_up_topics"]
-        return found if is_whole and not [note for note in found["differences"] if "also has" not in note] else None
+        return found if is_whole and not [note for note in found["differences"] if not any(words in note for words in LASTING)] else None
 
     return wait_for(report, "a restorable point")
 
