@@ -10,7 +10,7 @@ from kube_pods import HOST_IP, Machine
 from support.cluster import CAIRN, ROOT, wait_for
 
 PASSWORD = "s3cret-Of/the+admin="
-SECURE = {"tls": {"secretName": "tls"}, "sasl": {"secretName": "sasl", "admins": ["admin", "second"], "acls": True},
+SECURE = {"tls": {"secretName": "tls"}, "sasl": {"secretName": "sasl", "admins": ["admin", "second"]},
           "external": {"enabled": True, "host": "kafka-{id}.outside.test"}}
 
 
@@ -157,6 +157,18 @@ def test_upgrades_that_would_break_the_quorum_are_rejected(plane, namespace):
     assert "from PLAINTEXT to SASL_SSL" in namespace.try_install(SECURE).stderr
     plane.kubectl("scale", "-n", namespace.name, "statefulset", "cairn", "--replicas=0")
     namespace.install(SECURE, "--force-conflicts")
+
+
+def test_sasl_brings_acls_but_an_upgrade_asks_first(namespace):
+    def has_acls():
+        return "super.users=User:admin;User:second" in namespace.get("configmap", "cairn")["data"]["cairn-0.properties"]
+
+    namespace.install(SECURE)
+    assert has_acls()
+    namespace.install({**SECURE, "sasl": {**SECURE["sasl"], "acls": False}})
+    assert not has_acls() and "Set sasl.acls=true" in namespace.try_install(SECURE).stderr
+    namespace.install({**SECURE, "sasl": {**SECURE["sasl"], "acls": True}})
+    assert has_acls()
 
 
 def balancer_lines(namespace):

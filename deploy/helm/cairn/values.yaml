@@ -58,8 +58,8 @@ sasl:
   secretName: ""
   # PLAIN users and super users. The nodes log in to each other as the first.
   admins: [admin]
-  # Deny other users everything that no ACL allows.
-  acls: false
+  # Deny other users everything that no ACL allows. Not set: true with SASL. false: every user may do everything.
+  acls: null
 
 # A listener for clients outside Kubernetes, with one Service for each broker and one for bootstrapping.
 external:

@@ -104,7 +104,8 @@ controller.quorum.voters={{ join "," $voters }}
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL
 listener.security.protocol.map=INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }},EXTERNAL:{{ $protocol }}
-admin.listeners=http://:9644
+{{- /* A login that needs a client certificate needs HTTPS. Probes and metrics stay on the plain port. */}}
+admin.listeners=http://:9644{{ if ne .Values.tls.clientAuth "none" }},https://:9645{{ end }}
 {{- with include "cairn.registryScheme" . }}
 schema.registry.listeners={{ . }}://:8081
 {{- end }}
@@ -121,8 +122,11 @@ cluster.id={{ . }}
 listener.name.{{ . }}.ssl.client.auth={{ $.Values.tls.clientAuth }}
 {{- end }}
 {{- /* With SASL a certificate alone is no login. */}}
-{{- if and (include "cairn.registryScheme" .) (not .Values.sasl.secretName) }}
+{{- if not .Values.sasl.secretName }}
+listener.name.admin.ssl.client.auth={{ .Values.tls.clientAuth }}
+{{- if include "cairn.registryScheme" . }}
 listener.name.registry.ssl.client.auth={{ .Values.tls.clientAuth }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -130,7 +134,7 @@ listener.name.registry.ssl.client.auth={{ .Values.tls.clientAuth }}
 sasl.mechanism.inter.broker.protocol=PLAIN
 sasl.mechanism.controller.protocol=PLAIN
 sasl.jaas.config={{ include "cairn.login" . }}{{ range .Values.sasl.admins }} user_{{ . }}="${dir:/etc/cairn/sasl:{{ . }}}"{{ end }};
-{{- if .Values.sasl.acls }}
+{{- if ne (toString .Values.sasl.acls) "false" }}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:{{ join ";User:" .Values.sasl.admins }}
 {{- end }}

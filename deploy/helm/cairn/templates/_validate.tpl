@@ -72,6 +72,11 @@
 {{- if and $controllers (ne $controllers (toString .Values.controllers)) -}}
   {{- fail (printf "controllers cannot change from %s to %v: the voters are stored in the metadata log. Keep controllers=%s; replicas adds brokers" $controllers .Values.controllers $controllers) -}}
 {{- end -}}
+{{- $file := dig "data" (printf "%s-0.properties" (include "cairn.name" .)) "" (lookup "v1" "ConfigMap" .Release.Namespace (include "cairn.name" .)) -}}
+{{- $lacksAcls := and (contains "\nsasl.jaas.config=" $file) (not (contains "\nauthorizer.class.name=" $file)) -}}
+{{- if and $lacksAcls .Values.sasl.secretName (kindIs "invalid" .Values.sasl.acls) -}}
+  {{- fail "this release has SASL without ACLs, and turning them on locks out all but sasl.admins until they have ACLs. Set sasl.acls=true to do that, or sasl.acls=false" -}}
+{{- end -}}
 {{- $protocol := dig "metadata" "annotations" "cairn/security-protocol" "" $installed -}}
 {{- if and $protocol (ne $protocol (include "cairn.protocol" .)) (gt (int (dig "spec" "replicas" 0 $installed)) 0) -}}
   {{- fail (printf "the security protocol cannot change from %s to %s in a rolling update: old and new pods could not connect to each other. Stop the cluster first: kubectl -n %s scale statefulset %s --replicas=0" $protocol (include "cairn.protocol" .) .Release.Namespace (include "cairn.name" .)) -}}
