@@ -223,7 +223,6 @@ const char *login_report(const struct cluster_view *view, bool only_early, struc
             put_listener(&items, listener);
     }
 
-    /* With read-only access the admin listener shows the names of topics and groups without a login. */
     put_http_listener(&items, "REGISTRY", "schema.registry.listeners");
     put_http_listener(&items, "ADMIN", "admin.listeners");
     if (has_logins && *config_text(items.config, "admin.listeners"))

@@ -6,7 +6,8 @@ void runtime_new_incarnation(struct runtime *runtime)
     uint8_t random[16];
     runtime->env->ops->random(runtime->env, random, sizeof random);
 
-    bool signs = str_is_any_case(str_of(config_text(runtime->config, "admin.access")), "full");
+    bool signs = str_is_any_case(str_of(config_text(runtime->config, "admin.access")), "full") ||
+                 *config_text(runtime->config, "admin.listeners");
     runtime->incarnation =
         signs ? node_key_init(&runtime->key, runtime->id, random) : incarnation_without_key(random);
 }

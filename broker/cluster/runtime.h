@@ -33,7 +33,7 @@ struct runtime {
     int32_t id;
     struct roles roles;
     struct uuid incarnation;
-    struct node_key key; /* Only with admin.access=full. */
+    struct node_key key; /* Only with admin.listeners or admin.access=full. */
     enum lifecycle state;
     bool published; /* The replicas have heard of the metadata, and of every change since. */
     bool failed;    /* It must end, and not in good order. */

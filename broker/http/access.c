@@ -12,12 +12,13 @@ bool access_has_metadata(const struct admin *admin)
 
 static bool has_logins(const struct admin *admin)
 {
-    return admin->full || admin->has_registry_listener;
+    return admin->full || admin->has_admin_listener || admin->has_registry_listener;
 }
 
 void access_init(struct admin *admin)
 {
     admin->configured_offset = -1;
+    admin->has_admin_listener = *config_text(admin->runtime->config, "admin.listeners");
     admin->has_registry_listener =
         admin->runtime->roles.broker && *config_text(admin->runtime->config, "schema.registry.listeners");
     if (has_logins(admin))
@@ -58,7 +59,13 @@ bool access_has_authentication(const struct admin *admin, enum http_listener htt
 
 bool access_requires_login(const struct admin *admin)
 {
-    return admin->full && (!access_has_metadata(admin) || access_has_authentication(admin, ADMIN_LISTENER));
+    if (access_has_authentication(admin, ADMIN_LISTENER))
+        return true;
+    if (access_has_metadata(admin))
+        return false;
+
+    /* The status shows only the metadata so far, and is needed most while a node cannot catch up. */
+    return admin->full || configured_auth_read(admin->view).in_cluster;
 }
 
 /* ---- the start ---- */
@@ -151,15 +158,10 @@ static void warn_of_certificates(const struct admin *admin, const struct admin_l
 
 void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners)
 {
-    static const char *const needs_full[] = {"admin.advertised.url", "admin.allowed.hosts",
-                                             "admin.session.timeout.ms"};
     const struct logger *logger = &admin->runtime->logger;
-    for (size_t i = 0; !admin->full && i < countof(needs_full); i++)
-        if (config_given(admin->runtime->config, needs_full[i]))
-            log_event(logger, LOG_WARN, "config", "a config has no effect without admin.access=full",
-                      "name=%s", needs_full[i]);
-    if (admin->full)
+    if (listeners->count > 0)
         warn_of_certificates(admin, listeners);
+
     for (int i = 0; admin->full && i < listeners->count; i++) {
         const char *host = listeners->list[i].host, *problem = NULL;
         if (!access_has_authentication(admin, ADMIN_LISTENER))
@@ -180,8 +182,8 @@ void access_log_warnings(const struct admin *admin, const struct admin_listeners
 bool access_is_filtered(const struct http_conn *conn)
 {
     const struct admin *admin = conn->http->owner;
-    verify(admin->full == (conn->user.size > 0));
-    return admin->full && admin->view->acl_rules.on;
+    verify(conn->user.size > 0);
+    return admin->view->acl_rules.on;
 }
 
 bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name)

@@ -1,11 +1,11 @@
 /*
- * access.h - who may use the HTTP server with admin.access=full.
+ * access.h - who may use the HTTP server.
  *
  * A request passes guards.c (is it meant for this node, and from a console or a program?), then login.h
- * (which principal sends it?). The probes and /metrics pass neither. Without admin.access=full, nobody logs
- * in and nothing is guarded.
+ * (which principal sends it?). The probes and /metrics need no login. Host is checked for every request over
+ * loopback, where a web page can reach a node that the network cannot, and else with admin.access=full.
  *
- * The schema registry's listener (registry/listener.h) takes the same logins, whatever admin.access says. Its
+ * The schema registry's listener (registry/listener.h) takes the same logins. Its
  * connections also have the struct admin as their owner. Only its TLS configs are its own.
  *
  * OWNER: struct admin. SPEC: docs/secure/security.md.
@@ -48,7 +48,7 @@ void access_init(struct admin *admin);
 void access_refresh(struct admin *admin);
 bool access_has_metadata(const struct admin *admin); /* Has the node caught up with the dynamic configs? */
 bool access_has_authentication(const struct admin *admin, enum http_listener http); /* As far as it knows. */
-/* Is admin.access full, and does the cluster have authentication, or is that not known yet? */
+/* Does the cluster have authentication? With admin.access=full, also true while that is not known yet. */
 bool access_requires_login(const struct admin *admin);
 bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
 bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
@@ -93,7 +93,8 @@ bool guards_need_consoles(const struct http_conn *conn); /* Is its Origin unknow
 /* These do not respond. The first takes a host without its port. */
 bool guards_is_node_host(const struct admin *admin, struct str host);
 bool guards_is_listed(const char *list, struct str host); /* In a list of names or URLs. */
-bool guards_is_same_site(const struct http_conn *conn);   /* Also if no browser has sent it. */
+bool guards_has_own_host(const struct http_conn *conn);
+bool guards_is_same_site(const struct http_conn *conn); /* Also if no browser has sent it. */
 bool guards_is_of_type(const struct http_request *request, const char *content_type);
 
 /* ---- session_route.c ---- */

@@ -174,14 +174,13 @@ bool access_admits_scraper(const struct http_conn *conn)
 
 bool access_uses_truststore(const struct admin *admin, enum http_listener http, int listener)
 {
-    if (http == ADMIN_LISTENER && !admin->full)
-        return false;
     if (takes_certificate_alone(admin, http, listener))
         return true;
 
     if (listener >= 0)
         return needs_certificate(admin, listener);
-    return http == ADMIN_LISTENER && listener == ADMIN_LISTENER && metrics_need_certificate(admin);
+    return admin->full && http == ADMIN_LISTENER && listener == ADMIN_LISTENER &&
+           metrics_need_certificate(admin);
 }
 
 /* A truststore or rules of the HTTP listener's own can keep out a client that an SSL listener admits. */

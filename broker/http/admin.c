@@ -6,6 +6,7 @@
 #include "broker/http/consoles.h"
 #include "broker/http/login.h"
 #include "broker/http/openapi.h"
+#include "broker/http/origin.h"
 #include "messages.h"
 
 #define TEXT "text/plain; charset=utf-8"
@@ -26,6 +27,13 @@ static void on_ready(struct http_conn *conn, const struct http_request *request)
     bool verbose = http_value(request, "verbose").size >= 0;
     bool isr = http_value(request, "isr").size >= 0;
     bool ready = health_report(admin, (struct health_query){.json = verbose, .isr = isr}, &body);
+
+    /* A probe may send any Host, but the reasons name directories and partitions. */
+    if (origin_is_loopback(conn->peer) && !guards_has_own_host(conn)) {
+        verbose = false;
+        body.size = 0;
+        buf_printf(&body, "%s\n", ready ? "ok" : "not ready");
+    }
     http_reply(conn, ready ? 200 : 503, verbose ? JSON : TEXT, &body);
 }
 
@@ -200,24 +208,23 @@ static void admit(struct http_conn *conn)
     struct admin *admin = conn->http->owner;
 
     access_refresh(admin);
+    bool requires_login = access_requires_login(admin);
     conn->certificate_user.size = 0;
-    if (admin->full)
-        access_put_certificate_user(conn, &conn->certificate_user);
+    access_put_certificate_user(conn, &conn->certificate_user);
 
     if (page_exists(conn->request.path)) {
         if (is_plain_get(conn) && !http_puts_off(conn))
             page_answer(conn);
     } else if (admin->full && str_is(conn->request.path, CATALOG_TOKENS_PATH)) {
         catalog_tokens_answer(conn);
-    } else if (admin->full && !guards_admit_site(conn)) {
+    } else if ((admin->full || requires_login) && !guards_admit_site(conn)) {
         return;
     } else if (str_is(conn->request.path, "/v1/session")) {
         session_answer(conn);
-    } else if (access_requires_login(admin)) {
+    } else if (requires_login) {
         login_by_request(conn, on_login);
     } else {
-        if (admin->full)
-            buf_printf(&conn->user, "ANONYMOUS");
+        buf_printf(&conn->user, "ANONYMOUS");
         answer(conn, NULL);
     }
 }
@@ -227,7 +234,7 @@ static struct str without_proxy_path(const struct admin *admin, struct str path)
 {
     struct str url = str_of(config_text(admin->runtime->config, "admin.advertised.url")), prefix;
     struct origin origin;
-    if (!admin->full || !origin_parse_url(url, &origin, &prefix) || path.size <= prefix.size ||
+    if (!origin_parse_url(url, &origin, &prefix) || path.size <= prefix.size ||
         path.data[prefix.size] != '/' || !str_eq((struct str){path.data, prefix.size}, prefix))
         return path;
 
@@ -243,18 +250,22 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
     conn->request.path = without_proxy_path(admin, request->path);
 
     const struct route *route = find_route(request->path);
-    if (route && route->audience == SCRAPERS && !access_admits_scraper(conn)) {
+    enum audience audience = route ? route->audience : USERS;
+    bool checks_host = origin_is_loopback(conn->peer) ? audience != PROBES : admin->full && audience == USERS;
+    if (checks_host && !guards_admit_host(conn))
+        return;
+
+    if (audience == SCRAPERS && !access_admits_scraper(conn)) {
         access_fail(conn, 403, "CERTIFICATE_REQUIRED",
                     "ssl.client.auth=required applies to /metrics; present a trusted client certificate, or "
                     "set listener.name.admin.ssl.client.auth=none");
         return;
     }
-    if (route && route->audience != USERS) {
+    if (audience != USERS) {
         answer(conn, NULL);
         return;
     }
-    if (admin->full && !guards_admit_host(conn))
-        return;
+
     consoles_refresh(admin->consoles);
     if (page_exists(request->path) || str_is(request->path, "/v1/session") || guards_need_consoles(conn))
         consoles_wait(admin->consoles, conn, admit);

@@ -55,7 +55,8 @@ struct admin {
     const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
-    bool full;                         /* admin.access */
+    bool full; /* admin.access */
+    bool has_admin_listener;
     bool has_registry_listener;        /* It uses the same logins, whatever admin.access says. */
     bool awaits_listeners;             /* The OS layer has not yet applied the listeners' dynamic configs. */
     struct configured_auth configured; /* See access_refresh(). */

@@ -76,7 +76,7 @@ static void set_url(char url[ORIGIN_URL_MAX], struct str text)
 static void own_url(const struct admin *admin, char url[ORIGIN_URL_MAX])
 {
     struct buf derived = {0};
-    set_url(url, admin->full ? str_of(config_text(admin->runtime->config, "admin.advertised.url")) : STR(""));
+    set_url(url, str_of(config_text(admin->runtime->config, "admin.advertised.url")));
     if (admin->full && !*url && derive_url(admin, &derived))
         set_url(url, (struct str){(char *)derived.data, (int32_t)derived.size});
     buf_free(&derived);
@@ -87,7 +87,7 @@ struct str consoles_describe(struct consoles *consoles, struct arena *arena)
     char url[ORIGIN_URL_MAX];
     own_url(consoles->admin, url);
     consoles_refresh(consoles);
-    return *url ? arena_str(arena, str_of(url)) : STR_NULL;
+    return consoles->admin->full && *url ? arena_str(arena, str_of(url)) : STR_NULL;
 }
 
 /* ---- asking the others ---- */

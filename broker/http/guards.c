@@ -92,9 +92,14 @@ static bool admit_content(struct http_conn *conn)
     return false;
 }
 
+bool guards_has_own_host(const struct http_conn *conn)
+{
+    return conn->request.host.size < 0 || is_own_host(conn->http->owner, conn->request.host);
+}
+
 bool guards_admit_host(struct http_conn *conn)
 {
-    if (conn->request.host.size < 0 || is_own_host(conn->http->owner, conn->request.host))
+    if (guards_has_own_host(conn))
         return true;
     access_fail(conn, 403, "HOST_NOT_ALLOWED",
                 "the Host header is not a name of this node; add the name to admin.allowed.hosts");

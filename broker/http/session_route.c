@@ -31,11 +31,11 @@ static void describe(struct http_conn *conn, struct str user)
     json_out_bool(&out, "loginRequired", access_requires_login(admin));
     put_principal(&out, user);
     json_out_array(&out, "methods");
-    if (admin->full && access_takes_passwords(admin))
+    if (access_takes_passwords(admin))
         json_out_text(&out, NULL, "password");
-    if (admin->full && access_find_listener(admin, SASL_OAUTHBEARER))
+    if (access_find_listener(admin, SASL_OAUTHBEARER))
         json_out_text(&out, NULL, "bearer");
-    if (admin->full && access_takes_certificates(admin, ADMIN_LISTENER))
+    if (access_takes_certificates(admin, ADMIN_LISTENER))
         json_out_text(&out, NULL, "certificate");
     json_out_end(&out);
     json_out_int(&out, "node", admin->runtime->id);
@@ -114,8 +114,6 @@ void session_answer(struct http_conn *conn)
     } else if (!str_is(conn->request.method, "POST")) {
         http_add_header(conn, "Allow", STR("GET, POST"));
         access_fail(conn, 405, "METHOD_NOT_ALLOWED", "this path has the methods GET, POST");
-    } else if (!admin->full) {
-        access_fail(conn, 403, "READ_ONLY", "this node has no logins; set admin.access=full");
     } else if (!required) {
         access_fail(conn, 409, "SECURITY_DISABLED",
                     "this cluster has no authentication; send requests without a login");

@@ -47,8 +47,6 @@ void http_certificates_prepare(const struct keys *keys, struct admin *admin, enu
 {
     struct tls *https = keys_of_https(keys, http), *listeners[LISTENERS_MAX + 1];
     int count = 0;
-    if (http == ADMIN_LISTENER && !admin->full)
-        return;
 
     access_refresh(admin);
     for (int i = http; i < admin->view->listeners.count; i++)

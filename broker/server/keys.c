@@ -177,11 +177,8 @@ static enum err open_https(struct keys *keys, enum http_listener listener, struc
     if (err || !any)
         return err;
 
-    if (listener == REGISTRY_LISTENER ||
-        str_is_any_case(str_of(config_text(keys->config, "admin.access")), "full")) {
-        const char *rules = config_listener_text(keys->config, name, "ssl.principal.mapping.rules");
-        err = principal_rules_new(str_of(rules), &keys->locks[lock_of(listener)].rules, why);
-    }
+    const char *rules = config_listener_text(keys->config, name, "ssl.principal.mapping.rules");
+    err = principal_rules_new(str_of(rules), &keys->locks[lock_of(listener)].rules, why);
     owner.on_failure = on_visitor_failure;
     return err ? err : open_lock(keys, lock_of(listener), name, owner, why);
 }

@@ -27,7 +27,6 @@ struct tls *keys_of_listener(const struct keys *keys,
                              int number); /* In the node's list. NULL: without TLS. */
 struct tls *keys_of_https(const struct keys *keys, enum http_listener listener);
 const struct principal_rules *keys_rules_of_listener(const struct keys *keys, int number);
-/* The admin listener has them only with admin.access=full. */
 const struct principal_rules *keys_rules_of_https(const struct keys *keys, enum http_listener listener);
 /* The TLS of a listener that is opened while the node runs. All zero: it has none. */
 struct listener_keys {

@@ -28,8 +28,8 @@ static bool is_allowed_host(const struct http_conn *conn)
     const struct config *config = admin->runtime->config;
     struct authority authority;
 
-    if (conn->request.host.size < 0 ||
-        (admin->certificates.owner && admin->certificates.uses_tls(conn->socket)))
+    bool uses_tls = admin->certificates.owner && admin->certificates.uses_tls(conn->socket);
+    if (conn->request.host.size < 0 || (uses_tls && !origin_is_loopback(conn->peer)))
         return true;
     if (!authority_parse(conn->request.host, &authority))
         return false;

@@ -3,7 +3,8 @@
  *
  * The threats are those of ../guards.c. The registry serves no page, so it allows no other origin. Its
  * clients use the names of services, which the broker does not know. So it also takes every Host that
- * nobody can register in the public DNS, and any Host over TLS, where the certificate stops DNS rebinding.
+ * nobody can register in the public DNS, and from other machines any Host over TLS, where the certificate
+ * stops DNS rebinding.
  */
 #ifndef BROKER_HTTP_REGISTRY_GUARDS_H
 #define BROKER_HTTP_REGISTRY_GUARDS_H

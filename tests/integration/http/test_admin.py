@@ -77,7 +77,7 @@ BAD = {
     "a long path": (431, b"GET /" + b"x" * 10000 + b" HTTP/1.1\r\nHost: a\r\n\r\n"),
     "many headers": (431, b"GET / HTTP/1.1\r\nHost: a\r\n" + b"X: y\r\n" * 2000),
     "tls": (400, b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"),
-    "a way out": (404, b"GET /../../etc/passwd HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"),
+    "a way out": (404, b"GET /../../etc/passwd HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"),
 }
 
 

@@ -72,22 +72,37 @@ def open_node() -> Iterator[Node]:
 
 # ---- admin.access ----
 
-def test_without_full_access_a_node_shows_its_status_to_anybody_and_nothing_else(clusters: Any) -> None:
-    cluster = start_secured(clusters(nodes=1, start=False), users=(), admin_access="read-only",
-                            admin_allowed_hosts="a.example")
+def test_without_full_access_a_node_shows_its_status_to_its_users_and_nothing_else(clusters: Any) -> None:
+    cluster = start_secured(clusters(nodes=2, start=False, num_io_threads=3), admin_access="read-only")
+    for name in "open", "secret":
+        cluster.create(name)
+    cluster.cairn("kafka-acls", "--add", "--allow-principal", "User:alice", "--operation", "Describe", "--topic", "open")
+    one, two = cluster.nodes.values()
+
+    assert {Api(one).request("GET", path).status for path in GUARDED} == {401}
+    assert {Api(one).request("GET", path).status for path in ("/", "/livez", "/readyz", "/metrics")} == {200}
+    assert Api(one).get("/v1/session") == {"access": "read-only", "loginRequired": True, "principal": None,
+                                           "methods": ["password"], "node": 1, "consoles": []}
+
+    alice, admin = Api(one).login("alice").at(two), Api(one, basic("admin", password_of("admin")))
+    wait_for(lambda: [topic["name"] for topic in alice.get("/v1/cluster")["topics"]] == ["open"], "the ACL")
+    assert alice.request("GET", "/v1/topic?name=secret").status == 404
+    assert admin.get("/v1/topic?name=secret")["name"] == "secret"
+    assert admin.request("GET", "/v1/cluster", headers={"Origin": "http://other.example"}).code == "CROSS_SITE_REQUEST"
+    for method, path in ("GET", "/v1/topics/open/configs"), ("DELETE", "/v1/topics/open"):
+        assert admin.call(method, path, status=403)["error"]["code"] == "READ_ONLY"
+
+
+def test_without_full_access_or_logins_loopback_needs_a_known_host(clusters: Any) -> None:
+    cluster = clusters(nodes=1, admin_allowed_hosts="a.example", admin_advertised_url="https://ops.example/kafka")
     cluster.create("t")
-    node = cluster.nodes[1]
-    api = Api(node)
-    foreign = {"Host": "any.example", "Origin": "http://other.example"}
-    response = api.request("GET", "/v1/cluster", headers=foreign)
-    assert [topic["name"] for topic in response.json["topics"]] == ["t"]
-    assert "Access-Control-Allow-Origin" not in response.headers
-    assert api.get("/v1/session") == {"access": "read-only", "loginRequired": False, "principal": None, "methods": [],
-                                      "node": 1, "consoles": []}
-    assert "/v1/topics" in api.get("/v1/openapi.json")["paths"]
-    for method, path in ("GET", "/v1/topics/t/configs"), ("DELETE", "/v1/topics/t"), ("POST", "/v1/session"):
-        assert api.call(method, path, status=403)["error"]["code"] == "READ_ONLY"
-    assert "no effect without admin.access=full" in node.log()
+    api = Api(cluster.nodes[1])
+
+    for path in "/", "/v1/cluster", "/v1/groups", "/v1/topic?name=t", "/v1/session", "/metrics", "/iceberg/v1/config":
+        assert api.request("GET", path, headers={"Host": "pages.example"}).code == "HOST_NOT_ALLOWED", path
+    for host in "a.example", "ops.example", "localhost:19644":
+        assert api.request("GET", "/kafka/v1/topic?name=t", headers={"Host": host}).json["name"] == "t"
+    assert api.get("/v1/session")["loginRequired"] is False
 
 
 def test_without_authentication_calls_run_as_anonymous(open_node: Node) -> None:
@@ -412,13 +427,14 @@ def test_a_form_is_rejected_and_the_own_page_is_not(open_node: Node) -> None:
     assert api.request("POST", "/v1/topics", {"name": "form"}, own).status == 201
 
 
-def test_an_unknown_host_gets_only_the_probes_and_metrics(secured: Cluster) -> None:
+def test_an_unknown_host_gets_only_the_probes_verdict(secured: Cluster) -> None:
     api = Api(secured.nodes[1]).login("admin")
     for host in "rebound.example", "localhost.example:9644", "127.0.0.1.example", "kafka.example.com@a", "":
-        for path in "/", "/v1/session", "/v1/cluster", "/v1/topics":
+        for path in "/", "/v1/session", "/v1/cluster", "/v1/topics", "/metrics":
             assert api.request("GET", path, headers={"Host": host}).code == "HOST_NOT_ALLOWED", host
-        for path in "/livez", "/readyz", "/metrics":
-            assert api.request("GET", path, headers={"Host": host}).status == 200
+        for path in "/livez", "/readyz", "/readyz?verbose":
+            response = api.request("GET", path, headers={"Host": host})
+            assert (response.status, response.body) == (200, b"ok\n")
     for host in "localhost:1", "[::1]:9644", "10.1.2.3", "KAFKA.example.com:443":
         assert api.request("GET", "/v1/cluster", headers={"Host": host}).status == 200, host
 

@@ -276,7 +276,7 @@ def test_its_own_configs_make_a_certificate_a_login_and_are_reloaded(node, pki):
     assert ann.register("t-value", '"long"') == 1
     assert [status(pki.client(certificate)) for certificate in ("general/ann", None)] == [401, 401]
     wait_for_audit(node, "authentication failed", listener="REGISTRY", mechanism="SSL")
-    assert status(ann, headers={"Host": "schemas.example.com"}) == 200
+    assert status(ann, headers={"Host": "schemas.example.com"}) == 403
     assert status(ann, headers={"Origin": f"http://{node.host}:{REGISTRY_PORT}"}) == 403
 
     shutil.copy(pki.directory / "apps/server.pem", keystore)

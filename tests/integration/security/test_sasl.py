@@ -1,6 +1,5 @@
 """Listeners that ask for a name and a password."""
 import itertools
-import json
 import re
 import struct
 import subprocess
@@ -12,6 +11,7 @@ import kafka
 
 from support.clients import dropped, text
 from support.cluster import CAIRN, GUARD_S, own_address, wait_for
+from support.http_api import Api, basic
 from support.raw_requests import Peer
 from support.sasl import BAD_MECHANISM, FAILED, ILLEGAL_STATE, PLAIN, SCRAM, Talk, alter_users, comes_in, doors, guarded, settings_of, token  # noqa: F401
 from support.tls import users
@@ -137,7 +137,7 @@ def test_the_console_sees_groups_all_the_same(guarded):
     consumer = confluent_kafka.Consumer({"bootstrap.servers": node.address, "group.id": "g"})
     consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 0)], asynchronous=False)
     consumer.close()
-    wait_for(lambda: [group["id"] for group in json.loads(node.get("/v1/groups"))["groups"]] == ["g"], "the group")
+    wait_for(lambda: [group["id"] for group in Api(node, basic("alice", "a")).get("/v1/groups")["groups"]] == ["g"], "the group")
 
 
 def test_who_has_not_proved_anything_gets_nothing(guarded):
