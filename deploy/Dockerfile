@@ -12,10 +12,11 @@ COPY . .
 ARG COMMIT
 # Compose files written for Kafka's image keep their data under /tmp or /var/lib/kafka/data, and call its
 # commands in /opt/kafka/bin. The image's config also supplies the defaults of existing clusters, so it leaves
-# the balancer off.
+# the balancer off. It listens on all of the container's addresses, since a published port does not reach loopback.
 RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
     && deploy/image-libraries.sh build/cairn /image \
-    && sed -i 's/^balancer.enable=/#&/' /image/etc/cairn/server.properties \
+    && sed -i -e 's/^balancer.enable=/#&/' -e '/only this machine may connect/d' \
+        -e 's|^listeners=PLAINTEXT://127.0.0.1:|listeners=PLAINTEXT://:|' /image/etc/cairn/server.properties \
     && install -D -m 644 /image/etc/cairn/server.properties /image/usr/share/cairn/server.properties \
     && install -d -m 1777 /image/tmp \
     && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/cairn-marker \

@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import re
 import shutil
 import subprocess
 
@@ -58,3 +59,13 @@ def test_systemd_accepts_the_unit(tmp_path):
     unit = tmp_path / "cairn.service"
     unit.write_text((ROOT / "deploy/cairn.service").read_text().replace("/usr/local/bin/cairn", "/bin/true"))
     assert run("systemd-analyze", "verify", "--man=no", unit) == ""
+
+
+def test_the_packages_config_listens_on_loopback_and_the_images_on_all_addresses():
+    def listeners(text):
+        return [line for line in text.splitlines() if not line.startswith("#") and "listeners=" in line]
+
+    assert listeners((ROOT / "deploy/server.properties").read_text()) == [
+        "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "admin.listeners=http://127.0.0.1:9644"]
+    scripts = re.findall(r"-e '(.*?)'", (ROOT / "deploy/Dockerfile").read_text())
+    assert listeners(run("sed", ";".join(scripts), "deploy/server.properties"))[0].startswith("listeners=PLAINTEXT://:9092,")

@@ -39,7 +39,8 @@ def start(tmp_path):
             (tmp_path / name).mkdir(exist_ok=True)
             script += f" && mkdir -p /var/lib/{path} && mount --bind {tmp_path / name} /var/lib/{path}"
 
-        config, log = pathlib.Path(ROOT, "deploy/server.properties"), tmp_path / "log"
+        config, log = tmp_path / "server.properties", tmp_path / "log"
+        config.write_text(pathlib.Path(ROOT, "deploy/server.properties").read_text().replace("PLAINTEXT://127.0.0.1:", "PLAINTEXT://:"))
         if in_image:
             variables["CAIRN_IMAGE_CONFIG"] = str(config)
         with log.open("w") as output:

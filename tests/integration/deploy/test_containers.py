@@ -28,7 +28,7 @@ class Image:
         self.directory.mkdir()
         self.volume, self.file = self.directory / "volume", self.directory / "server.properties"
         text = pathlib.Path(ROOT, "deploy/server.properties").read_text().replace("/var/lib/cairn", str(self.volume))
-        text = text.replace("\nbalancer.enable=", "\n#balancer.enable=")
+        text = text.replace("\nbalancer.enable=", "\n#balancer.enable=").replace("PLAINTEXT://127.0.0.1:", "PLAINTEXT://:")
         self.text = text.replace("127.0.0.1", self.node.host).replace("://:", "://%s:" % self.node.host)
         self.file.write_text(self.text)
         (self.directory / "original").write_text(self.text)
