@@ -9,13 +9,14 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/tiers.h"
+#include "broker/txn/deferred_markers.h"
 #include "broker/txn/namesakes.h"
 #include "broker/txn/txn.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 #include "messages.h"
 
-enum { RETRY_MS = 50, CALL_MS = 10000 };
+enum { RETRY_MS = 50, DEFERRED_RETRY_MS = 500, CALL_MS = 10000 };
 
 /* Whoever comes back finds the transaction anew: the shard may have gone, and come back. */
 struct errand {
@@ -56,8 +57,9 @@ static struct txn *errand_done(struct errand *errand)
 static void try_again(struct txn *txn)
 {
     struct coordinators *coordinators = txn->txns->shard->coordinators;
+    int64_t wait_ms = txn->is_deferred ? DEFERRED_RETRY_MS : RETRY_MS;
     if (!timer_is_set(&txn->timer))
-        timer_set(coordinators->timers, &txn->timer, env_now(coordinators->env) + RETRY_MS);
+        timer_set(coordinators->timers, &txn->timer, env_now(coordinators->env) + wait_ms);
 }
 
 static void forget(struct txn *txn, struct txn_partition *partition)
@@ -167,12 +169,27 @@ static void send_to(struct txn *txn, int32_t broker, const struct image *image)
     arena_free(&arena);
 }
 
+static void leave_deferred(struct txn *txn, const struct image *image)
+{
+    struct txn_partition *partition;
+    if (image->deleted.count == 0 && txn->txns->deferred_count == 0)
+        return;
+
+    for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {
+        const struct topic *topic = image_any_topic(image, str_of(partition->topic));
+        if (!partition->marking && topic_partition(topic, partition->partition) &&
+            deferred_markers_take(txn, topic, partition->partition))
+            forget(txn, partition);
+    }
+}
+
 static void send_missing(struct txn *txn)
 {
     const struct image *image = txn->txns->shard->coordinators->settings->image;
     struct txn_partition *partition;
-    if (!has_bug(BUG_NAMESAKE_UNMARKED))
+    if (!txn->is_deferred && !has_bug(BUG_NAMESAKE_UNMARKED))
         txn_add_namesakes(txn, image);
+    leave_deferred(txn, image);
     for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {
         int32_t leader = leader_of(image, partition);
         if (partition->marking)

@@ -2,6 +2,7 @@
 #include "broker/txn/txn.h"
 
 #include "broker/coordinator/partition_key.h"
+#include "broker/txn/deferred_markers.h"
 #include "broker/txn/timeout.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -332,10 +333,25 @@ static void release(struct txn *txn, int16_t error)
     }
 }
 
+static void remove_deferred(struct txn *txn)
+{
+    struct shard *shard = txn->txns->shard;
+    struct transaction_log_key key = {str_of(txn->id)};
+
+    coordinator_put(shard, &transaction_log_key_message, &key, NULL, 0, NULL);
+    txn_free(txn);
+    coordinator_write(shard);
+}
+
 /* All markers are written. */
 void txn_ended(struct txn *txn)
 {
     struct coordinators *coordinators = coordinators_of(txn);
+    if (txn->is_deferred) {
+        remove_deferred(txn);
+        return;
+    }
+
     txn->state = txn->state == TXN_PREPARE_COMMIT ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT;
     if (txn->next_id >= 0) {
         txn->previous_id = txn->producer_id;
@@ -393,10 +409,12 @@ struct txn *txn_make(struct txns *txns, struct str id)
                         .previous_id = -1,
                         .next_id = -1,
                         .last_epoch = -1,
+                        .is_deferred = deferred_markers_own_id(id),
                         .start_ms = -1};
     txn->timer.fire = on_timer;
     list_init(&txn->waiting);
     map_put_str(&txns->by_id, id, txn);
+    txns->deferred_count += txn->is_deferred;
     coordinators_of(txn)->lasting_bytes[LASTING_TXNS] += bytes_of(txn);
     return txn;
 }
@@ -407,6 +425,7 @@ void txn_free(struct txn *txn)
     release(txn, KE_NOT_COORDINATOR);
     coordinators_of(txn)->lasting_bytes[LASTING_TXNS] -= bytes_of(txn);
     map_remove_str(&txn->txns->by_id, str_of(txn->id));
+    txn->txns->deferred_count -= txn->is_deferred;
     timer_cancel(coordinators_of(txn)->timers, &txn->timer);
     for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {
         mem_free(partition->topic);

@@ -37,6 +37,7 @@ enum txn_state {
 struct txns {
     struct shard *shard;
     struct map by_id;
+    size_t deferred_count; /* Those of them that have is_deferred. */
     struct timer regular;
 };
 
@@ -60,8 +61,9 @@ struct txn {
     int16_t epoch;
     int16_t last_epoch; /* Before InitProducerId raised it; -1: not known. */
     int32_t timeout_ms;
-    int8_t version; /* Of the protocol by which it last ended: 2 raises the epoch. */
-    bool raised;    /* The epoch in which it ends is later than that of its records. */
+    int8_t version;   /* Of the protocol by which it last ended: 2 raises the epoch. */
+    bool raised;      /* The epoch in which it ends is later than that of its records. */
+    bool is_deferred; /* It is only a marker for a deleted topic; see deferred_markers.h. */
     enum txn_state state;
     int64_t start_ms, update_ms; /* Since 1970; the former -1: none has begun. */
     int64_t begun_ms;            /* Of an ongoing one, by this node's monotonic clock; see timeout.h. */
@@ -127,8 +129,8 @@ void txn_record(struct txn *txn);
  * office may give. */
 void txn_prove(struct txns *txns, struct str id);
 void txn_begin_end(struct txn *txn, bool commit); /* And raises nothing. */
-void txn_ended(struct txn *txn);
-void txn_mark(struct txn *txn); /* markers.c: sends what is missing. */
+void txn_ended(struct txn *txn);                  /* Frees a deferred one. */
+void txn_mark(struct txn *txn);                   /* markers.c: sends what is missing. */
 /* Aborts it under a new epoch. `goes_on`: as which its producer may go on, when he has heard of it. */
 void txn_fence(struct txn *txn, const char *why, bool goes_on);
 

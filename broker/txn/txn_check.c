@@ -24,6 +24,7 @@ static void check_state(const struct txn *txn)
 
     verify(txn->state <= TXN_COMPLETE_ABORT);
     verify(implies(is_open, txn->start_ms >= 0));
+    verify(implies(txn->is_deferred, txn_is_ending(txn)));
     verify(implies(txn->partitions.count > 0, is_open));
     verify(implies(txn->state == TXN_ONGOING, txn->partitions.count > 0));
     verify(implies(!list_empty(&txn->waiting), txn_is_ending(txn)));
@@ -62,7 +63,8 @@ static void check_shard(const struct shard *shard)
         verify(txn->txns == txns);
         verify(txn_find(txns, str_of(txn->id)) == txn);
         for (size_t later = at; map_next(&txns->by_id, &later, &other);)
-            verify(other->producer_id != txn->producer_id || has_bug(BUG_IDS_PASSED_OVER));
+            verify(other->producer_id != txn->producer_id || txn->is_deferred || other->is_deferred ||
+                   has_bug(BUG_IDS_PASSED_OVER));
 
         check_producer(txn);
         check_state(txn);

@@ -49,7 +49,8 @@ static void collect(struct txn_api *api, struct listing *listing)
             listing->response->error_code = KE_COORDINATOR_LOAD_IN_PROGRESS;
         for (size_t t = 0; !shard->loading && map_next(&txns->by_id, &t, &txn);) {
             struct str id = str_of(txn->id);
-            if (!is_wanted(txn, listing, wall_ms) || !may_quietly(request, ACL_DESCRIBE, ACL_TXN_ID, id))
+            if (txn->is_deferred || !is_wanted(txn, listing, wall_ms) ||
+                !may_quietly(request, ACL_DESCRIBE, ACL_TXN_ID, id))
                 continue;
             if (listing->pattern) /* It may be gone when its turn comes. */
                 id = arena_str(&request->arena, id);

@@ -13,14 +13,16 @@
 #include "broker/api/common/txn_guard.h"
 #include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/partition_key.h"
+#include "broker/txn/deferred_markers.h"
 #include "broker/txn/txn.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 
 static int16_t find_txns(struct txn_api *api, struct str id, struct txns **txns)
 {
     struct shard *shard;
     *txns = NULL;
-    if (str_empty(id))
+    if (str_empty(id) || deferred_markers_own_id(id))
         return KE_INVALID_REQUEST;
     int16_t error = coordinator_find(api->coordinators, COORDINATOR_TXN, id, &shard);
     mark_if(!error && !coordinator_writable(shard), "transactions",
@@ -154,6 +156,20 @@ static int16_t not_added(int16_t error_of_others)
     return error_of_others == KE_UNKNOWN_TOPIC_OR_PARTITION ? error_of_others : KE_OPERATION_NOT_ATTEMPTED;
 }
 
+/* An undeleted topic may still lack the marker of the producer's earlier transaction. */
+static bool awaits_marker(const struct txn_api *api, const struct txn *txn, const added *asked)
+{
+    for (int32_t t = 0; txn->txns->deferred_count > 0 && t < asked->topics.count; t++) {
+        const struct add_partitions_to_txn_request_topic *entry = &asked->topics.items[t];
+        const struct topic *topic = image_topic(api->view->image, entry->name);
+
+        for (int32_t p = 0; topic && p < entry->partitions.count; p++)
+            if (deferred_markers_have(txn, topic, entry->partitions.items[p]))
+                return !has_bug(BUG_MARKER_OVERTAKEN);
+    }
+    return false;
+}
+
 /* An error that concerns all of them; KE_NONE: each partition has its own. */
 static int16_t add_or_verify(struct txn_api *api, const struct request *request, const added *asked,
                              struct txns *txns, struct arena *arena, added_out *out)
@@ -166,6 +182,8 @@ static int16_t add_or_verify(struct txn_api *api, const struct request *request,
     bool changed = false;
     if (!refused && txns) {
         refused = txn_check_producer(txn, &producer);
+        if (!refused && awaits_marker(api, txn, asked))
+            refused = KE_CONCURRENT_TRANSACTIONS;
         changed = is_final(refused);
     }
     out->transactional_id = asked->transactional_id;
@@ -282,8 +300,10 @@ static void add_partitions(struct request *request, bool last_try)
         struct txns *txns;
         int16_t error = find_txns(api, asked[i].transactional_id, &txns);
         int16_t refused = add_or_verify(api, request, &asked[i], txns, arena, out);
-        if (refused == KE_CONCURRENT_TRANSACTIONS && count == 1 && !asked[i].verify_only && !last_try) {
-            txn_wait_for_end(txn_find(txns, asked[i].transactional_id), request, add_again, refuse_add);
+        struct txn *txn =
+            refused == KE_CONCURRENT_TRANSACTIONS ? txn_find(txns, asked[i].transactional_id) : NULL;
+        if (txn && txn_is_ending(txn) && count == 1 && !asked[i].verify_only && !last_try) {
+            txn_wait_for_end(txn, request, add_again, refuse_add);
             return;
         }
         if (error)

@@ -7,7 +7,8 @@
  *   Z1  no response shows a deleted topic
  *   Z3  an undeleted topic has each acknowledged record at its offset, and no deleted one
  *   Z4  it has its groups' offsets
- *   Z5  a transaction that was open at its deletion has ended in it
+ *   Z5  a transaction that was open at its deletion has ended in it, as it was decided
+ *   Z6  a deleted topic that is offline holds up no transaction
  */
 #include "tests/sim/script/script.h"
 
@@ -23,6 +24,7 @@
     "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=3\n"
 
 enum { ROUNDS = 4, RECORDS = 3, CALL_MS = 5000, PAUSE_MS_MAX = 60, MARKER_TRIES = 400, TXN_MS = 600000 };
+enum { HELD_TRIES = 6 }; /* Each waits for 5 s, and a marker that is under way for 10 s. */
 
 struct twin { /* One of the two topics. */
     struct uuid id;
@@ -35,9 +37,14 @@ struct producer_id {
     int16_t epoch;
 };
 
+/* Not an isolated one, which would forward a deletion after the undelete. */
 static int32_t any_broker(struct script_run *run)
 {
-    return (int32_t)world_between(run->world, SCRIPT_CONTROLLER + 1, run->world->plan.nodes);
+    for (;; script_retry(run, "an unfenced broker")) {
+        int32_t node = (int32_t)world_between(run->world, SCRIPT_CONTROLLER + 1, run->world->plan.nodes);
+        if (image_broker_alive(brokers_image(run->world), node))
+            return node;
+    }
 }
 
 static const struct topic *visible(const struct script_run *run)
@@ -235,22 +242,26 @@ static struct producer_id init_producer(struct script_run *run)
 
     struct init_producer_id_request request = {
         .transactional_id = key, .transaction_timeout_ms = TXN_MS, .producer_id = -1, .producer_epoch = -1};
-    for (;; script_retry(run, "a producer id")) {
+    for (int tries = 0;; script_retry(run, "a producer id")) {
         const struct init_producer_id_response *response =
             script_ask_leader(run, TXN_TOPIC, (struct script_api){API_INIT_PRODUCER_ID, 4}, &request);
         if (!response->error_code)
             return (struct producer_id){response->producer_id, response->producer_epoch};
+
+        bool is_held = response->error_code == KE_CONCURRENT_TRANSACTIONS && !visible(run);
+        if (is_held && ++tries == HELD_TRIES)
+            world_fail(run->world, "Z6", "a deleted topic holds up a transaction");
     }
 }
 
-static void commit_transaction(struct script_run *run, struct producer_id producer)
+static void end_transaction(struct script_run *run, struct producer_id producer, bool commits)
 {
     struct end_txn_request request = {.transactional_id = STR(TOPIC),
                                       .producer_id = producer.id,
                                       .producer_epoch = producer.epoch,
-                                      .committed = true};
+                                      .committed = commits};
 
-    for (;; script_retry(run, "the commit of a transaction")) {
+    for (;; script_retry(run, "the end of a transaction")) {
         const struct end_txn_response *response =
             script_ask_leader(run, TXN_TOPIC, (struct script_api){API_END_TXN, 5}, &request);
         if (!response->error_code)
@@ -285,10 +296,10 @@ static void await_brokers(struct script_run *run, const struct twin *twin)
     }
 }
 
-static void create(struct script_run *run, struct twin *twin)
+static void create(struct script_run *run, struct twin *twin, int16_t replicas)
 {
     struct create_topics_request_topic topic = {
-        .name = STR(TOPIC), .num_partitions = 1, .replication_factor = 3};
+        .name = STR(TOPIC), .num_partitions = 1, .replication_factor = replicas};
 
     for (; !visible(run); script_retry(run, "the topic"))
         script_ask(run, any_broker(run), (struct script_api){API_CREATE_TOPICS, 7},
@@ -351,13 +362,13 @@ static void change_places(struct script_run *run, struct twin *leaving, struct t
         kill_one(run);
     }
     if (is_new)
-        create(run, coming);
+        create(run, coming, 3);
     else
         undelete(run, coming);
 
     kill_one(run);
     if (has_transaction)
-        commit_transaction(run, producer);
+        end_transaction(run, producer, true);
     check_ended(run, leaving);
     check_offset(run, coming);
     for (size_t i = 0; i < coming->offsets.count; i++)
@@ -371,13 +382,81 @@ static void take_turns(struct script_run *run)
 {
     struct twin twins[2] = {0};
     script_create_offsets(run);
-    create(run, &twins[0]);
+    create(run, &twins[0], 3);
 
     for (int round = 0; round < ROUNDS; round++)
         change_places(run, &twins[round % 2], &twins[1 - round % 2]);
 
     vec_free(&twins[0].offsets);
     vec_free(&twins[1].offsets);
+}
+
+/* ---- a topic that is deleted while it is offline ---- */
+
+static void check_outcome(struct script_run *run, const struct twin *twin, size_t number, bool commits)
+{
+    int64_t offset = twin->offsets.items[number];
+    check_record(run, twin, number);
+
+    for (;; script_retry(run, "the aborted transactions")) {
+        const struct fetch_response_partition *fetched =
+            fetch(run, script_leader(run, TOPIC)->number, twin->id, offset);
+        if (!fetched || fetched->error_code || fetched->records.size <= 0)
+            continue;
+
+        bool is_aborted = false;
+        for (int32_t i = 0; i < fetched->aborted_transactions.count; i++)
+            is_aborted |= fetched->aborted_transactions.items[i].first_offset == offset;
+        if (is_aborted == commits)
+            world_fail(run->world, "Z5", "the transaction at %lld has not ended as it was decided",
+                       (long long)offset);
+        return;
+    }
+}
+
+static void delete_offline(struct script_run *run, struct twin *twin)
+{
+    struct world *world = run->world;
+    bool commits = world_draw(world, 2) == 0;
+    bool ends_first = world_draw(world, 2) == 0;
+    struct producer_id producer = init_producer(run);
+    size_t first = twin->offsets.count;
+    produce(run, twin, &producer);
+
+    while (script_partition(run, TXN_TOPIC)->isr.count < 3)
+        script_retry(run, "the coordinator's followers");
+    script_isolate(script_leader(run, TOPIC));
+    if (ends_first)
+        end_transaction(run, producer, commits);
+    while (script_partition(run, TOPIC)->leader >= 0)
+        script_retry(run, "the topic to be offline");
+    delete_topic(run, twin);
+    if (!ends_first)
+        end_transaction(run, producer, commits);
+    producer = init_producer(run);
+
+    /* The producer's next transaction races with the marker, which a new coordinator may have to send. */
+    undelete(run, twin);
+    if (world_draw(world, 2) == 0)
+        faults_crash(script_leader(run, TXN_TOPIC), false);
+    script_mend(run);
+    produce(run, twin, &producer);
+    end_transaction(run, producer, !commits);
+
+    run->get_well(world);
+    check_outcome(run, twin, first, commits);
+    check_outcome(run, twin, first + 1, !commits);
+}
+
+static void lose_and_return(struct script_run *run)
+{
+    struct twin twin = {0};
+    script_create_offsets(run);
+    create(run, &twin, 1);
+
+    for (int round = 0; round < 2; round++)
+        delete_offline(run, &twin);
+    vec_free(&twin.offsets);
 }
 
 static void plan_undelete(struct plan *plan, struct prng *prng)
@@ -390,5 +469,6 @@ static void plan_undelete(struct plan *plan, struct prng *prng)
 
 const struct script undelete_scripts[] = {
     {"undelete", take_turns, plan_undelete, SETTINGS},
+    {"undelete-offline", lose_and_return, plan_undelete, SETTINGS},
     {0},
 };

@@ -2,7 +2,7 @@
 #include "tests/sim/txn/markers.h"
 
 #include "broker/metadata/deleted_topics.h"
-#include "broker/txn/txn.h"
+#include "broker/txn/deferred_markers.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"
@@ -49,6 +49,7 @@ struct markers {
     VEC(struct decision) decisions;
     struct map ids;               /* Transactional id -> struct logged_id */
     struct map producers;         /* struct producer_key -> struct logged_producer */
+    VEC(struct outcome) deferred; /* Their markers may be sent after the transaction is complete. */
     VEC(struct sent_marker) sent; /* In the current turn. */
 };
 
@@ -71,6 +72,7 @@ void markers_free(struct world *world)
     free_values(&markers->ids);
     free_values(&markers->producers);
     vec_free(&markers->decisions);
+    vec_free(&markers->deferred);
     vec_free(&markers->sent);
     mem_free(markers);
 }
@@ -83,6 +85,11 @@ static void note_state(struct markers *markers, struct str id, const struct tran
     struct logged_id *logged = map_get_str(&markers->ids, id);
     bool commit = value->transaction_status == TXN_PREPARE_COMMIT;
     bool preparing = commit || value->transaction_status == TXN_PREPARE_ABORT;
+    if (deferred_markers_own_id(id)) {
+        vec_push(&markers->deferred, ((struct outcome){value->producer_id, value->producer_epoch, commit}));
+        return;
+    }
+
     if (!logged) {
         logged = mem_zalloc(sizeof *logged);
         map_put_str(&markers->ids, id, logged);
@@ -120,14 +127,26 @@ static void note_states(struct markers *markers, const struct record_batch *batc
     arena_free(&arena);
 }
 
+static bool is_same(struct outcome a, struct outcome b)
+{
+    return a.producer_id == b.producer_id && a.epoch == b.epoch && a.commit == b.commit;
+}
+
+static bool was_deferred(const struct markers *markers, struct outcome outcome)
+{
+    for (size_t i = 0; i < markers->deferred.count; i++)
+        if (is_same(markers->deferred.items[i], outcome))
+            return true;
+    return false;
+}
+
 /* The latest one before `*index` with this outcome, which `*index` is moved to. NULL: there is none. */
 static const struct decision *previous_decision(const struct markers *markers, struct outcome outcome,
                                                 size_t *index)
 {
     while (*index > 0) {
         const struct decision *decision = &markers->decisions.items[--*index];
-        if (decision->outcome.producer_id == outcome.producer_id &&
-            decision->outcome.epoch == outcome.epoch && decision->outcome.commit == outcome.commit)
+        if (is_same(decision->outcome, outcome))
             return decision;
     }
     return NULL;
@@ -185,7 +204,8 @@ void markers_watch(const struct world *world, const struct machine *machine)
         size_t index = markers->decisions.count;
         const struct decision *decision = previous_decision(markers, sent->outcome, &index);
         /* A deposed coordinator does not know that its successor has completed the transaction. */
-        if ((decision && decision->completed_in > sent->coordinator_epoch) ||
+        if ((decision &&
+             (decision->completed_in > sent->coordinator_epoch || was_deferred(markers, sent->outcome))) ||
             excused(may_lack_decisions(world), "T5: a coordinator may have committed unseen decisions"))
             continue;
         world_fail(world, "T5", "%s sends a marker for producer %lld, epoch %d, before its %s is committed",
