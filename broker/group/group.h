@@ -112,7 +112,7 @@ void group_put_tombstone(struct group *group); /* Of the record of a classic gro
 void group_put_end(struct group *group);       /* Of all its records but offsets. */
 /* DeleteGroups. */
 int16_t group_delete(struct groups *groups, struct str id);
-void groups_topic_gone(struct coordinators *coordinators, const struct topic *gone);
+void groups_topics_gone(struct coordinators *coordinators, const struct former_topics *gone);
 
 /* ---- offsets.c ---- */
 

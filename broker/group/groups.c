@@ -241,7 +241,7 @@ static void look_after(struct timer *timer)
     set_regular(groups);
 }
 
-void groups_topic_gone(struct coordinators *coordinators, const struct topic *gone)
+void groups_topics_gone(struct coordinators *coordinators, const struct former_topics *gone)
 {
     struct shard *shard;
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
@@ -257,7 +257,9 @@ void groups_topic_gone(struct coordinators *coordinators, const struct topic *go
                 if (offset_is_of_gone_topic(group, offset, gone))
                     group_forget_offset(group, str_of(offset->topic), offset->partition);
             if (group->share)
-                share_group_topic_gone(group, gone->id);
+                share_group_topics_gone(group, gone);
+            if (coordinator_batch_is_full(shard))
+                coordinator_write(shard);
         }
         coordinator_write(shard);
     }

@@ -43,12 +43,15 @@ static void forget_names(struct groups *groups, struct str id)
     mem_free(names);
 }
 
-static void note_offset(struct group *group, struct group_offset *offset, const struct topic *before)
+static void note_offset(struct group *group, struct group_offset *offset, const struct former_topics *before)
 {
     /* An offset without an id would pass for one of the next topic with this name. */
-    if (before && uuid_is_zero(offset->topic_id) && strcmp(offset->topic, before->name) == 0)
-        offset->topic_id = before->id;
-    if ((before && !uuid_eq(offset->topic_id, before->id)) || !renamed_topic(group->groups, offset))
+    const struct topic *named = before && uuid_is_zero(offset->topic_id)
+                                    ? map_get_str(&before->by_name, str_of(offset->topic))
+                                    : NULL;
+    if (named)
+        offset->topic_id = named->id;
+    if ((before && !former_topics_have(before, offset->topic_id)) || !renamed_topic(group->groups, offset))
         return;
 
     struct map *names = names_of(group);
@@ -59,8 +62,8 @@ static void note_offset(struct group *group, struct group_offset *offset, const 
     map_put_str(names, str_of(offset->topic), names);
 }
 
-/* Of the topic that was `before`, or of all topics if that is NULL. */
-static void note_group(struct group *group, const struct topic *before)
+/* Of the topics that were `before`, or of all topics if that is NULL. */
+static void note_group(struct group *group, const struct former_topics *before)
 {
     struct group_offset *offset;
     const struct map *pending;
@@ -171,7 +174,7 @@ static void move_all(struct timer *timer)
         timer_set(coordinators->timers, timer, env_now(coordinators->env) + RETRY_MS);
 }
 
-static void review(struct groups *groups, const struct topic *before)
+static void review(struct groups *groups, const struct former_topics *before)
 {
     struct coordinators *coordinators = coordinators_of(groups);
     struct group *group;
@@ -184,7 +187,7 @@ static void review(struct groups *groups, const struct topic *before)
         timer_set(coordinators->timers, &groups->renaming, env_now(coordinators->env));
 }
 
-void groups_topic_renamed(struct coordinators *coordinators, const struct topic *before)
+void groups_topics_renamed(struct coordinators *coordinators, const struct former_topics *before)
 {
     struct shard *shard;
 
@@ -258,9 +261,9 @@ bool renamed_offsets_hide(const struct group *group, const struct group_offset *
 }
 
 bool offset_is_of_gone_topic(const struct group *group, const struct group_offset *offset,
-                             const struct topic *gone)
+                             const struct former_topics *gone)
 {
-    return uuid_eq(offset->topic_id, gone->id) ||
-           (strcmp(offset->topic, gone->name) == 0 &&
+    return former_topics_have(gone, offset->topic_id) ||
+           (map_get_str(&gone->by_name, str_of(offset->topic)) &&
             !image_topic_by_id(image_of(group->groups), offset->topic_id));
 }

@@ -15,8 +15,8 @@
 
 #include "broker/group/group.h"
 
-/* The image has renamed the topic that was `before`. */
-void groups_topic_renamed(struct coordinators *coordinators, const struct topic *before);
+/* The image has renamed the topics that were `before`. */
+void groups_topics_renamed(struct coordinators *coordinators, const struct former_topics *before);
 void renamed_offsets_loaded(struct groups *groups);
 void renamed_offsets_free(struct groups *groups);
 
@@ -34,8 +34,8 @@ bool renamed_offsets_block_commit(const struct group *group, const struct topic 
 bool renamed_offsets_keep(const struct group *group, const struct group_offset *offset);
 /* The same, or it was left under a reserved name. Then no client gets it by the name that it has. */
 bool renamed_offsets_hide(const struct group *group, const struct group_offset *offset);
-/* Is it one of this topic, which the image no longer has? */
+/* Is it one of these topics, which the image no longer has? */
 bool offset_is_of_gone_topic(const struct group *group, const struct group_offset *offset,
-                             const struct topic *gone);
+                             const struct former_topics *gone);
 
 #endif

@@ -15,6 +15,7 @@
 
 #include "broker/group/partition_set.h"
 #include "broker/group/subscription.h"
+#include "broker/metadata/former_topics.h"
 #include "broker/net/conn.h"
 #include "broker/share/round.h"
 
@@ -76,7 +77,7 @@ void share_member_advance(struct share_member *member);
 /* ---- share_ledgers.c ---- */
 /* Begins ledgers for what members read and has none. true: they are not there yet. */
 bool share_group_begin_ledgers(struct group *group);
-void share_group_topic_gone(struct group *group, struct uuid topic_id);
+void share_group_topics_gone(struct group *group, const struct former_topics *gone);
 
 /*
  * For administrators, who change ledgers of groups without members. `done` is told how it went for each

@@ -325,22 +325,26 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
 
 /* ---- topics ---- */
 
-static bool drop_topic(struct partition_set *set, struct uuid topic_id)
+static bool drop_topics(struct partition_set *set, const struct former_topics *gone)
 {
     size_t before = set->list.count;
-    for (size_t i = before; i > 0; i--)
-        if (uuid_eq(set->list.items[i - 1].topic_id, topic_id))
-            vec_remove(&set->list, i - 1);
+    set->list.count = 0;
+    for (size_t i = 0; i < before; i++)
+        if (!former_topics_have(gone, set->list.items[i].topic_id))
+            set->list.items[set->list.count++] = set->list.items[i];
     return set->list.count != before;
 }
 
-void share_group_topic_gone(struct group *group, struct uuid topic_id)
+void share_group_topics_gone(struct group *group, const struct former_topics *gone)
 {
     struct share_group *share = group->share;
-    bool known = is_ending(share, topic_id);
-    known |= drop_topic(&share->ready, topic_id);
-    known |= drop_topic(&share->beginning, topic_id);
-    forget_ending(share, topic_id);
+    size_t ending = share->ending.count;
+    for (size_t i = ending; i > 0; i--)
+        if (former_topics_have(gone, share->ending.items[i - 1]))
+            vec_remove(&share->ending, i - 1);
+    bool known = share->ending.count != ending;
+    known |= drop_topics(&share->ready, gone);
+    known |= drop_topics(&share->beginning, gone);
     if (!known)
         return;
     share->resolved = false;

@@ -117,6 +117,7 @@ static void on_snapshot(void *owner, struct image *image)
 
 static void take_settings(void *node)
 {
+    node_tell_coordinators(node);
     node_take_settings(node);
 }
 

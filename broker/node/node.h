@@ -15,6 +15,7 @@
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/lifecycle/lifecycle.h"
+#include "broker/metadata/former_topics.h"
 #include "broker/metadata/tiers.h"
 #include "broker/mirror/mirrors.h"
 #include "broker/quorum/quorum.h"
@@ -47,8 +48,11 @@ struct node {
     struct registry *registry;
     struct tables *tables;
     struct apis *apis;
-    struct admin *admin; /* Answers over HTTP. */
-    bool settings_due;   /* See node_take_settings(). */
+    struct admin *admin;  /* Answers over HTTP. */
+    struct metadata_due { /* Work that waits for the end of a run of records; see node_metadata.h. */
+        bool settings;
+        struct former_topics renamed, gone;
+    } due;
 };
 
 /*

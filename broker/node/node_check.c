@@ -16,7 +16,9 @@
 void node_check(const struct node *node)
 {
     verify(!node->runtime.failed);
-    verify(!node->settings_due);
+    verify(!node->due.settings);
+    verify(node->due.renamed.by_id.count == 0);
+    verify(node->due.gone.by_id.count == 0);
     runtime_check(&node->runtime);
     loops_check(&node->loops);
     migration_check(&node->server);

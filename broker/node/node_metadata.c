@@ -9,6 +9,7 @@
 #include "broker/group/renamed_offsets.h"
 #include "broker/group/replaced_topics.h"
 #include "broker/http/admin.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/freeing.h"
 #include "broker/metadata/rules.h"
@@ -54,11 +55,11 @@ static void configure(struct node *node)
 
 void node_take_settings(struct node *node)
 {
-    if (node->settings_due) {
+    if (node->due.settings) {
         replicas_configure(&node->replicas, STR_NULL);
         configure(node);
     }
-    node->settings_due = false;
+    node->due.settings = false;
 }
 
 /* Such a one is never published, and has listeners all the same. */
@@ -67,24 +68,44 @@ static bool only_controls(const struct node *node)
     return node->runtime.roles.controller && !node->runtime.roles.broker;
 }
 
-static void forget_topic(struct node *node, const struct topic *topic)
+void node_tell_coordinators(struct node *node)
 {
+    struct metadata_due *due = &node->due;
+    if (due->renamed.by_id.count == 0 && due->gone.by_id.count == 0)
+        return;
+
     for (int number = 0; number <= node->loops.started; number++) {
-        groups_topic_gone(node->loops.at[number]->coordinators, topic);
-        ledgers_topic_gone(node->loops.at[number]->coordinators, topic->id);
+        struct coordinators *coordinators = node->loops.at[number]->coordinators;
+        if (due->renamed.by_id.count > 0)
+            groups_topics_renamed(coordinators, &due->renamed);
+        if (due->gone.by_id.count > 0) {
+            groups_topics_gone(coordinators, &due->gone);
+            ledgers_topics_gone(coordinators, &due->gone);
+        }
     }
+
+    former_topics_clear(&due->renamed);
+    former_topics_clear(&due->gone);
 }
 
-static void rename_topic(struct node *node, const struct topic *before)
+/* Deletions are made of such records. None of them gives a name to another topic. */
+static bool may_be_of_deletion(const struct meta_record *record)
+{
+    return record->type == META_CONFIG || record->type == META_TOPIC_GONE ||
+           (record->type == META_TOPIC_RENAMED && topic_name_is_reserved(record->topic.name));
+}
+
+static void rename_topic(struct node *node, struct topic *before)
 {
     const struct topic *topic = image_topic_by_id(node->view.image, before->id);
     replicas_topic_renamed(&node->replicas, topic);
+    former_topics_add(&node->due.renamed, before);
+    if (topic->is_deleted)
+        return;
 
-    for (int number = 0; number <= node->loops.started; number++) {
-        groups_topic_renamed(node->loops.at[number]->coordinators, before);
-        if (!topic->is_deleted)
-            groups_topic_undeleted(node->loops.at[number]->coordinators, topic);
-    }
+    node_tell_coordinators(node);
+    for (int number = 0; number <= node->loops.started; number++)
+        groups_topic_undeleted(node->loops.at[number]->coordinators, topic);
 }
 
 /* The directories of a running broker get their numbers when the level is raised. */
@@ -104,7 +125,7 @@ static void note_rules(struct node *node, const struct meta_record *record, bool
     bool is_in_force = is_rule && str_is(record->config.name, RULES_IN_FORCE);
     if (node->runtime.published &&
         (is_in_force || had_report != node_has_report(node->view.image, node->runtime.id)))
-        node->settings_due = true;
+        node->due.settings = true;
 }
 
 /* It replaces a value that only the control loop reads, and comes regularly under load. */
@@ -117,13 +138,13 @@ static bool is_next_stamp(const struct image *image, const struct meta_record *r
 }
 
 /* `gone`: the topic as it was, if the record takes its name away. */
-static void tell_components(struct node *node, const struct meta_record *record, const struct topic *gone)
+static void tell_components(struct node *node, const struct meta_record *record, struct topic *gone)
 {
     switch (record->type) {
     case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
     case META_TOPIC_GONE:
         replicas_topic_gone(&node->replicas, gone);
-        forget_topic(node, gone);
+        former_topics_add(&node->due.gone, gone);
         break;
     case META_TOPIC_RENAMED:
         rename_topic(node, gone);
@@ -144,7 +165,7 @@ static void tell_components(struct node *node, const struct meta_record *record,
         if (record->config.type == RESOURCE_TOPIC)
             replicas_configure(&node->replicas, record->config.name);
         else if (record->config.type == RESOURCE_BROKER)
-            node->settings_due = true;
+            node->due.settings = true;
         else if (record->config.type == RESOURCE_CLIENT_METRICS)
             node->telemetry.subscriptions.stale = true;
         break;
@@ -159,6 +180,8 @@ static void tell_components(struct node *node, const struct meta_record *record,
 static void apply_paused(struct node *node, const struct meta_record *record)
 {
     loops_pause_all(&node->loops);
+    if (!may_be_of_deletion(record))
+        node_tell_coordinators(node);
     bool concerns_rules = record->type == META_FEATURE ||
                           (record->type == META_CONFIG && (record->config.type == RESOURCE_NODE_CONFIGS ||
                                                            record->config.type == RESOURCE_CLUSTER_RULES));
@@ -211,16 +234,17 @@ void node_apply(struct node *node, const struct meta_record *record)
 
 static void compare_topics(struct node *node, const struct image *old)
 {
-    const struct topic *topic;
+    struct topic *topic;
     for (size_t at = 0; map_next(&old->topics, &at, &topic);) {
         const struct topic *now = image_topic_by_id(node->view.image, topic->id);
         if (!now) {
             strays_topic_missing(&node->replicas, topic);
-            forget_topic(node, topic);
+            former_topics_add(&node->due.gone, topic);
         } else if (strcmp(now->name, topic->name) != 0) {
             rename_topic(node, topic);
         }
     }
+    node_tell_coordinators(node);
 }
 
 void node_adopt(struct node *node, struct image *image)

@@ -392,7 +392,7 @@ static bool apply(struct live_listeners *live, const struct listeners *wanted)
     for (int i = 0; i < wanted->count; i++)
         if (!wanted->list[i].controller && !wanted->list[i].removed)
             done &= apply_listener(live, &wanted->list[i]);
-    node->settings_due =
+    node->due.settings =
         true; /* The connection limits and the number of data loops depend on the listeners. */
     node_take_settings(node);
     lifecycle_report_soon(&node->registration);

@@ -259,7 +259,7 @@ int16_t ledger_end(struct ledgers *ledgers, struct share_id id)
     return KE_NONE;
 }
 
-void ledgers_topic_gone(struct coordinators *coordinators, struct uuid topic_id)
+void ledgers_topics_gone(struct coordinators *coordinators, const struct former_topics *gone)
 {
     struct shard *shard;
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_SHARE], &at, &shard);) {
@@ -269,9 +269,12 @@ void ledgers_topic_gone(struct coordinators *coordinators, struct uuid topic_id)
                 "a coordinator cannot remove a deleted topic's share state");
         if (shard->loading || !coordinator_writable(shard))
             continue; /* They go when the next coordinator has loaded them. */
-        for (size_t l = 0; map_next(&ledgers->by_key, &l, &ledger);)
-            if (uuid_eq(ledger->topic_id, topic_id))
+        for (size_t l = 0; map_next(&ledgers->by_key, &l, &ledger);) {
+            if (former_topics_have(gone, ledger->topic_id))
                 put_end(ledgers, ledger);
+            if (coordinator_batch_is_full(shard))
+                coordinator_write(shard);
+        }
         coordinator_write(shard);
     }
 }

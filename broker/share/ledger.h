@@ -14,6 +14,7 @@
 #define BROKER_SHARE_LEDGER_H
 
 #include "broker/coordinator/coordinator.h"
+#include "broker/metadata/former_topics.h"
 #include "broker/share/share.h"
 
 /* A partition as one share group sees it. */
@@ -73,7 +74,7 @@ struct ledger_news {
 int16_t ledger_write(struct ledgers *ledgers, struct share_id id, const struct ledger_news *news);
 int16_t ledger_end(struct ledgers *ledgers, struct share_id id); /* One that is not there is fine. */
 
-void ledgers_topic_gone(struct coordinators *coordinators, struct uuid topic_id);
+void ledgers_topics_gone(struct coordinators *coordinators, const struct former_topics *gone);
 
 /* Batches in records and messages have generated types, whose layout is that of ours. */
 #define SHARE_BATCHES_OUT(list, from, size)                                                   \

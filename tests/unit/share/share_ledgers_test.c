@@ -136,7 +136,10 @@ Test(share_ledgers, a_topic_that_comes_while_a_deleted_one_is_initialized_is_not
 {
     begin(1);
     struct share_member *member = join();
-    share_group_topic_gone(group, topic_id);
+    struct former_topics gone = {0};
+    former_topics_add(&gone, image_topic_by_id(coordinators_of(group->groups)->settings->image, topic_id));
+    share_group_topics_gone(group, &gone);
+    former_topics_clear(&gone);
     group_world_topic("u", 1);
     names_set(&member->names, &STR("u"), 1);
     share_group_retarget(group, true);
