@@ -3,6 +3,7 @@
 #include "broker/controller/reachability.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/levels.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/reach.h"
 #include "broker/metadata/rules.h"
 #include "tests/unit/cluster.h"
@@ -64,6 +65,11 @@ Test(cluster_rules, the_table_has_the_defaults_of_the_options)
             cr_assert_null(value);
             value = DELETED_RETENTION_DEFAULT;
         }
+        if (rule->kind == RULE_MIN_ISR) { /* Its default depends on the partition. */
+            cr_assert_null(rule->fallback);
+            cr_assert_eq(atoi(value), MIN_ISR_DEFAULT);
+            continue;
+        }
         cr_assert_str_eq(rule->fallback, value ? value : "", "%s", rule->name);
         cr_assert_str_eq(rule_normalize(rule, str_of(rule->fallback), &cluster.arena), rule->fallback);
         cr_assert(!option || strcmp(option->broker_name, rule->name) == 0);
@@ -118,6 +124,21 @@ static const struct {
     {"min.insync.replicas", "min.insync.replicas", {"4", "3", "2", "1"}, 3},
     {"log.flush.interval.messages", "flush.messages", {"1", "20", "300", "9223372036854775807"}, 3},
 };
+
+Test(cluster_rules, an_unset_min_insync_replicas_is_between_1_and_2)
+{
+    const char *const others[] = {"1", NULL, "2"};
+    const int32_t expected[] = {MIN_ISR_UNSET, MIN_ISR_UNSET, 2};
+    begin(3, MIN_ISR_CONFIG, NULL);
+    cr_assert_eq(min_isr_config(&cluster.controller->settings, STR("t")), 1, "beside an older release");
+
+    controller_raise_level(cluster.controller, CAIRN_JOURNAL);
+    for (size_t i = 0; i < countof(others); i++) {
+        REPORT(2, MIN_ISR_CONFIG, others[i]);
+        cr_expect_eq(min_isr_config(&cluster.controller->settings, STR("t")), expected[i]);
+        cr_expect_str_eq(in_force(MIN_ISR_CONFIG), "2");
+    }
+}
 
 Test(cluster_rules, the_safest_value_of_all_brokers_holds_after_any_changes)
 {

@@ -65,10 +65,11 @@ Test(mirror_sync, a_topic_is_created_with_its_keys_and_configs)
     cr_expect_str_eq(mirrored.mirror, "m");
     cr_expect(uuid_eq(mirrored.source_id, (struct uuid){{9}}));
     cr_expect_str_eq(image_config(image(), RESOURCE_TOPIC, STR("t"), "retention.ms"), "-1");
-    cr_expect_eq(cluster_partition(1)->replicas.count, 2);
+    cr_expect_eq(cluster_partition(1)->replicas.count, 3, "the default");
     cr_expect_eq(mirror_topic("wide", 7)->partitions[0].replicas.count, 3, "one for each broker");
-    cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "default.replication.factor", CONFIG_SET, "3"), KE_NONE);
-    cr_expect_eq(mirror_topic("narrow", 1)->partitions[0].replicas.count, 3);
+    cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "default.replication.factor", CONFIG_SET, "2"), KE_NONE);
+    cr_expect_eq(mirror_topic("narrow", 1)->partitions[0].replicas.count, 2);
+    cr_expect_eq(mirror_topic("same", 3)->partitions[0].replicas.count, 3);
     cluster_end();
 }
 

@@ -508,6 +508,7 @@ Test(large_image, a_change_of_a_broker_goes_by_each_topic_and_counts_the_leaderl
 {
     begin(1);
     set_config(RESOURCE_TOPIC, "t1", "min.insync.replicas", "2");
+    set_config(RESOURCE_TOPIC, "t2", "min.insync.replicas", "1");
     struct controller *controller = leader()->controller;
     struct leaderless leaderless = controller_change_replicas(controller, FENCED, leave_isr);
 
@@ -515,6 +516,8 @@ Test(large_image, a_change_of_a_broker_goes_by_each_topic_and_counts_the_leaderl
     cr_expect(uuid_eq(leaderless.first_topic_id, (struct uuid){{1, 0}}) && leaderless.first_index == 0);
     cr_expect(ids_has(&image_topic(controller->image, STR("t1"))->partitions[9].eligible, FENCED));
     cr_expect_eq(image_topic(controller->image, STR("t2"))->partitions[9].eligible.count, 0);
+    cr_expect(ids_has(&image_topic(controller->image, STR("t3"))->partitions[9].eligible, FENCED),
+              "the default");
     commit();
     lab_end();
 }
