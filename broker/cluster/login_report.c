@@ -72,7 +72,7 @@ static void put_config(struct login_items *items, const struct login_config *con
         buf_printf(&items->text, "#%08x", crc32c(0, value, strlen(value)));
 }
 
-/* Without its own line a listener trusts the general store, and without that the system's CAs. */
+/* Without its own line a listener trusts the general store, and without that none. */
 static void put_truststore(struct login_items *items)
 {
     static const char *const names[] = {TRUSTSTORE_CONFIG, "ssl.truststore.certificates"};
