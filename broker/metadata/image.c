@@ -347,7 +347,10 @@ void image_apply(struct image *image, const struct meta_record *record)
         if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_NODE_CHECKS &&
             image_checks_nodes(image))
             drop_node_checks(image);
-        if (str_is(record->feature.name, CAIRN_FEATURE) && record->feature.level < CAIRN_JOURNAL)
+        /* Also when the level returns: an older release may have replayed them, and put them in a snapshot.
+         */
+        if (str_is(record->feature.name, CAIRN_FEATURE) &&
+            (record->feature.level < CAIRN_JOURNAL || image_feature(image, CAIRN_FEATURE) < CAIRN_JOURNAL))
             drop_resources(image, needs_journal);
         if (record->feature.level > 0)
             map_put_str(&image->features, record->feature.name,
