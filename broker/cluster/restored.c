@@ -82,11 +82,17 @@ enum err restored_open(struct log_dirs *log_dirs, struct buf *why)
     return err;
 }
 
+bool restored_differs(uint64_t generation, const struct image *image)
+{
+    const char *first = image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_FIRST);
+    return generation && generation != image_tier_generations(image).ids[0] &&
+           !(first && generation == strtoull(first, NULL, HEX));
+}
+
 void restored_review(struct log_dirs *log_dirs, const struct image *image)
 {
     uint64_t own = log_dirs->restored_generation, other = image_tier_generations(image).ids[0];
-    const char *first = image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_FIRST);
-    if (!own || own == other || (first && own == strtoull(first, NULL, HEX)))
+    if (!restored_differs(own, image))
         return;
     if (!log_dirs->runtime->failed)
         log_event(

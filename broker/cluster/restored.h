@@ -17,6 +17,8 @@
 /* After dirs_open(); sets restored_generation. ERR_INVALID: a restore was interrupted, or one of its
  * directories is missing. */
 NODISCARD enum err restored_open(struct log_dirs *log_dirs, struct buf *why);
+/* Are the directories that this restore has made, 0 for none, of another cluster than the image? */
+bool restored_differs(uint64_t generation, const struct image *image);
 /* Makes the node fail if the image is of another generation than the directories. */
 void restored_review(struct log_dirs *log_dirs, const struct image *image);
 

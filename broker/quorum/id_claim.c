@@ -4,6 +4,7 @@
 #include "broker/cluster/identity.h"
 #include "broker/cluster/peers.h"
 #include "broker/quorum/committed_batch.h"
+#include "broker/quorum/other_restore.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
@@ -76,6 +77,7 @@ void id_claim_sign(const struct quorum *quorum, const struct quorum_peer *to, st
     wire_array(arena, &request->callers, fetch_request_caller, 1);
     request->callers.items[0] = id_claim_describe(quorum, arena);
     committed_batch_describe(quorum, &request->callers.items[0]);
+    request->restored_generation = other_restore_own(quorum);
     recovered_describe(quorum, request, arena);
     second_cluster_describe(quorum, to, &request->callers.items[0], arena);
 }
@@ -198,6 +200,7 @@ static void on_told_to_wait(struct quorum *quorum)
 
 void id_claim_on_response(struct quorum *quorum, const struct fetch_response *response)
 {
+    other_restore_on_response(quorum, response);
     if (response->is_outdated)
         recovered_on_told(quorum);
     if (quorum->runtime->failed ||

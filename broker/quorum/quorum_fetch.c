@@ -12,6 +12,7 @@
 #include "broker/quorum/committed_batch.h"
 #include "broker/quorum/id_claim.h"
 #include "broker/quorum/id_holders.h"
+#include "broker/quorum/other_restore.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
@@ -189,15 +190,11 @@ static void note_known(struct quorum *quorum, int32_t id, int64_t watermark)
 static int16_t check_sender(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
-    int16_t error = second_cluster_on_fetch(quorum, request);
-    if (error)
-        return error;
-
     bool is_same_log = founding_on_fetch(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log)
         return KE_INCONSISTENT_CLUSTER_ID;
 
-    error = committed_batch_on_fetch(quorum, request);
+    int16_t error = committed_batch_on_fetch(quorum, request);
     return error ? error : id_holders_on_fetch(quorum, request);
 }
 
@@ -208,7 +205,10 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
     if (recovered_on_fetch(quorum, request))
         return;
-    int16_t error = check_sender(quorum, request);
+    int16_t error = second_cluster_on_fetch(quorum, request);
+    if (!error && other_restore_on_fetch(quorum, request))
+        return;
+    error = error ? error : check_sender(quorum, request);
     if (error) {
         reject(request, error);
         return;
@@ -411,7 +411,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     quorum->fetching = NULL;
     if (!err)
         id_claim_on_response(quorum, response);
-    if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
+    if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID && !response->is_other_restore)
         node_turned_away(quorum->log_dirs, &from->peer);
     if (err || !is_usable(response)) {
         quorum->portion = 0;

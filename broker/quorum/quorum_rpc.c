@@ -1,6 +1,7 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
 #include "broker/cluster/identity.h"
 #include "broker/quorum/id_claim.h"
+#include "broker/quorum/other_restore.h"
 #include "broker/quorum/quorum.h"
 #include "broker/quorum/recovered.h"
 #include "broker/quorum/second_cluster.h"
@@ -132,6 +133,7 @@ static void send_vote(struct quorum *quorum, const struct raft_message *message,
 {
     struct vote_request *request = wire_new(arena, vote_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
+    request->restored_generation = other_restore_own(quorum);
     request->voter_id = message->to;
     wire_array(arena, &request->topics, vote_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
@@ -152,6 +154,7 @@ static void send_begin(struct quorum *quorum, const struct raft_message *message
     const struct quorum_server *self = quorum_server_of(quorum, quorum->runtime->id);
     struct begin_quorum_epoch_request *request = wire_new(arena, begin_quorum_epoch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
+    request->restored_generation = other_restore_own(quorum);
     request->voter_id = message->to;
     wire_array(arena, &request->topics, begin_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
@@ -172,6 +175,7 @@ static void send_end(struct quorum *quorum, const struct raft_message *message, 
     const struct raft *raft = &quorum->raft;
     struct end_quorum_epoch_request *request = wire_new(arena, end_quorum_epoch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
+    request->restored_generation = other_restore_own(quorum);
     wire_array(arena, &request->topics, end_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
     wire_array(arena, &request->topics.items[0].partitions, end_quorum_epoch_request_partition, 1);
@@ -230,7 +234,8 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
 
     founding_on_vote(quorum, request);
     if ((node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) ||
-        second_cluster_rejects_vote(quorum, asked)) {
+        second_cluster_rejects_vote(quorum, asked) ||
+        other_restore_rejects(quorum, request, asked->restored_generation)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -279,7 +284,8 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
 
     founding_on_begin(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
-        second_cluster_rejects_begin(quorum, asked)) {
+        second_cluster_rejects_begin(quorum, asked) ||
+        other_restore_rejects(quorum, request, asked->restored_generation)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -311,7 +317,8 @@ void quorum_on_end(struct quorum *quorum, struct request *request)
     const struct end_quorum_epoch_request *asked = request->body;
     struct end_quorum_epoch_response *response = wire_new(&request->arena, end_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
+        other_restore_rejects(quorum, request, asked->restored_generation)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;

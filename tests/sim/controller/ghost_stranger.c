@@ -81,7 +81,7 @@ static void play_candidate(struct stranger *stranger, bool pre_vote)
                                                .last_offset = LONG_LOG,
                                                .pre_vote = pre_vote};
     struct vote_request_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
-    struct vote_request request = {STR(STRANGE), stranger->whom->number, {&topic, 1}};
+    struct vote_request request = {STR(STRANGE), stranger->whom->number, {&topic, 1}, 0};
     ask(stranger, "wants a vote", (struct call){.key = API_VOTE, .version = 2}, &request);
 }
 
@@ -94,7 +94,7 @@ static void play_leader(struct stranger *stranger)
     struct begin_quorum_epoch_request_leader_endpoint place = {STR("CONTROLLER"), STR(STRANGE_HOST),
                                                                CONTROLLER_PORT};
     struct begin_quorum_epoch_request request = {
-        STR(STRANGE), stranger->whom->number, {&topic, 1}, {&place, 1}};
+        STR(STRANGE), stranger->whom->number, {&topic, 1}, {&place, 1}, 0};
     ask(stranger, "says that it leads", (struct call){.key = API_BEGIN_QUORUM_EPOCH, .version = 1}, &request);
 }
 

@@ -168,7 +168,7 @@ Test(voters, that_are_empty_follow_no_call_for_another_disk)
         .voter_directory_id = disk, .leader_id = 2, .leader_epoch = 7};
     struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
     struct begin_quorum_epoch_request_leader_endpoint place = {STR("CONTROLLER"), STR("elsewhere"), 9093};
-    struct begin_quorum_epoch_request request = {STR("another"), 1, {&topic, 1}, {&place, 1}};
+    struct begin_quorum_epoch_request request = {STR("another"), 1, {&topic, 1}, {&place, 1}, 0};
     lab_ask(-1, API_BEGIN_QUORUM_EPOCH, 1, &request, take_begun);
     cr_expect_eq(error, KE_INVALID_VOTER_KEY);
     lab_wait_ms(2000);
