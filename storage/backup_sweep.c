@@ -59,7 +59,8 @@ static bool look_at_object(void *context, const struct store_object *object)
 
     bool is_kept = self->is_own &&
                    (name.leader_epoch > sweep->leader_epoch || name.leader_epoch < sweep->state.kept_epoch);
-    if (!expected && !is_kept && sweep->removes && self->garbage.count < GARBAGE_MAX)
+    bool may_go = sweep->removes || (self->is_own && name.base < sweep->removes_below);
+    if (!expected && !is_kept && may_go && self->garbage.count < GARBAGE_MAX)
         vec_push(&self->garbage, arena_str(&self->arena, str_of(object->key)).data);
     return true;
 }

@@ -17,7 +17,8 @@ struct backup_sweep {
     const uint64_t *generations; /* The cluster's own, and those whose objects it may delete. */
     int generation_count;
     int32_t leader_epoch;
-    bool removes; /* Otherwise it only looks for the listed objects. */
+    bool removes;          /* Otherwise it only looks for the listed objects... */
+    int64_t removes_below; /* ...and deletes those of its own generation that begin before this offset. */
 
     int64_t removed; /* The result. */
 };

@@ -158,7 +158,8 @@ bool backup_may_have_task(struct backup_work *work, const struct partition_figur
     if (!has_upload)
         task_forget_failure(&work->base, PURPOSE_UPLOAD);
 
-    return !work->is_examined ||
+    backup_trim_review(work);
+    return !work->is_examined || backup_trim_is_due(work) || backup_trim_garbage_end(work) ||
            (has_upload && backup_now(work) >= work->base.failures[PURPOSE_UPLOAD].due_ms) ||
            figures->local_start_offset > backup_state_of(work)->start || is_sweep_due(work) ||
            is_promotion_due(work) || is_restart_over(work);
@@ -463,7 +464,8 @@ static void plan_sweep(struct backup_work *work, struct backup_task *task)
                                   work->base.remote, work->base.partition->topic_id, &task->generations),
                               .generations = task->generations.ids,
                               .leader_epoch = work->base.leader_epoch,
-                              .removes = may_remove(work)};
+                              .removes = may_remove(work),
+                              .removes_below = backup_trim_garbage_end(work)};
 
     int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
                                                     work->base.partition->index);
@@ -508,12 +510,22 @@ bool backup_plan(struct backup_work *work, struct backup_task *task)
     if (!is_permitted(work, &figures))
         return false;
 
-    if (is_sweep_due(work)) {
+    /* A draft's segments are in no state, and in a full store it never ends. */
+    backup_trim_review(work);
+    if (backup_trim_garbage_end(work))
+        backup_drop_draft(work);
+
+    if (is_sweep_due(work) || backup_trim_garbage_end(work)) {
         plan_sweep(work, task);
         return true;
     }
     if (is_promotion_due(work)) {
         plan_promotion(work, task);
+        return true;
+    }
+
+    if (backup_trim_is_due(work)) {
+        backup_trim_plan(work, task, figures.size);
         return true;
     }
 

@@ -74,6 +74,7 @@ enum err backup_task_run(struct remote_task *base)
     switch (task->kind) {
     case BACKUP_SWEEP: return backup_sweep(&task->base.access, &task->sweep);
     case BACKUP_PROMOTE: return tier_plan_retention(&task->base.access, &task->retention);
+    case BACKUP_TRIM: return backup_trim_run(task);
     default: return run_upload(task);
     }
 }
@@ -122,6 +123,8 @@ static void take_promotion(struct backup_work *work, const struct backup_task *t
 static void take_sweep(struct backup_work *work, const struct backup_task *task)
 {
     work->sweep_ms = backup_now(work) + DAY_MS;
+    if (task->sweep.removes_below && task->sweep.removed < STORE_REMOVE_MAX)
+        work->trim.swept_start = task->sweep.removes_below;
     if (task->sweep.removes)
         work->has_garbage = task->sweep.removed >= STORE_REMOVE_MAX;
 }
@@ -144,6 +147,7 @@ void backup_task_take(struct remote_work *base, struct remote_task *task_base)
     switch (task->kind) {
     case BACKUP_SWEEP: take_sweep(work, task); break;
     case BACKUP_PROMOTE: take_promotion(work, task); break;
+    case BACKUP_TRIM: backup_trim_take(work, task); break;
     case BACKUP_LOG: take_log(work, task); break;
     case BACKUP_BASE: take_base(work, task); break;
     }

@@ -20,7 +20,7 @@
 #include "broker/replica/tiered.h"
 #include "storage/backup_sweep.h"
 
-enum backup_task_kind { BACKUP_SWEEP, BACKUP_PROMOTE, BACKUP_LOG, BACKUP_BASE };
+enum backup_task_kind { BACKUP_SWEEP, BACKUP_PROMOTE, BACKUP_TRIM, BACKUP_LOG, BACKUP_BASE };
 enum backup_purpose { PURPOSE_UPLOAD, PURPOSE_CLEANUP };
 
 struct backup_draft {
@@ -38,6 +38,14 @@ struct compaction_hold {   /* Compaction waits for the upload of a record for tw
     int64_t released;      /* It does not wait for records before this offset. */
     int64_t older, newer;  /* The stable offsets of the last two periods. */
     int64_t period_end_ms; /* When the next one is taken. */
+};
+
+struct backup_trim {     /* See backup_trim.c. Times are by the monotonic clock, unless said otherwise. */
+    int64_t start;       /* A committed log start offset above the base's; 0: none is noted. */
+    int64_t noted_ms;    /* When it was noted. */
+    int64_t base_start;  /* The offset at which the committed base begins. */
+    int64_t seen_ms;     /* When this leader first saw that, since 1970. */
+    int64_t swept_start; /* The objects before this offset are deleted. */
 };
 
 struct backup_work {
@@ -63,6 +71,7 @@ struct backup_work {
     int64_t settled_ms; /* When the metadata last got a new base, or led_ms. */
     int64_t newest_base_ms;
 
+    struct backup_trim trim;
     struct compaction_hold hold;
     /* The backups before it began again, oldest first, while a restore may need them. */
     VEC(struct checkpoint_backup) former;
@@ -74,6 +83,7 @@ struct backup_task {
     int64_t begun_size;
     struct remote_segment producers_from; /* Its snapshot is that at the upload's base; all zero: none. */
     struct tier_retention retention;
+    struct backup_state trimmed; /* Its `start` is how far a trim may go. */
     struct backup_sweep sweep;
     struct tier_generations generations;
 };
@@ -103,6 +113,15 @@ bool backup_plan(struct backup_work *work, struct backup_task *task);
 bool backup_is_continued(const struct backup_work *work); /* By the local log, also of a follower. */
 void backup_finish_draft(struct backup_work *work);
 void backup_drop_draft(struct backup_work *work);
+
+/* ---- backup_trim.c ---- */
+
+void backup_trim_review(struct backup_work *work); /* On a leader, before each of the next three. */
+bool backup_trim_is_due(const struct backup_work *work);
+int64_t backup_trim_garbage_end(const struct backup_work *work); /* For `removes_below`; 0: none is due. */
+void backup_trim_plan(struct backup_work *work, struct backup_task *task, int64_t local_size);
+NODISCARD enum err backup_trim_run(struct backup_task *task); /* On the task's thread. */
+void backup_trim_take(struct backup_work *work, const struct backup_task *task);
 
 /* ---- backup_task.c: see struct remote_kind ---- */
 

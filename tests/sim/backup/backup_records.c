@@ -250,6 +250,20 @@ static void compare_with_leader(const struct restored_log *log)
 
 /* ---- what is not restored ---- */
 
+/* Retention goes on in the store while the cut stands still (broker/backup/backup_trim.c). */
+static bool may_be_trimmed(const struct comparing *self)
+{
+    const struct world *world = self->world;
+    const struct noted_log *noted = self->log->noted;
+    int64_t now_ms = world_wall_ms(world);
+    bool is_cut_old = now_ms - self->latest_ms > 2 * world->plan.tier.upload_ms;
+
+    for (size_t i = 0; is_cut_old && plan_has(&world->plan, WITH_RETENTION) && i < noted->starts.count; i++)
+        if (noted->starts.items[i].offset >= self->log->start)
+            return now_ms - noted->starts.items[i].at_ms >= world->plan.backup.delete_delay_ms;
+    return false;
+}
+
 /* A tiered partition's start is the one in its newest checkpoint, or follows the segments that have expired.
  */
 static void check_start(const struct comparing *self)
@@ -261,8 +275,10 @@ static void check_start(const struct comparing *self)
             deleted = log->noted->starts.items[i].offset;
 
     /* While it was tiered, its start could be beyond that of any replica's log. */
-    if (log->start > deleted && !excused(log->start <= tier_start(self->world, log->place, 0),
-                                         "V6: the start is that of tiered storage"))
+    if (log->start > deleted &&
+        !excused(log->start <= tier_start(self->world, log->place, 0),
+                 "V6: the start is that of tiered storage") &&
+        !excused(may_be_trimmed(self), "V6: records have expired while the cut stood still"))
         world_fail(self->world, "V6", "%s is restored from %lld on, and it started at %lld at the cut",
                    self->history->name, (long long)log->start, (long long)deleted);
 }
