@@ -70,12 +70,12 @@ static void on_record(void *context, const struct reading *from, struct record *
         output->sink.reader->stopped = true;
 }
 
-/* With read_committed, --until-end stops before an open transaction, and would seem to have read everything.
- */
+/* With read_committed, the output stops before an open transaction, and would seem to have everything. */
 static void warn_of_open_transactions(const struct args *args, struct routes *routes,
                                       struct routed_topic *topic)
 {
-    if (!routes->committed || !arg_flag(args, "--until-end"))
+    bool has_end = arg_flag(args, "--until-end") || arg_text(args, "--count", NULL);
+    if (!routes->committed || !has_end)
         return;
 
     /* In this order, a record that arrives between the two requests causes no warning. */
@@ -91,7 +91,7 @@ static void warn_of_open_transactions(const struct args *args, struct routes *ro
             fprintf(
                 stderr,
                 "cairn: warning: %s-%d: an open transaction holds back the records from offset %lld on; see "
-                "`cairn txn describe %s`\n",
+                "`cairn txn describe %s`, or add --isolation read_uncommitted\n",
                 topic->name, i, (long long)stable[i], topic->name);
     mem_free(ends);
     mem_free(stable);
@@ -229,7 +229,7 @@ static bool read_as_member(const struct args *args, struct output *output, struc
 
 static bool wants_committed(const struct args *args)
 {
-    const char *level = arg_text(args, "--isolation", "read_uncommitted");
+    const char *level = arg_text(args, "--isolation", "read_committed");
     if (strcmp(level, "read_committed") != 0 && strcmp(level, "read_uncommitted") != 0) {
         fprintf(stderr, "cairn: --isolation must be read_committed or read_uncommitted, not %s\n", level);
         exit(2);

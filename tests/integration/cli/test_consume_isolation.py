@@ -55,16 +55,16 @@ def undecided(shared):
     return History(shared)
 
 
-def test_read_committed_ends_before_an_open_transaction_and_says_so(undecided):
-    done = undecided.cluster.run("consume", undecided.topic, "--until-end", *COMMITTED)
+def test_by_default_it_ends_before_an_open_transaction_and_says_so(undecided):
+    done = undecided.cluster.run("consume", undecided.topic, "--until-end")
     assert (done.returncode, done.stdout) == (0, "x-committed\n")
     assert "an open transaction holds back the records from offset 4 on" in done.stderr
 
 
-def test_the_default_is_read_uncommitted(undecided):
+def test_read_uncommitted_shows_everything(undecided):
     everything = ["x-aborted", "x-committed", "x-open", "x-plain", "y-open"]
-    assert undecided.read() == undecided.read("--isolation", "read_uncommitted") == everything
-    assert undecided.read("--contains", "x-") == everything[:4]
+    assert undecided.read("--isolation", "read_uncommitted") == everything
+    assert undecided.read("--contains", "x-", "--isolation", "read_uncommitted") == everything[:4]
     said = undecided.cluster.cairn("consume", undecided.topic, "--isolation", "committed", status=2)
     assert "read_committed or read_uncommitted" in said
 
