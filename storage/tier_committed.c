@@ -219,8 +219,13 @@ static enum err take_batch(struct reading *self, const struct record_batch *batc
     return err;
 }
 
-static void close_cursor(struct batch_cursor *cursor, struct buf *why)
+static void close_cursor(struct tier_reader *reader, struct batch_cursor *cursor, struct buf *why)
 {
+    const struct tier_access *access = &cursor->access;
+    if (access->suspect.sequence)
+        tier_key(&access->place, &access->suspect, access->suspect_chunk < 0 ? ".index" : ".log",
+                 reader->suspect);
+
     buf_put(why, cursor->access.why.data, cursor->access.why.size);
     tier_access_free(&cursor->access);
     buf_free(&cursor->bytes);
@@ -247,8 +252,8 @@ enum err tier_read_committed(struct tier_reader *reader, struct buf *why)
         mem_free(outcomes);
     }
     map_free(&self.outcomes);
-    close_cursor(&self.main, why);
-    close_cursor(&self.ahead, why);
+    close_cursor(reader, &self.main, why);
+    close_cursor(reader, &self.ahead, why);
     return err;
 }
 
@@ -346,6 +351,6 @@ enum err tier_find_end(struct tier_reader *reader, struct tier_end *end, struct 
         err = move_end(&self, &batch, end);
     }
 
-    close_cursor(&self.main, why);
+    close_cursor(reader, &self.main, why);
     return err;
 }

@@ -24,6 +24,7 @@ struct tier_range {
     int64_t start, end;  /* No record outside these offsets counts. */
     int64_t at_ms;       /* INT64_MAX: there is no limit in time. */
     int64_t earlier_end; /* The records below this offset are known to be from before that time. */
+    bool has_gaps;       /* The runs leave out segments that lack an object. */
 };
 
 struct tier_reader {
@@ -36,6 +37,8 @@ struct tier_reader {
      */
     bool (*on_record)(struct tier_reader *reader, const struct record *record);
     bool (*on_download)(struct tier_reader *reader, int64_t size);
+
+    char suspect[STORE_KEY_MAX]; /* After an error: the object that is missing or damaged, or empty. */
 };
 
 /* Any missing or damaged object is an error, which `why` names. Records before it have been delivered. */

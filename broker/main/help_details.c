@@ -131,8 +131,8 @@ static const struct help_details details[] = {
      "--until-end\tExit at the end that the partitions have at the start\n"
      "--format TEXT\tHow to print each record (default %s\\n)\n"
      "--contains TEXT\tPrint only records with TEXT in the key, the value or a header\n"
-     "--isolation LEVEL\tread_uncommitted (the default), or read_committed, which hides aborted and open "
-     "transactions\n"
+     "--isolation LEVEL\tread_committed (the default), or read_uncommitted, which also shows aborted and "
+     "open transactions\n"
      "--decode\tShow Avro, Protobuf and JSON Schema records as JSON, which --contains then "
      "searches\n" HELP_WHERE "In the TEXT of --format:\n"
      "%s, %k\tThe value, the key\n"
@@ -310,6 +310,8 @@ static const struct help_details details[] = {
      "--until-offset N\tEnd each partition before this offset\n"
      "--partition N\tRead only this partition; can be repeated\n"
      "--id ID\tThe topic's id, if several had its name\n"
+     "--allow-incomplete\tPrint what there is, although the store lacks records or checkpoints\n"
+     "--skip-object KEY\tTreat this damaged object of the store as missing; can be repeated\n"
      "--format TEXT\tHow to print each record, as in cairn consume (default %s\\n)\n" HELP_GENERATION
          HELP_OVERRIDE,
      "cairn backup read server.properties prices --at -30m -o json\n"},
@@ -327,6 +329,8 @@ static const struct help_details details[] = {
      "--plan DIR\tWhere the nodes of a drill share their plan\n"
      "--ignore-topic TOPIC\tDo not let this topic hold the cut back; can be repeated\n"
      "--topic-config TOPIC:KEY=VALUE\tChange a topic's config before the start; can be repeated\n"
+     "--allow-incomplete\tRestore what there is, although the store lacks records or metadata\n"
+     "--skip-object KEY\tTreat this damaged object of the store as missing; can be repeated\n"
      "--allow-weaker-security\tRestore although FILE protects less than the lost cluster did\n" HELP_OVERRIDE,
      "cairn restore server.properties --dry-run\ncairn restore server.properties --at -30m\n"},
     {"export", NULL, HELP_MIGRATION, "cairn export server.properties --dry-run --to /var/lib/kafka\n"},

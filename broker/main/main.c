@@ -62,7 +62,7 @@ const struct command commands[] = {
      "      and wait for more; --group joins a consumer group and resumes at its committed offsets;\n"
      "      --contains prints only records with TEXT in the key, the value or a header;\n"
      "      --decode shows Avro, Protobuf and JSON Schema records as JSON, which --contains then searches;\n"
-     "      LEVEL is read_uncommitted (the default) or read_committed, which hides aborted and open "
+     "      LEVEL is read_committed (the default) or read_uncommitted, which also shows aborted and open "
      "transactions"},
     {"topic create", cli_topic_create,
      "NAME... [--partitions N] [--replication-factor N] [--config KEY=VALUE]...", "Create topics"},
@@ -214,14 +214,14 @@ const struct command commands[] = {
     {"backup read", cli_backup_read,
      "FILE TOPIC [--at TIME] [--until-offset N] [--partition N]... [--id ID] [--format TEXT] [--from "
      "GENERATION] "
-     "[--override KEY=VALUE]...",
+     "[--allow-incomplete] [--skip-object KEY]... [--override KEY=VALUE]...",
      "Print a topic's committed records from the remote store that a node's server.properties FILE names,\n"
      "      also of a deleted topic, or as it was at TIME (2026-01-31T12:30, -15m)"},
     {"restore", cli_restore,
      "FILE [--dry-run] [--at TIME] [--restore-access] "
      "[--from GENERATION] [--brokers IDS] [--new] [--once] [--after-gaps] [--latest-cut] "
      "[--keep-plan] [--drill] [--plan DIR] [--ignore-topic TOPIC]... [--topic-config TOPIC:KEY=VALUE]... "
-     "[--allow-weaker-security] [--override KEY=VALUE]...",
+     "[--allow-incomplete] [--skip-object KEY]... [--allow-weaker-security] [--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
      "      while its directories are empty. With --at, as it was at TIME (2026-01-31T12:30, -15m)"},
     {"export", cli_export,

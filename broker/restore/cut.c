@@ -276,6 +276,7 @@ static void note_topic(struct cut *cut, const struct topic *topic)
             continue;
         cut->uncovered++;
         vec_push(&cut->notes, arena_printf(&cut->arena,
+                                           CUT_INCOMPLETE
                                            "the uploads of %s-%d had not caught up in any checkpoint, so it "
                                            "may lack records, and its part of a transaction",
                                            topic->name, i)

@@ -23,7 +23,8 @@
 #include "broker/metadata/tiers.h"
 #include "storage/tier_cut.h"
 
-#define CUT_MISSING "MISSING: " /* Begins each note that is about a lost object. */
+#define CUT_MISSING "MISSING: "       /* Begins each note that is about a lost object. */
+#define CUT_INCOMPLETE "INCOMPLETE: " /* Begins each note about what the store may never have had. */
 #define CUT_IGNORED "is named by --ignore-topic"
 
 enum { CUT_INTERVALS_RECENT = 3 };

@@ -192,9 +192,9 @@ static void note_backup(struct cut *cut, const struct topic *topic, int32_t inde
         vec_push(
             &cut->notes,
             arena_printf(&cut->arena,
-                         "%s-%d has no complete backup from the time of the cut. It may lack records that "
+                         "%s%s-%d has no complete backup from the time of the cut. It may lack records that "
                          "were compacted or deleted since, and its part of a transaction",
-                         topic->name, index)
+                         cut->is_latest ? "" : CUT_INCOMPLETE, topic->name, index)
                 .data);
 }
 

@@ -147,7 +147,7 @@ static bool write_tail(struct restore *restore, struct target *target,
     enum err err = tier_copy_tail(&access, &tail, local.log);
     vec_free(&tail.later);
     if (err != ERR_MISSING && tier_is_loss(err) && !tail.local_fault)
-        buf_printf(&access.why, "; to do without that object, move it away and begin again with --new");
+        restore_note_damage(restore, &access);
     if (err == ERR_MISSING && !tail.local_fault)
         buf_printf(&access.why, "; if the original cluster has deleted it since, begin again with --new");
     good = !err || tail.local_fault || restore_store_failed(restore, err, &access.why);

@@ -22,6 +22,43 @@ bool restore_check_write(struct restore *restore, enum err err, const char *path
     return !err;
 }
 
+const char *restore_gap_of(const char *note)
+{
+    static const char *const prefixes[] = {CUT_MISSING, CUT_INCOMPLETE};
+
+    for (size_t i = 0; i < countof(prefixes); i++)
+        if (strncmp(note, prefixes[i], strlen(prefixes[i])) == 0)
+            return note + strlen(prefixes[i]);
+    return NULL;
+}
+
+bool restore_accept_gap(struct restore *restore, struct str text)
+{
+    const finding_list *known = &restore->accepted.differences;
+    verify(restore_gap_of(text.data));
+    if (!restore->options.allow_incomplete) {
+        findings_refuse(restore->findings, "%s", text.data);
+        restore->is_incomplete = true;
+        return false;
+    }
+
+    for (size_t i = 0; i < known->count; i++)
+        if (str_is(text, known->items[i]))
+            return true;
+    findings_differ(&restore->accepted, "%s", text.data);
+    return true;
+}
+
+void restore_note_damage(struct restore *restore, const struct tier_access *access)
+{
+    char key[STORE_KEY_MAX];
+    if (!access->suspect.sequence)
+        return;
+
+    tier_key(&access->place, &access->suspect, access->suspect_chunk < 0 ? ".index" : ".log", key);
+    restore->damaged_key = arena_str(&restore->arena, str_of(key)).data;
+}
+
 void restore_warn(struct restore *restore, struct str text)
 {
     vec_push(&restore->warnings, (char *)arena_str(&restore->arena, text).data);

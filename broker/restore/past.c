@@ -155,11 +155,12 @@ static bool check_age(const struct restore_past *past, const struct checkpoint_s
             stamp->written_ms - before->written_ms <= gap_ms)
             continue;
 
-        findings_refuse(past->restore->findings,
-                        RESTORE_MISSING "the metadata checkpoints between %s and %s are absent, damaged or "
-                                        "encrypted with another key. Put them back, or choose another time",
-                        restore_time_print(before->written_ms, time), restore_time_print(past->at_ms, at));
-        return false;
+        struct str text =
+            arena_printf(&past->restore->arena,
+                         RESTORE_MISSING "the metadata checkpoints between %s and %s are absent, damaged or "
+                                         "encrypted with another key",
+                         restore_time_print(before->written_ms, time), restore_time_print(past->at_ms, at));
+        return restore_accept_gap(past->restore, text);
     }
     return true;
 }

@@ -76,6 +76,9 @@ static bool find_end(struct past_partition *self)
     struct buf why = {0};
 
     enum err err = tier_find_end(&reader, &self->end, &why);
+    if (err && *reader.suspect)
+        restore->damaged_key = arena_str(&restore->arena, str_of(reader.suspect)).data;
+
     bool good = !err || restore_store_failed(restore, err, &why);
     buf_free(&why);
     return good;
@@ -92,10 +95,15 @@ static bool try_at_time(struct past_partition *self)
     struct restore *restore = self->past->restore;
     struct findings *findings = restore->findings;
     struct findings ignored = {0};
+    const bool allowed = restore->options.allow_incomplete, was_incomplete = restore->is_incomplete;
 
     restore->findings = &ignored;
+    restore->options.allow_incomplete = false;
     bool good = plan_at_time(self);
     restore->findings = findings;
+    restore->options.allow_incomplete = allowed;
+    restore->is_incomplete = was_incomplete;
+    restore->damaged_key = NULL;
 
     findings_free(&ignored);
     return good;
@@ -139,6 +147,9 @@ enum past_records past_find_records(struct restore_past *past, const struct topi
 
 static bool finish_access(const struct past_partition *self, struct tier_access *access, enum err err)
 {
+    if (tier_is_loss(err))
+        restore_note_damage(self->past->restore, access);
+
     bool good = !err || restore_store_failed(self->past->restore, err, &access->why);
     tier_access_free(access);
     return good;
@@ -290,7 +301,7 @@ static bool plan_partition(struct past_partition *self, const struct cut *cut, c
             return false;
         may_keep = may_keep && has_tiered_list(self);
     }
-    return set_result(self, may_keep, known);
+    return set_result(self, may_keep && !self->range.has_gaps, known);
 }
 
 static bool plan_topic(struct restore_past *past, struct cut *cut, const struct topic *topic)
@@ -311,7 +322,7 @@ static bool plan_topic(struct restore_past *past, struct cut *cut, const struct 
                               "topic %s %s, so it may lack records, and its part of a transaction",
                               topic->name, reason)
                      .data);
-    if (!good && !reason && !topic_is_internal(str_of(topic->name)))
+    if (!good && !reason && !past->restore->is_incomplete && !topic_is_internal(str_of(topic->name)))
         findings_refuse(past->restore->findings,
                         "topic %s cannot be restored to that time. If no other time will do, "
                         "--ignore-topic %s restores what the store has of it",
@@ -337,5 +348,9 @@ bool past_plan_cut(struct restore_past *past, struct cut *cut)
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
         if (cut_partition_of(cut, topic->id, 0) && !plan_topic(past, cut, topic))
             return false;
+
+    const finding_list *gaps = &past->restore->accepted.differences;
+    for (size_t i = 0; i < gaps->count; i++)
+        vec_push(&cut->notes, gaps->items[i]);
     return true;
 }

@@ -107,8 +107,11 @@ bool restore_plan_make(struct restore *restore, struct restore_draft *draft)
     restore_plan_encode(&draft->plan, &restore->plan.bytes);
     verify(restore_plan_decode(&restore->plan) == OK);
 
-    return restore_guards_check_damaged(restore, set) &&
-           restore_guards_check_dropped(restore, set->metadata->image) && restore_guards_check(restore);
+    if (!restore_guards_check_damaged(restore, set)) {
+        restore->is_incomplete = restore->has_older_access = true;
+        return false;
+    }
+    return restore_guards_check_dropped(restore, set->metadata->image) && restore_guards_check(restore);
 }
 
 void restore_free(struct restore *restore)
@@ -119,5 +122,6 @@ void restore_free(struct restore *restore)
     map_free(&restore->options.ignored_topics);
     vec_free(&restore->owner.directories);
     vec_free(&restore->warnings);
+    findings_free(&restore->accepted);
     arena_free(&restore->arena);
 }

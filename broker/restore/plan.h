@@ -88,7 +88,7 @@ struct topic_change { /* One --topic-config. */
 
 struct restore_options { /* Each is the flag of that name. */
     const char *from;    /* NULL: it is not given. */
-    bool after_gaps, latest_cut, allow_weaker_security, drill;
+    bool after_gaps, latest_cut, allow_weaker_security, allow_incomplete, drill;
     struct restore_time time;
     struct map ignored_topics; /* By their names. */
     VEC(struct topic_change) topic_configs;
@@ -119,8 +119,12 @@ struct restore {
     /* The result, which is all zero at first: */
     struct arena arena;
     finding_list warnings;    /* They live in the arena. */
+    struct findings accepted; /* Its differences are those of restore_accept_gap(). */
     struct restore_plan plan; /* metadata.image NULL: there is none. */
     int64_t tail_count, tail_bytes, aborted;
+    bool is_incomplete;      /* --allow-incomplete would lift a refusal. */
+    bool has_older_access;   /* It takes --allow-weaker-security too, as the newest metadata is damaged. */
+    const char *damaged_key; /* The object whose download has failed its checks; NULL: none. */
 };
 
 /* A plan in the making. */
@@ -167,6 +171,12 @@ bool restore_logs_write(struct restore *restore, struct disk *disk, const char *
 bool restore_store_failed(struct restore *restore, enum err err, struct buf *why);
 /* Adds a refusal if there is an error. */
 bool restore_check_write(struct restore *restore, enum err err, const char *path);
+/* The text of a note that says what a restore lacks, without its prefix; NULL: it is another note. */
+const char *restore_gap_of(const char *note);
+/* With --allow-incomplete it adds the text to `accepted`, and returns true. Otherwise it adds a refusal. */
+bool restore_accept_gap(struct restore *restore, struct str text);
+/* For an access that has failed. Sets `damaged_key` if an object's content was at fault. */
+void restore_note_damage(struct restore *restore, const struct tier_access *access);
 void restore_warn(struct restore *restore, struct str text);
 enum { TIME_TEXT = 32 };
 const char *restore_time_print(int64_t ms, char text[TIME_TEXT]);

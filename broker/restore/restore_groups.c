@@ -98,9 +98,11 @@ static bool add_backed_up(struct restore *restore, struct restore_draft *draft, 
 {
     struct buf why = {0};
     enum err err = cut_group_offsets(&draft->cut, restore->store, out->index, out, &why);
-    bool may_go_on = tier_is_loss(err) && !(draft->cut.is_past && why.size);
+    bool must_be_exact = draft->cut.is_past && why.size && !restore->options.allow_incomplete;
+    bool may_go_on = tier_is_loss(err) && !must_be_exact;
     bool good = !err || may_go_on || restore_store_failed(restore, err, &why);
 
+    restore->is_incomplete |= tier_is_loss(err) && must_be_exact;
     if (err && good && why.size)
         findings_differ(&draft->findings,
                         RESTORE_MISSING "%.*s. The groups of " OFFSETS_TOPIC
@@ -141,8 +143,8 @@ bool restore_groups_choose(struct restore *restore, struct restore_draft *draft)
 
     if (lacking)
         findings_differ(&draft->findings,
-                        "%d of the %d partitions of " OFFSETS_TOPIC
-                        " are in no checkpoint, so their groups have no offsets",
+                        CUT_INCOMPLETE "%d of the %d partitions of " OFFSETS_TOPIC
+                                       " are in no checkpoint, so their groups have no offsets",
                         lacking, count);
     return good;
 }

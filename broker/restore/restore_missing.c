@@ -3,6 +3,7 @@
  *
  * These are differences that begin with RESTORE_MISSING, so the plan takes them to every node's report.
  */
+#include "broker/metadata/encryption.h"
 #include "broker/restore/plan.h"
 
 static void note_loss(struct findings *findings, const struct restored_partition *partition,
@@ -107,6 +108,23 @@ static void check_round(struct findings *findings, const struct restore_source *
             name->broker_id);
 }
 
+/* The broker that writes the metadata does so before the state of the same round. */
+static void check_metadata(struct findings *findings, const struct restore_source *source,
+                           const struct loaded_checkpoint *loaded)
+{
+    const struct tier_checkpoint *metadata = source->set.metadata;
+    bool is_later = loaded->name.kind == CHECKPOINT_STATE &&
+                    loaded->content.stamp.metadata_offset > metadata->stamp.metadata_offset;
+    char time[TIME_TEXT];
+
+    if (is_later && loaded->name.broker_id == image_checkpoint_broker(metadata->image) &&
+        !has_checkpoint(source, CHECKPOINT_RENEWAL, loaded->name.id))
+        findings_differ(findings,
+                        CUT_INCOMPLETE "the newest metadata checkpoint of broker %d is absent, so topics, "
+                                       "configs, users and ACLs are those of %s",
+                        loaded->name.broker_id, restore_time_print(metadata->stamp.written_ms, time));
+}
+
 static void check_topics(struct findings *findings, const struct image *image,
                          const struct tier_checkpoint *state)
 {
@@ -135,8 +153,10 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
         const struct loaded_checkpoint *loaded = &source->set.checkpoints.items[i];
         if (loaded->name.broker_id != last_round.broker_id)
             last_round = loaded->name;
-        if (loaded->name.sequence == last_round.sequence)
+        if (loaded->name.sequence == last_round.sequence) {
             check_round(findings, source, loaded);
+            check_metadata(findings, source, loaded);
+        }
         if (loaded->name.kind == CHECKPOINT_STATE &&
             loaded->content.stamp.metadata_offset > newest->stamp.metadata_offset)
             newest = &loaded->content;

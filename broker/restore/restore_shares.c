@@ -112,8 +112,8 @@ void restore_shares_choose(struct restore_draft *draft)
                         CAIRN_BACKUP);
     else if (lacking)
         findings_differ(&draft->findings,
-                        "%d of the %d partitions of " SHARE_STATE_TOPIC
-                        " are in no checkpoint, so share groups may lack start offsets",
+                        CUT_INCOMPLETE "%d of the %d partitions of " SHARE_STATE_TOPIC
+                                       " are in no checkpoint, so share groups may lack start offsets",
                         lacking, states->partition_count);
 }
 

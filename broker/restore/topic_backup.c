@@ -72,17 +72,20 @@ static bool check_window(const struct planning *self)
 static bool check_listed(const struct planning *self, const struct tier_place *place,
                          const struct surveyed_segment *listed)
 {
+    struct restore *restore = self->backup->restore;
     const struct remote_segment *segment = &listed->segment;
     char key[STORE_KEY_MAX];
     if ((listed->has_log && listed->has_index) || segment->base >= self->range->end)
         return true;
 
     tier_key(place, segment, listed->has_log ? ".index" : ".log", key);
-    findings_refuse(
-        self->backup->restore->findings,
-        CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. Put it back, from a copy of the store", key,
-        (long long)segment->base, (long long)segment->end - 1, self->backup->name, self->index);
-    return false;
+    return restore_accept_gap(
+        restore,
+        arena_printf(&restore->arena,
+                     CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. A transaction that reaches "
+                                 "into them may be incomplete, or have the wrong outcome",
+                     key, (long long)segment->base, (long long)segment->end - 1, self->backup->name,
+                     self->index));
 }
 
 /* ---- a backup ---- */
@@ -264,17 +267,17 @@ static bool has_window(const struct planning *self)
     return image_backup_since_ms(self->cut->settings.image) > 0;
 }
 
-static bool refuse_removed(const struct planning *self, int64_t end)
+static bool accept_removed(const struct planning *self, int64_t end)
 {
+    struct restore *restore = self->backup->restore;
     const char *reason = "It was deleted before its upload, or its objects are gone. Choose another time";
     if (!has_window(self))
         reason = "Only a cluster with a backup keeps the deleted records of a tiered topic";
 
-    findings_refuse(self->backup->restore->findings,
-                    CUT_MISSING "offset %lld of %s-%d, which was deleted since that time. %s. Without --at "
-                                "the command reads the rest",
-                    (long long)end - 1, self->backup->name, self->index, reason);
-    return false;
+    return restore_accept_gap(
+        restore, arena_printf(&restore->arena,
+                              CUT_MISSING "offset %lld of %s-%d, which was deleted since that time. %s",
+                              (long long)end - 1, self->backup->name, self->index, reason));
 }
 
 /* Adds the segments that have left the list since `from`, and sets the range's start. */
@@ -298,7 +301,7 @@ static bool add_removed(const struct planning *self, const struct tier_state *st
     if (has_window(self) && removed.cause.segment.sequence && !check_listed(self, &place, &removed.cause))
         return false;
     if (has_time(self))
-        return refuse_removed(self, removed.start);
+        return accept_removed(self, removed.start);
 
     if (!removed.is_whole)
         restore_warn(restore, arena_printf(&restore->arena,
@@ -324,8 +327,11 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         past = limit_tiered(self, has_time(self) ? backup->at_ms : topic_backup_window_start_ms(backup));
 
     struct tier_state run = *past.state;
-    if (has_time(self) && run.start > max_i64(run.head.end, past.start))
-        return refuse_removed(self, run.start);
+    if (has_time(self) && run.start > max_i64(run.head.end, past.start)) {
+        if (!accept_removed(self, run.start))
+            return false;
+        past.start = run.start;
+    }
 
     self->range->start = past.start;
     if (past.start < run.first_base && !add_removed(self, past.state, past.start))
@@ -368,8 +374,25 @@ static bool add_tail(const struct planning *self)
     return false;
 }
 
+/* Appends those parts of the access's list whose segments have both their objects. */
+static enum err add_intact_runs(struct tier_access *access, bool has_checksums, tier_runs *intact)
+{
+    struct tier_cut rest = {.cut_ms = INT64_MAX, .survey.has_checksums = has_checksums};
+    tier_runs runs = {0};
+
+    enum err err = tier_plan_cut(access, &rest);
+    cut_add_runs(&rest, true, &runs);
+    for (size_t i = 0; !err && i < runs.count; i++)
+        if (runs.items[i].head.index_size > 0)
+            vec_push(intact, runs.items[i]);
+
+    vec_free(&runs);
+    tier_cut_free(&rest);
+    return err;
+}
+
 /* With `extends`, the run gains the segments that were uploaded after the checkpoints. */
-static bool check_run(const struct planning *self, struct tier_state *run, bool extends)
+static bool add_checked_run(const struct planning *self, struct tier_state run, bool extends)
 {
     struct restore *restore = self->backup->restore;
     const struct tier_place place = cut_place(self->cut, self->backup->topic, self->index);
@@ -379,15 +402,26 @@ static bool check_run(const struct planning *self, struct tier_state *run, bool 
                                      brokers_support_level(self->cut->settings.image, CAIRN_BACKUP)};
     struct tier_access access;
 
-    run->start = max_i64(run->start, self->range->start);
-    tier_access_init(&access, restore->store, &place, run);
+    run.start = max_i64(run.start, self->range->start);
+    tier_access_init(&access, restore->store, &place, &run);
     enum err err = tier_survey(&access, &survey);
-    bool good = !err || restore_store_failed(restore, err, &access.why);
-    for (size_t i = 0; good && i < survey.segments.count; i++)
-        good = check_listed(self, &place, &survey.segments.items[i]);
+    bool good = !err, has_gap = false;
+    for (size_t i = 0; good && i < survey.segments.count; i++) {
+        const struct surveyed_segment *listed = &survey.segments.items[i];
+        good = check_listed(self, &place, listed);
+        has_gap |= !(listed->has_log && listed->has_index) && listed->segment.base < self->range->end;
+    }
 
-    if (access.state.head.end > run->head.end)
-        *run = access.state;
+    if (access.state.head.end <= run.head.end)
+        access.state = run;
+    self->range->has_gaps |= has_gap;
+    if (good && has_gap)
+        err = add_intact_runs(&access, survey.has_checksums, &self->range->runs);
+    else
+        vec_push(&self->range->runs, access.state);
+
+    if (err)
+        good = restore_store_failed(restore, err, &access.why);
     vec_free(&survey.segments);
     tier_access_free(&access);
     return good;
@@ -409,10 +443,17 @@ bool topic_backup_plan(struct topic_backup *backup, int32_t index, struct tier_r
     if (add_tail(&self))
         checked = 0;
 
-    for (size_t i = checked; i < range->runs.count; i++) {
-        bool extends = i + 1 == range->runs.count && !has_time(&self) && !self.known->tail;
-        if (!check_run(&self, &range->runs.items[i], extends))
-            return false;
+    tier_runs planned = range->runs;
+    bool good = true;
+    range->runs = (tier_runs){0};
+    for (size_t i = 0; good && i < planned.count; i++) {
+        bool extends = i + 1 == planned.count && !has_time(&self) && !self.known->tail;
+        if (i < checked)
+            vec_push(&range->runs, planned.items[i]);
+        else
+            good = add_checked_run(&self, planned.items[i], extends);
     }
-    return true;
+
+    vec_free(&planned);
+    return good;
 }

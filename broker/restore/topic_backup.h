@@ -2,6 +2,7 @@
  * topic_backup.h - which objects hold one topic as it was at a time, for `cairn backup read`.
  *
  *   topic_search.c   the topic among the kept checkpoints, which also have deleted ones
+ *   topic_names.c    which topic had the name at the time
  *   topic_backup.c   its window, and each partition's segments
  *
  * THE WINDOW ends where the uploads of the topic are complete. It begins remote.backup.delete.delay.ms before
@@ -20,7 +21,7 @@ struct topic_backup {
     struct restore *restore;
     const struct restore_source *source;
     const char *name;
-    const struct uuid *id; /* NULL: the only topic of that name. */
+    const struct uuid *id; /* NULL: the only topic of that name, at that time if there is one. */
     int64_t at_ms;         /* INT64_MAX: all that the store has. */
     int64_t end_offset;    /* INT64_MAX: the same. */
 
@@ -29,6 +30,11 @@ struct topic_backup {
     struct tier_checkpoint earlier; /* The last metadata with the topic, unless the newest has it. */
     struct cut cut;                 /* By the metadata that has the topic. */
 };
+
+typedef VEC(struct uuid) topic_id_list;
+
+/* Adds the topics that had the name at the time. There are several if the checkpoints leave that open. */
+bool topic_names_find(const struct topic_backup *backup, topic_id_list *ids);
 
 bool topic_backup_find(struct topic_backup *backup);
 /* Fills `range`, whose runs the caller frees in any case. All their objects were in the store's listing. */

@@ -12,6 +12,9 @@ struct search {
     struct topic_backup *backup;
     struct map unnamed; /* Topic id -> struct namesake, of those that only earlier checkpoints have. */
     VEC(struct namesake) found;
+
+    bool goes_by_time;     /* Only the next count, whatever they are called now. */
+    topic_id_list holders; /* Those that had the name at the time. */
 };
 
 static const struct tier_checkpoint *newest_metadata(const struct topic_backup *backup)
@@ -26,11 +29,20 @@ int64_t topic_backup_window_start_ms(const struct topic_backup *backup)
     return delay_ms < newest_ms ? newest_ms - delay_ms : 0;
 }
 
-/* A deleted topic that can still be undeleted goes by the name that it had. */
-static bool has_wanted_name(const struct topic_backup *backup, const struct image *image,
-                            const struct topic *topic)
+static bool is_holder(const struct search *self, struct uuid id)
 {
-    return str_is(topic_public_name(image, topic), backup->name) && image_is_uploaded(image, topic);
+    for (size_t i = 0; i < self->holders.count; i++)
+        if (uuid_eq(self->holders.items[i], id))
+            return true;
+    return false;
+}
+
+/* A deleted topic that can still be undeleted goes by the name that it had. */
+static bool has_wanted_name(const struct search *self, const struct image *image, const struct topic *topic)
+{
+    bool has_name = self->goes_by_time ? is_holder(self, topic->id)
+                                       : str_is(topic_public_name(image, topic), self->backup->name);
+    return has_name && image_is_uploaded(image, topic);
 }
 
 static bool is_wanted(const struct topic_backup *backup, struct uuid id)
@@ -80,7 +92,7 @@ static bool take_metadata(void *context, struct tier_checkpoint *metadata)
 
     for (size_t at = 0; map_next(&metadata->image->topics, &at, &topic);) {
         const struct namesake *unnamed = map_get(&self->unnamed, &topic->id, sizeof topic->id);
-        if (unnamed && has_wanted_name(backup, metadata->image, topic)) {
+        if (unnamed && has_wanted_name(self, metadata->image, topic)) {
             vec_push(&self->found, *unnamed);
             wanted = is_wanted(backup, topic->id) ? topic : wanted;
         }
@@ -183,17 +195,31 @@ static bool search_tiered_metadata(struct topic_backup *backup)
 
 /* ---- the choice ---- */
 
+/* Any other time is rejected later, with the window in the message. */
+static bool is_in_window(const struct topic_backup *backup)
+{
+    return backup->at_ms != INT64_MAX && backup->at_ms >= topic_backup_window_start_ms(backup);
+}
+
 static void refuse_choice(const struct search *self)
 {
     const struct topic_backup *backup = self->backup;
     const struct image *newest = newest_metadata(backup)->image;
     struct findings *findings = backup->restore->findings;
+    bool has_time = is_in_window(backup);
     char id[UUID_TEXT], time[TIME_TEXT];
 
     if (self->found.count && backup->id)
         findings_refuse(findings,
                         "no topic %s in the store has the id %s. Choose one of these:", backup->name,
                         uuid_print(*backup->id, id));
+    else if (self->found.count && has_time && !self->holders.count)
+        findings_refuse(findings,
+                        "no topic was called %s at %s. These had the name at another time:", backup->name,
+                        restore_time_print(backup->at_ms, time));
+    else if (self->goes_by_time && !self->found.count)
+        findings_refuse(findings, "the store has no backup of the topic that was called %s at %s",
+                        backup->name, restore_time_print(backup->at_ms, time));
     else if (self->found.count)
         findings_refuse(findings,
                         "the store has several topics that were called %s. Choose one:", backup->name);
@@ -222,8 +248,11 @@ bool topic_backup_find(struct topic_backup *backup)
     const struct image *newest = newest_metadata(backup)->image;
     const struct topic *topic;
 
+    bool good = !is_in_window(backup) || topic_names_find(backup, &self.holders);
+    self.goes_by_time = backup->id ? is_holder(&self, *backup->id) : self.holders.count > 0;
+
     for (size_t at = 0; map_next(&newest->topics, &at, &topic);) {
-        if (!has_wanted_name(backup, newest, topic))
+        if (!has_wanted_name(&self, newest, topic))
             continue;
 
         vec_push(&self.found, ((struct namesake){topic->id, backup->source->set.newest_ms}));
@@ -231,13 +260,15 @@ bool topic_backup_find(struct topic_backup *backup)
             backup->topic = topic;
     }
 
-    bool good = (backup->topic && backup->id) || search_earlier_metadata(&self);
-    if (good && (!backup->topic || (!backup->id && self.found.count > 1))) {
+    good = good && ((backup->topic && backup->id) || search_earlier_metadata(&self));
+    bool is_unique = (is_in_window(backup) ? self.holders.count : self.found.count) == 1;
+    if (good && (!backup->topic || (!backup->id && !is_unique))) {
         refuse_choice(&self);
         good = false;
     }
     map_free(&self.unnamed);
     vec_free(&self.found);
+    vec_free(&self.holders);
     if (!good || !search_tiered_metadata(backup))
         return false;
 

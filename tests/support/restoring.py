@@ -39,6 +39,20 @@ def refusal(node, *more):
     return done.stderr
 
 
+def accept(failed):
+    """Runs the command that a failed one has printed last."""
+    assert failed.returncode == 1, failed.stdout + failed.stderr
+    line = failed.stderr.splitlines()[-1]
+    return subprocess.run(["sh", "-c", f'cairn() {{ "$0" "$@"; }}; {line}', CAIRN], capture_output=True, text=True, timeout=GUARD_S)
+
+
+def incomplete(node, *more):
+    """The report of a restore that succeeds only when its gaps are accepted."""
+    done = accept(run(node, "-o", "json", *more))
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)[0]
+
+
 def lose(cluster):
     for node in cluster.nodes.values():
         node.process.kill()

@@ -97,6 +97,43 @@ static bool plan_partitions(struct backup_read *self)
     return true;
 }
 
+/* What the checkpoints alone show. With --at, the window has that part. */
+static void note_partition_gaps(struct backup_read *self, int32_t index, struct findings *notes)
+{
+    const struct cut *cut = &self->backup.cut;
+    const struct topic *topic = self->backup.topic;
+    bool must_catch_up = !cut->is_shut_down && !cut_reason_to_pass_over(cut, topic);
+
+    if (must_catch_up && !cut_partition_of(cut, topic->id, index)->covered_ms)
+        findings_differ(notes,
+                        CUT_INCOMPLETE "the uploads of %s-%d have not caught up in any checkpoint, so it may "
+                                       "lack records",
+                        self->backup.name, index);
+}
+
+static bool check_gaps(struct backup_read *self)
+{
+    struct restore *core = &self->restore.core;
+    struct findings *notes = &self->source.findings;
+    size_t shown = notes->differences.count;
+    bool good = true;
+
+    if (self->backup.at_ms == INT64_MAX) {
+        restore_missing_checkpoints(notes, &self->source);
+        for (size_t i = 0; i < self->partitions.count; i++)
+            note_partition_gaps(self, self->partitions.items[i].index, notes);
+    }
+
+    for (size_t i = 0; i < notes->differences.count; i++) {
+        struct str note = str_of(notes->differences.items[i]);
+        if (restore_gap_of(note.data))
+            good &= restore_accept_gap(core, note);
+        else if (i < shown)
+            restore_warn(core, note);
+    }
+    return good;
+}
+
 static bool plan(struct backup_read *self)
 {
     struct restore *core = &self->restore.core;
@@ -104,9 +141,9 @@ static bool plan(struct backup_read *self)
 
     bool good = restore_open_store(&self->restore) && verify_find_owner(&self->restore) &&
                 restore_source_choose(core, &self->source) && topic_backup_find(&self->backup) &&
-                check_partitions(self) && plan_partitions(self);
+                check_partitions(self) && plan_partitions(self) && check_gaps(self);
 
-    import_report_print_list(stderr, "cairn: warning: ", &self->source.findings.differences);
+    import_report_print_list(stderr, "cairn: warning: ", &core->accepted.differences);
     import_report_print_list(stderr, "cairn: warning: ", &core->warnings);
     return good;
 }
@@ -155,6 +192,8 @@ static bool print_partition(struct backup_read *self, const struct planned_parti
         self->reader.committing = cut->committing;
 
     enum err err = tier_read_committed(&self->reader, &why);
+    if (err && *self->reader.suspect)
+        self->restore.core.damaged_key = self->reader.suspect;
     if (err && !why.size)
         buf_printf(&why, "%s", err_text(err));
     if (err)
@@ -176,7 +215,7 @@ static void backup_read_free(struct backup_read *self)
     topic_backup_free(&self->backup);
     restore_source_free(&self->source);
     restore_free(&self->restore.core);
-    shell_store_close(self->restore.core.store);
+    shell_store_close(self->restore.store);
     import_free(&self->restore.node);
 }
 
@@ -195,6 +234,7 @@ int cli_backup_read(const struct args *args)
 
     progress_clear(&self.progress);
     import_report_print_list(stderr, "cairn: ", &self.restore.node.findings.refusals);
+    restore_print_acceptance(&self.restore);
     backup_read_free(&self);
     return good ? 0 : 1;
 }

@@ -125,6 +125,7 @@ bool restore_open_store(struct restore_command *restore)
     restore->core.findings = &node->findings;
     restore->core.options.from = arg_text(node->args, "--from", NULL);
     restore->core.options.after_gaps = arg_flag(node->args, "--after-gaps");
+    restore->core.options.allow_incomplete = arg_flag(node->args, "--allow-incomplete");
     restore->core.options.latest_cut = arg_flag(node->args, "--latest-cut");
 
     const char *topic;
@@ -135,7 +136,9 @@ bool restore_open_store(struct restore_command *restore)
     if (!err)
         err = encryption_check_config(&node->config, &why);
     if (!err)
-        err = shell_store_open(&node->config, &restore->core.store, &why);
+        err = shell_store_open(&node->config, &restore->store, &why);
+    if (!err)
+        restore->core.store = restore_gaps_skip_objects(restore, restore->store);
     if (err == ERR_MISSING && !why.size)
         buf_printf(&why, "%s names no remote store. Set remote.log.storage.url", node->file);
 
@@ -241,10 +244,14 @@ int cli_restore(const struct args *args)
         status = 0;
     if (status == 1) {
         if (is_open && open_node(&restore) && restore_target_check(&restore) && restore_plan_get(&restore) &&
-            (node->dry_run || restore_target_write(&restore)))
+            restore_gaps_check(&restore) && (node->dry_run || restore_target_write(&restore)))
             status = 0;
-        verify((status == 0) == (node->findings.refusals.count == 0));
-        if (status == 0) {
+        verify((status == 0) == (node->findings.refusals.count == 0 && !restore.core.is_incomplete));
+
+        /* The plan has to be replaced, and --new does that only on a node that has used it. */
+        if (restore.core.damaged_key && restore.core.plan.bytes.size && !node->dry_run)
+            restore_plan_mark_used(&restore);
+        if (node->findings.refusals.count == 0) {
             restore_time_warn(&restore);
             restore_warn_of_expiry(&restore.core);
         }
@@ -253,7 +260,7 @@ int cli_restore(const struct args *args)
     restore_free(&restore.core);
     if (restore.core.options.drill)
         shell_store_close(restore.plan_store);
-    shell_store_close(restore.core.store);
+    shell_store_close(restore.store);
     import_free(node);
     return status;
 }

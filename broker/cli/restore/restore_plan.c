@@ -405,7 +405,7 @@ bool restore_plan_get(struct restore_command *restore)
 {
     struct rounds rounds;
     struct restore_history history = {0};
-    restore->plan_store = restore->core.store;
+    restore->plan_store = restore->store;
     if (restore->core.options.drill && !open_drill(restore))
         return false;
     if (!restore->plan_store)

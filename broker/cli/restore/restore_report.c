@@ -10,7 +10,7 @@
 struct totals {
     int64_t topics, tiered, backed_up, users, configs, offsets, bytes;
     finding_list empty;   /* Topics that are not uploaded; the names are borrowed. */
-    finding_list missing; /* The differences about lost objects; borrowed too. */
+    finding_list missing; /* The differences about what the store lacks; borrowed too. */
     finding_list unexamined;
 };
 
@@ -45,8 +45,8 @@ static struct totals count(const struct restore_plan *plan)
         totals.offsets += (int64_t)plan->locals.groups.items[i].offsets.count;
     for (size_t i = 0; i < plan->metadata.findings.differences.count; i++) {
         char *text = plan->metadata.findings.differences.items[i];
-        if (strncmp(text, RESTORE_MISSING, strlen(RESTORE_MISSING)) == 0)
-            vec_push(&totals.missing, text + strlen(RESTORE_MISSING));
+        if (restore_gap_of(text))
+            vec_push(&totals.missing, (char *)restore_gap_of(text));
     }
     return totals;
 }
@@ -171,8 +171,8 @@ static void print_text(const struct restore_command *restore, const struct total
     import_report_print_list(stdout, "  - ", &plan->metadata.findings.differences);
     printf("Not examined:\n");
     import_report_print_list(stdout, "  - ", &totals->unexamined);
-    if (restore->node.dry_run) {
-        printf("Dry run: nothing was written.\n");
+    if (restore->node.dry_run || restore->core.is_incomplete) {
+        puts(restore->node.dry_run ? "Dry run: nothing was written." : "Nothing was restored.");
         return;
     }
     printf(
@@ -196,10 +196,12 @@ void restore_report(const struct restore_command *restore)
         print_text(restore, &totals);
     fflush(stdout);
     import_report_print_list(stderr, "cairn: ", &restore->node.findings.refusals);
-    import_report_print_list(stderr, "cairn: warning: " RESTORE_MISSING, &totals.missing);
-    if (totals.missing.count)
-        fprintf(stderr, "cairn: warning: if those objects may still arrive, as in a replica of the bucket, "
-                        "wait for them and restore with --new\n");
+    import_report_print_list(
+        stderr, restore->core.is_incomplete ? "cairn: " RESTORE_MISSING : "cairn: warning: " RESTORE_MISSING,
+        &totals.missing);
+    if (totals.missing.count && restore->joined)
+        fprintf(stderr, "cairn: warning: that is by an earlier plan; --new looks at the store again\n");
+    restore_print_acceptance(restore);
 
     for (size_t i = 0; i < totals.unexamined.count; i++)
         mem_free(totals.unexamined.items[i]);

@@ -191,7 +191,7 @@ static void verification_free(struct verification *self)
     vec_free(&self->needed);
     arena_free(&self->arena);
     restore_free(&self->restore.core);
-    shell_store_close(self->restore.core.store);
+    shell_store_close(self->restore.store);
     import_free(&self->restore.node);
 }
 

@@ -11,7 +11,7 @@ import confluent_kafka
 import pytest
 from support.backup_tools import Counter, backup_settings, lose_and_restore, produce, records_of, wait_for_backup
 from support.cluster import GUARD_S, wait_for
-from support.restoring import TIERED, checkpoints, lose, restore, settings, values_of, wait_for_cut, write
+from support.restoring import TIERED, checkpoints, incomplete, lose, restore, settings, values_of, wait_for_cut, write
 from support.tiered_tools import claims_in
 
 INTERVAL_MS, DELAY_MS = 1000, 12000  # The default delay.
@@ -86,7 +86,7 @@ def wait_for_pruning(store):
 def restore_from(cluster, copy):
     lose(cluster)
     cluster.settings["remote.log.storage.url"] = f"file://{copy}"
-    reports = [restore(node) for node in cluster.nodes.values()]
+    reports = [restore(node, "--allow-incomplete") for node in cluster.nodes.values()]
     cluster.start()
     return reports[0]
 
@@ -142,7 +142,7 @@ def test_a_topic_that_the_copy_has_missed_takes_its_transactions_along(clusters,
         os.remove(path)
     shutil.rmtree(*set(tmp_path.glob("*/*/*")) - folders)
 
-    assert any("new-0" in note for note in restore(cluster.nodes[1])["missing"])
+    assert any("new-0" in note for note in incomplete(cluster.nodes[1])["missing"])
     assert (values_of(cluster.start(), "old"), values_of(cluster, "new")) == (["alone"], [])
 
 

@@ -8,7 +8,7 @@ import pytest
 from support.backup_keys import FIRST, KEY, OLD_KEYS, SECOND
 from support.backup_tools import backup_settings, holding, produce, records_of, wait_for_backup
 from support.cluster import CAIRN, GUARD_S, wait_for
-from support.restoring import checkpoints, lose, refusal, restore, run
+from support.restoring import checkpoints, incomplete, lose, refusal, restore, run
 from support.wire_numbers import crc32c
 
 PASSWORD, USER = "password-of-a-keystore", "user-with-a-hash"
@@ -131,7 +131,7 @@ def test_a_restore_does_not_fall_back_to_clear_text(clusters, tmp_path):
 
     newest.write_bytes(changed)
     assert newest.name + " is damaged, and the metadata of" in refusal(node)
-    assert any(newest.name + " is damaged" in note for note in restore(node, "--allow-weaker-security")["missing"])
+    assert any(newest.name + " is damaged" in note for note in incomplete(node, "--allow-weaker-security")["missing"])
 
 
 def test_brokers_get_the_key_one_by_one_and_none_goes_back_in_silence(clusters, tmp_path):

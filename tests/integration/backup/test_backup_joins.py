@@ -31,10 +31,10 @@ def check_join(cluster, blocker, join):
     assert wait_for_status(cluster, "examined_ms") >= point_ms
     cluster.nodes[1].kill()
     blocker.unlink()
-    report = lose_and_restore(cluster)
+    report = lose_and_restore(cluster, "--allow-incomplete")
 
     assert report["cut_ms"] >= point_ms and counter.check_restored() == counter.done
-    assert [note for note in report["differences"] if "the uploads of late-0 had not caught up" in note]
+    assert [note for note in report["missing"] if "the uploads of late-0 had not caught up" in note]
 
 
 def test_a_promoted_topic(clusters, tmp_path):

@@ -11,7 +11,7 @@ from support.backup_reading import EARLY, EARLY_VALUES, HOUR_MS, moment, read, r
 from support.backup_tools import COMPACTED, backup_settings, delete_records, holding, produce, segments_in, start_of, topic_id, wait_for_backup
 from support.clients import Writer
 from support.cluster import GUARD_S, wait_for
-from support.restoring import TIERED, values_of, wait_for_cut
+from support.restoring import TIERED, lose, restore, values_of, wait_for_cut
 
 
 @pytest.fixture
@@ -60,6 +60,51 @@ def test_topics_of_one_name_are_told_apart_by_id(cluster, options):
     assert read(cluster, "t", f"--id={old_id}") == EARLY_VALUES
     assert read(cluster, "t", f"--id={topic_id(cluster, 't')}") == ["new"]
     assert "has the id" in refusal(cluster, "t", "--id", "A" * 21 + "Q")
+
+
+def test_a_name_means_the_topic_that_had_it_at_the_time(cluster):
+    def note(**values):
+        wait_for_backup(cluster)
+        times.append((moment(), values))
+        wait_for_backup(cluster)
+
+    def create(name, value):
+        cluster.create(name)
+        produce(cluster, name, [("k", value)])
+
+    times = []
+    create("a", "first")
+    note(a="first")
+
+    cluster.cairn("topic", "delete", "a")
+    cluster.cairn("topic", "undelete", "a", "--as", "b")
+    create("a", "second")
+    note(a="second", b="first")
+
+    for name in "a", "b":
+        cluster.cairn("topic", "delete", name)
+    cluster.cairn("topic", "undelete", "a", "--as", "c")
+    cluster.cairn("topic", "undelete", "b", "--as", "a")
+    note(a="first", c="second")
+
+    cluster.cairn("topic", "delete", "a")
+    create("a", "third")
+    note(a="third", c="second")
+
+    cluster.cairn("topic", "undelete", "a", "--replace")
+    note(a="first", c="second")
+    cluster.cairn("topic", "delete", "c", "--permanent")
+    note(a="first")
+
+    for at, values in times:
+        assert {name: read(cluster, name, "--at", at) for name in values} == {name: [value] for name, value in values.items()}
+    assert "no topic was called c at" in refusal(cluster, "c", "--at", times[1][0])
+
+    for at, values in times[1:4]:
+        lose(cluster)
+        restore(cluster.nodes[1], "--drill", "--at", at)
+        cluster.start()
+        assert {name: values_of(cluster, name) for name in values} == {name: [value] for name, value in values.items()}
 
 
 def test_a_retention_that_is_too_short_is_undone(cluster):

@@ -169,7 +169,7 @@ def test_a_lost_tail_moves_the_cut_before_the_shutdown(clusters, tmp_path):
     for path in holding(segments_in(tmp_path), "last-record"):
         path.unlink()
 
-    report = lose_and_restore(cluster)
+    report = lose_and_restore(cluster, "--allow-incomplete")
 
     assert not report["shut_down"] and any("orders-0" in note for note in report["missing"])
     assert records_of(cluster, "orders") == ["0 0 k first"]

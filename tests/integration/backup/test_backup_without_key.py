@@ -52,7 +52,7 @@ def segments(store):
     return list(store.glob("*/*/*/*/*.log"))
 
 
-def stop_and_restore(cluster, store):
+def stop_and_restore(cluster, store, *options):
     """Returns the restore's report, after it has compared the records."""
     keyless = cluster.nodes[2]
     write(cluster, "uploaded")
@@ -65,7 +65,7 @@ def stop_and_restore(cluster, store):
     assert "shutting down without writing the metadata" in keyless.log()
     assert not holding(list(store.glob("*/*/checkpoints/*/*")), "-topic")
 
-    report = lose_and_restore(cluster)
+    report = lose_and_restore(cluster, *options)
     assert {topic: records_of(cluster, topic) for topic in TOPICS} == before
     return report
 
@@ -79,6 +79,6 @@ def test_a_later_topic_is_reported_and_keeps_the_cut_before_the_shutdown(cluster
     cluster.place("later", "2")
     produce(cluster, "later", [("k", "v")])
 
-    report = stop_and_restore(cluster, tmp_path)
+    report = stop_and_restore(cluster, tmp_path, "--allow-incomplete")
     assert not report["shut_down"] and "partitions were added after the last broker" in str(report["differences"])
     assert "partitions 0 to 0 of the topic with id" in str(report["missing"])

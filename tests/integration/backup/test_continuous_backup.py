@@ -10,7 +10,7 @@ from support.backup_tools import (COMPACTED, Counter, backup_settings, delete_re
                                   lose_and_restore, notes_of, produce, records_of, segments_in, start_of, wait_for_backup)
 from support.backup_waits import wait_for_status
 from support.cluster import GUARD_S, wait_for
-from support.restoring import lose, refusal, restore, run, settings
+from support.restoring import incomplete, lose, refusal, restore, run, settings
 
 
 def test_all_topics_come_back_at_their_offsets(clusters, tmp_path):
@@ -143,7 +143,7 @@ def test_a_lost_object_is_uploaded_again(clusters, tmp_path):
     wait_for_backup(cluster)
 
     holding(segments_in(tmp_path), "first")[0].unlink()
-    assert any("orders-0" in note for note in restore(cluster.nodes[1], "--dry-run")["missing"])
+    assert any("orders-0" in note for note in incomplete(cluster.nodes[1], "--dry-run")["missing"])
     assert cluster.nodes[1].stop() == 0
     cluster.start()
 
@@ -175,7 +175,7 @@ def test_records_that_the_partition_has_lost_stay_in_the_store(clusters, tmp_pat
     assert "has lost records that its backup has" in cluster.nodes[1].log()
     assert holding(segments_in(tmp_path), "only-copy")
     assert "orders-0 has lost records that only the remote store has" in cluster.run("doctor").stdout
-    assert "orders-0 has lost records" in lose_and_restore(cluster)["missing"][0]
+    assert "orders-0 has lost records" in lose_and_restore(cluster, "--allow-incomplete")["missing"][0]
     assert records_of(cluster, "orders") == ["0 0 k after"]
 
 

@@ -15,7 +15,7 @@ from support.clients import committed_offsets, lines_of
 from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, wait_for
 from support.http_api import Api
 from support.listener_tools import MAP, PLAIN, change, is_open, listeners, protocols, serves, tls_client
-from support.restoring import (TIERED, checkpoints, command, lose, offsets_of, refusal, restore, run, settings, values_of,
+from support.restoring import (TIERED, accept, checkpoints, command, incomplete, lose, offsets_of, refusal, restore, run, settings, values_of,
                                wait_for_cut, write)
 from support.stores import Identity
 from support.wire_numbers import crc32c
@@ -186,7 +186,7 @@ def test_deleted_segments_and_damaged_checkpoints(single, tmp_path):
         with open(path, "r+b") as file:
             file.seek(os.path.getsize(path) // 2)
             file.write(b"damage")
-    done = run(node)
+    done = accept(run(node))
     assert done.returncode == 0 and " s ago" in done.stdout and "events-0 begins at offset 1 instead of 0" in done.stdout
     assert all(os.path.relpath(path, tmp_path) + " is damaged" in done.stdout for path in newest)
     assert done.stdout.index("Stop all clients") < done.stdout.index("Start the node")
@@ -234,12 +234,12 @@ def test_a_topic_that_never_caught_up_is_named_and_old_checkpoints_do_not_hold_t
     assert producer.flush(GUARD_S) == 0
     single.cairn("config", "set", "remote.storage.enable=true", "--topic", "backlog")
     tiered_ms = int(time.time() * 1000)
-    wait_for(lambda: restore(node, "--dry-run")["cut_ms"] > tiered_ms, "the last checkpoint without the topic to be old")
+    wait_for(lambda: restore(node, "--dry-run", "--allow-incomplete")["cut_ms"] > tiered_ms, "the last checkpoint without the topic to be old")
     lose(single)
     newest = checkpoints(tmp_path, "state")[-1]
     for confirmed_ms in tiered_ms - 30 * 86400 * 1000, int(time.time() * 1000):
         write_state_without_topics(newest[:-len("0123456789abcdef.state")] + "0123456789abcdef.state", confirmed_ms)
-        report = restore(node, "--dry-run")
+        report = incomplete(node, "--dry-run")
         assert report["cut_ms"] > tiered_ms and not any("damaged" in note for note in report["differences"])
         assert any("backlog-0 had not caught up" in note for note in report["differences"])
 

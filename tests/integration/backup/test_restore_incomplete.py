@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import TopicPartition
 from support.clients import committed_offsets
 from support.cluster import GUARD_S, wait_for
-from support.restoring import checkpoints, lose, offsets_of, restore, run, values_of, wait_for_cut, write
+from support.restoring import accept, checkpoints, incomplete, lose, offsets_of, restore, run, values_of, wait_for_cut, write
 from support.s3_mock import isolated
 from support.tiered_tools import LATEST, TieredCluster, base_of
 
@@ -62,8 +62,11 @@ def test_one_lost_object_costs_no_other_records(target, ending, number, size):
     else:
         os.truncate(path, size % path.stat().st_size)
 
-    missing, = restore(target.nodes[1], "--dry-run")["missing"]
-    done = run(target.nodes[1])
+    missing, = incomplete(target.nodes[1], "--dry-run")["missing"]
+    for _ in range(2):  # The first must not leave data that the second takes for a restore.
+        failed = run(target.nodes[1], "--once")
+        assert failed.returncode == 1 and missing in failed.stderr and "cairn server" not in failed.stdout
+    done = accept(failed)
     assert done.returncode == 0 and path.name in missing and missing in done.stderr and "INCOMPLETE" in done.stdout
     check_goes_on(target, [offset for offset in range(600) if offset not in lost])
 
@@ -71,7 +74,7 @@ def test_one_lost_object_costs_no_other_records(target, ending, number, size):
 def test_after_gaps_downloads_nothing(target):
     lost, after = target.objects_of_id("*", "log")[2:4]
     lost.unlink()
-    report = restore(target.nodes[1], "--after-gaps")
+    report = incomplete(target.nodes[1], "--after-gaps")
     assert report["local_bytes"] == 0 and f"begins at offset {base_of(after)} " in report["missing"][0]
     check_goes_on(target, range(base_of(after), 600))
 
@@ -80,7 +83,7 @@ def test_a_generation_without_checkpoints_is_reported(target):
     generation = target.objects_of_id("*", "log")[0].parents[2]
     shutil.copytree(generation, generation.with_name("f" * 16), ignore=shutil.ignore_patterns("checkpoints"))
 
-    missing, = restore(target.nodes[1], "--dry-run")["missing"]
+    missing, = incomplete(target.nodes[1], "--dry-run")["missing"]
     assert "f" * 16 + "/ has segments but no intact metadata checkpoint" in missing
     assert restore(target.nodes[1], "--dry-run", "--from", generation.name)["missing"] == []
 
@@ -118,7 +121,7 @@ def test_a_transaction_in_a_lost_newest_segment_is_aborted_everywhere(clusters):
     lose(cluster)
 
     newest.unlink()
-    assert restore(node)["aborted_transactions"] == 1
+    assert incomplete(node)["aborted_transactions"] == 1
     cluster.start()
     assert [values_of(cluster, topic) for topic in topics] == [["first"], ["first"]]
 

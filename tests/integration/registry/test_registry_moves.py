@@ -125,7 +125,7 @@ def test_unchanged_schemas_are_renewed_and_lost_ones_are_reported(clusters, tmp_
     assert "schema" in restore(node, "--dry-run")["missing"][0]
     for path in tmp_path.glob("*/*/checkpoints/1/*.schemas"):
         path.unlink()
-    assert "no checkpoint has the schema registry" in restore(node)["missing"][0]
+    assert "no checkpoint has the schema registry" in restore(node, "--allow-incomplete")["missing"][0]
 
     cluster.start()
     assert ask(node, "GET", "/subjects") == []
