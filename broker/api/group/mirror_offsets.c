@@ -152,8 +152,12 @@ static int16_t take_unless_own(const struct delivery *self, struct group *group,
     bool repeated = mark->copied_offset > 0 && sent.source_offset == mark->copied_offset - 1;
     bool moved =
         comparable ? sent.source_offset != mark->source_offset : sent.change == OFFSET_MOVED && !repeated;
-    if (!moved || !takes_offsets(group)) {
-        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = sent.source_offset});
+    /* A reset at the source comes as a change. This request was delayed, and a later one has overtaken it. */
+    bool is_outdated =
+        comparable && sent.change == OFFSET_UNCHANGED && sent.source_offset < mark->source_offset;
+    if (is_outdated || !moved || !takes_offsets(group)) {
+        int64_t source_offset = is_outdated ? mark->source_offset : sent.source_offset;
+        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = source_offset});
         renew(self, group, topic, sent.index);
         return KE_NONE;
     }
