@@ -35,7 +35,7 @@ def test_a_controller_needs_only_its_metadata_directory(clusters):
                           listeners=f"CONTROLLER://{node.host}:{CONTROLLER_PORT}")[-1]
     for starts in 1, 2:
         node.launch(node.command(path))
-        wait_for(lambda: node.log().count(f"log.dirs={node.disks[0]} ") == starts, "the start")
+        wait_for(lambda starts=starts: node.log().count(f"log.dirs={node.disks[0]} ") == starts, "the start")
         wait_for(lambda: is_ready(node), "the controller")
         node.stop()
     assert "/tmp/kafka-logs" not in node.log() + run("kafka-storage", "info", "--config", path).stdout
