@@ -96,6 +96,8 @@ struct disk_ops {
      */
     void (*defer)(struct disk *disk, const char *dir, struct disk_task *task);
     void (*finish)(struct disk *disk, const char *dir); /* Waits for those tasks. */
+    /* Like space(), for inodes. ERR_UNSUPPORTED, or NULL: they have no limit. */
+    enum err (*inodes)(struct disk *disk, const char *path, int64_t *total, int64_t *free);
 };
 
 struct disk {

@@ -35,6 +35,7 @@ struct live_broker {
     struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
     int64_t place;            /* See places.h. 0: it has sent this controller no heartbeat. */
     bool has_new_listeners;   /* It has registered with others, while the level recorded no places. */
+    bool has_full_disk;       /* By its last heartbeat, it has no room for deleted topics. */
     /* In directories.c: */
     int64_t stamps[BROKER_DIRECTORIES_MAX]; /* As reported, in the order of its registration; 0: none. */
     int64_t stamps_recorded_ms;

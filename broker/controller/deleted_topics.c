@@ -166,8 +166,29 @@ static bool has_replica_on(const struct topic *topic, int32_t broker_id)
     return false;
 }
 
+struct str controller_why_no_room(const struct controller *controller, const struct topic *replaced,
+                                  int32_t freed_partitions, struct arena *arena)
+{
+    const struct image *image = controller->image;
+    const struct live_broker *live;
+
+    int64_t kept = image->partition_count - image_visible_partition_count(image);
+    if (kept - freed_partitions + replaced->partition_count > DELETED_PARTITIONS_MAX)
+        return STR("deleted topics would have over 10,000 partitions");
+
+    for (size_t at = 0; map_next(&controller->live, &at, (void *)&live);)
+        if (live->has_full_disk && has_replica_on(replaced, live->id))
+            return arena_printf(arena, "a disk of broker %d is over %d %% full", live->id,
+                                DELETED_DISK_PERCENT_MAX);
+    return STR("");
+}
+
 void controller_free_disks(struct controller *controller, const struct broker_heartbeat_request *request)
 {
+    struct live_broker *live = map_get_int(&controller->live, request->broker_id);
+    if (live)
+        live->has_full_disk = request->has_full_disk;
+
     for (int32_t i = 0; i < request->disk_space_topics.count && i < EXPIRIES_PER_REVIEW; i++) {
         const struct topic *topic = image_topic_by_id(controller->image, request->disk_space_topics.items[i]);
         if (!topic || !topic->is_deleted || !has_replica_on(topic, request->broker_id))

@@ -29,6 +29,9 @@ void controller_delete_permanently(struct controller *controller, const struct t
 
 void controller_review_deleted(struct controller *controller, int64_t now_ms);
 int64_t controller_deleted_deadline(const struct controller *controller); /* INT64_MAX: none. */
+/* Why deleting `replaced` would cost a deleted topic for lack of room; empty: it would not. */
+struct str controller_why_no_room(const struct controller *controller, const struct topic *replaced,
+                                  int32_t freed_partitions, struct arena *arena);
 /* Deletes the topics that the broker has named for lack of space. */
 void controller_free_disks(struct controller *controller, const struct broker_heartbeat_request *request);
 

@@ -28,7 +28,7 @@ static void measure_disks(struct usage_pages *usage, struct replicas *replicas)
         if (dir->failed ||
             dir->disk->ops->space(dir->disk, dir->path, &disk->total_bytes, &disk->usable_bytes))
             disk->total_bytes = disk->usable_bytes = -1;
-        disk->freeing_bytes = moving_freeing_bytes(replicas, dir);
+        disk->freeing_bytes = moving_freeing(replicas, dir).bytes;
         disk->is_open = !dir->failed && !dir->cordoned;
         disk->is_full = dir->full;
         if (!dir->failed && dir->disk->ops->device)

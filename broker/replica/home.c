@@ -426,7 +426,7 @@ static void put_away(struct partition *partition, bool keep)
     struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);
     if (log && !keep)
-        moving_note_freed(replicas, dir, plog_size(log));
+        moving_note_freed(replicas, dir, log);
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));

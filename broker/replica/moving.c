@@ -8,7 +8,8 @@
 enum { SAVED_MS = 200, FETCH_BYTES_MIN = 32 * 1024, LARGE_FETCH_BYTES = 4 * FETCH_BYTES_MIN };
 /* A pause is cut into pieces, since the rate may rise meanwhile. */
 enum { PAUSE_MS_MAX = 1000, MS_PER_S = 1000, US_PER_MS = 1000 };
-enum { DELETION_MS = 10000 }; /* What the deletion of a replica's files may take. */
+enum { DELETION_MS = 10000 };      /* What the deletion of a replica's files may take. */
+enum { FIRST_DELETION_MS = 2000 }; /* A disk that is still full by then has used what they have freed. */
 
 /* ---- the throttle ---- */
 
@@ -175,29 +176,42 @@ static void forget_deleted(struct replicas *replicas)
             replicas->freed.count * sizeof *replicas->freed.items);
 }
 
+static void add_freed(struct freed_replica *sum, const struct freed_replica *freed)
+{
+    sum->bytes += freed->bytes;
+    sum->replica_count += freed->replica_count;
+    sum->segment_count += freed->segment_count;
+}
+
 /* Removals on one disk within a second share an entry, which bounds the list. */
-void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, int64_t bytes)
+void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, const struct plog *log)
 {
     int64_t delay_ms = broker_setting_int(replicas->settings, "log.segment.delete.delay.ms");
     int64_t gone_ms =
         env_now(replicas->env) + (delay_ms < FOR_EVER_MS ? delay_ms : FOR_EVER_MS) + DELETION_MS;
+    struct freed_replica freed = {.dir = dir,
+                                  .bytes = plog_size(log),
+                                  .gone_ms = gone_ms,
+                                  .replica_count = 1,
+                                  .segment_count = (int64_t)log->segments.count};
     forget_deleted(replicas);
 
     for (size_t i = replicas->freed.count; i-- > 0 && replicas->freed.items[i].gone_ms > gone_ms - MS_PER_S;)
         if (replicas->freed.items[i].dir == dir) {
-            replicas->freed.items[i].bytes += bytes;
+            add_freed(&replicas->freed.items[i], &freed);
             return;
         }
-    vec_push(&replicas->freed, ((struct freed_replica){dir, bytes, gone_ms}));
+    vec_push(&replicas->freed, freed);
 }
 
-int64_t moving_freeing_bytes(struct replicas *replicas, const struct log_dir *dir)
+struct freed_replica moving_freeing(struct replicas *replicas, const struct log_dir *dir)
 {
-    int64_t now_ms = env_now(replicas->env), bytes = 0;
+    int64_t now_ms = env_now(replicas->env) + (dir->full ? DELETION_MS - FIRST_DELETION_MS : 0);
+    struct freed_replica sum = {.dir = dir};
     forget_deleted(replicas);
 
     for (size_t i = 0; i < replicas->freed.count; i++)
         if (replicas->freed.items[i].dir == dir && replicas->freed.items[i].gone_ms > now_ms)
-            bytes += replicas->freed.items[i].bytes;
-    return bytes;
+            add_freed(&sum, &replicas->freed.items[i]);
+    return sum;
 }

@@ -37,6 +37,7 @@ struct move_pace {       /* Of one replica, in its fetcher. */
 struct freed_replica { /* It was removed, and its files may still be on the disk. */
     const struct log_dir *dir;
     int64_t bytes, gone_ms;
+    int64_t replica_count, segment_count;
 };
 
 /* Whether the balancer is moving a replica to this broker that is not in sync yet. */
@@ -58,7 +59,8 @@ void moving_trim_slice(struct plog *log, int64_t offset, struct plog_slice *slic
 /* The open directory with the most room below balancer.disk.max.load; NULL: there is none. */
 struct log_dir *moving_choose_dir(const struct replicas *replicas);
 
-void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, int64_t bytes);
-int64_t moving_freeing_bytes(struct replicas *replicas, const struct log_dir *dir);
+void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, const struct plog *log);
+/* The sum of those whose files are yet to be deleted. */
+struct freed_replica moving_freeing(struct replicas *replicas, const struct log_dir *dir);
 
 #endif

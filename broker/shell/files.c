@@ -458,6 +458,22 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     return OK;
 }
 
+static enum err disk_inodes(struct disk *disk, const char *path, int64_t *total, int64_t *free_inodes)
+{
+    struct statvfs status;
+    (void)disk;
+    if (statvfs(path, &status))
+        return err_of(errno);
+
+    bool always_says_none = status.f_favail == 0 && !lacks_inodes(path, &status);
+    if (status.f_files == 0 || status.f_files > INT64_MAX || always_says_none)
+        return ERR_UNSUPPORTED;
+
+    *total = (int64_t)status.f_files;
+    *free_inodes = (int64_t)status.f_favail;
+    return OK;
+}
+
 static int64_t disk_device(struct disk *disk, const char *path)
 {
     struct stat status;
@@ -508,10 +524,10 @@ static void disk_finish_tasks(struct disk *disk, const char *dir)
     dir_tasks_await(dir);
 }
 
-static const struct disk_ops disk_ops = {disk_open,       disk_rename,      disk_remove, disk_make_dir,
-                                         disk_sync_dir,   disk_list,        disk_space,  disk_sync_all,
-                                         disk_hold,       disk_lacks,       disk_device, disk_link,
-                                         disk_defer_task, disk_finish_tasks};
+static const struct disk_ops disk_ops = {disk_open,       disk_rename,       disk_remove, disk_make_dir,
+                                         disk_sync_dir,   disk_list,         disk_space,  disk_sync_all,
+                                         disk_hold,       disk_lacks,        disk_device, disk_link,
+                                         disk_defer_task, disk_finish_tasks, disk_inodes};
 struct disk shell_disk = {.ops = &disk_ops, .may_wait = true};
 
 /* ---- small files that are read at once ---- */

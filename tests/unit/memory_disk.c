@@ -205,7 +205,7 @@ static enum err disk_space(struct disk *base, const char *path, int64_t *total, 
 
 static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove, disk_dir, disk_dir,
                                          disk_list, disk_space,  NULL,        NULL,     NULL,
-                                         NULL,      NULL,        NULL,        NULL};
+                                         NULL,      NULL,        NULL,        NULL,     NULL};
 
 void memory_disk_init(struct memory_disk *disk)
 {
