@@ -318,10 +318,9 @@ static int16_t check_request(const struct controller *controller, const struct d
 }
 
 /* Returns the message for the log, or NULL if nothing changes. */
-static const char *decide(struct controller *controller, const struct drop_table_request *request,
-                          struct table_record table)
+static const char *decide(struct controller *controller, struct table_record table, bool keeps_files)
 {
-    if (request->keeps_files) {
+    if (keeps_files) {
         set_record(controller, table.id, NULL);
         return "dropped a table, and kept its files";
     }
@@ -349,9 +348,37 @@ void controller_drop_table(struct controller *controller, const struct drop_tabl
     if (response->error_code)
         return;
 
-    const char *message = decide(controller, request, table);
+    const char *message = decide(controller, table, request->keeps_files);
     response->table_id = table.id;
     if (message)
         log_event(controller->logger, LOG_INFO, "table", message, "topic=%.*s table=%s",
                   STR_ARG(request->name), uuid_print(table.id, id));
+}
+
+/* ---- a permanent deletion ---- */
+
+struct str controller_drop_topic_table(struct controller *controller, const struct topic *topic,
+                                       struct arena *arena)
+{
+    struct str name = topic_public_name(controller->image, topic);
+    struct str text = STR("");
+    struct table_record table;
+    char id[UUID_TEXT];
+
+    if (!image_is_drill(controller->image) && image_current_table(controller->image, topic->id, &table)) {
+        log_event(controller->logger, LOG_INFO, "table", decide(controller, table, false),
+                  "topic=%.*s table=%s", STR_ARG(name), uuid_print(table.id, id));
+        text = arena_printf(arena, "The table of '%.*s' is dropped too. %s", STR_ARG(name),
+                            is_held(controller, &table) ? "Its files stay for up to " HOLD_DELAY "."
+                                                        : "Its files are being deleted.");
+    }
+
+    for (size_t at = 0; image_next_table(controller->image, &at, &table);)
+        if (table.role == TABLE_INHERITED && uuid_eq(table.topic_id, topic->id))
+            text =
+                arena_printf(arena,
+                             "%.*s%sA table from before a restore still has its rows. To delete them, run: "
+                             "cairn table drop %s --id %s",
+                             STR_ARG(text), text.size ? " " : "", table.first_name, uuid_print(table.id, id));
+    return text;
 }

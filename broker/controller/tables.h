@@ -20,4 +20,11 @@ int16_t controller_update_table(struct controller *controller, const struct upda
 void controller_drop_table(struct controller *controller, const struct drop_table_request *request,
                            struct arena *arena, struct drop_table_response *response);
 
+/*
+ * For a topic that a user deletes permanently. Its current table is dropped, and those from before a restore
+ * stay. Returns what the user should know of that, or an empty text. It needs Delete on the topic.
+ */
+struct str controller_drop_topic_table(struct controller *controller, const struct topic *topic,
+                                       struct arena *arena);
+
 #endif

@@ -170,6 +170,12 @@ void audit_table_dropped(const struct request *request, const struct drop_table_
                       STR_ARG(audit_text(asked->name)), uuid_print(response->table_id, id));
 }
 
+static bool drops_table_with_topic(const struct request *request, const struct meta_record *record)
+{
+    return request->key == API_ALTER_DELETED_TOPIC && record->type == META_CONFIG &&
+           record->config.type == RESOURCE_TABLE && str_empty(record->config.name);
+}
+
 void audit_change(const void *context, const struct meta_record *record)
 {
     const struct request *request = context;
@@ -177,6 +183,10 @@ void audit_change(const void *context, const struct meta_record *record)
         return;
     if (record->type == META_ACL || record->type == META_ACL_GONE)
         audit_acl(request, record);
+    else if (drops_table_with_topic(request, record))
+        audit_request(request, AUDIT_CHANGE, "table dropped", "resource_type=TOPIC resource=%.*s table=%.*s",
+                      STR_ARG(audit_text(((const struct alter_deleted_topic_request *)request->body)->name)),
+                      STR_ARG(record->config.key));
     else if (record->type == META_CONFIG && record->config.type == RESOURCE_SCRAM)
         audit_request(request, AUDIT_CHANGE,
                       record->config.value.size < 0 ? "SCRAM credential deleted" : "SCRAM credential set",
