@@ -251,7 +251,8 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, const str
 
         /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
         int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
-        if (point->cut_ms && awaits_tiering(cut, topic, known))
+        known->awaits_tiering = point->cut_ms && awaits_tiering(cut, topic, known);
+        if (known->awaits_tiering)
             until_ms = known->untiered_ms = point->cut_ms + cut_margin(cut);
         if (has_part && until_ms && until_ms < *covered_ms) {
             *covered_ms = until_ms;
@@ -274,13 +275,14 @@ static void note_topic(struct cut *cut, const struct topic *topic)
     for (int32_t i = 0; !reason && !cut->is_shut_down && (known = cut_partition_of(cut, topic->id, i)); i++) {
         if (has_caught_up(known))
             continue;
+
         cut->uncovered++;
-        vec_push(&cut->notes, arena_printf(&cut->arena,
-                                           CUT_INCOMPLETE
-                                           "the uploads of %s-%d had not caught up in any checkpoint, so it "
-                                           "may lack records, and its part of a transaction",
-                                           topic->name, i)
-                                  .data);
+        struct str text =
+            arena_printf(&cut->arena,
+                         "%sthe uploads of %s-%d had not caught up in any checkpoint, so it may "
+                         "lack records, and its part of a transaction",
+                         known->awaits_tiering ? "" : CUT_INCOMPLETE, topic->name, i);
+        vec_push(&cut->notes, text.data);
     }
 }
 

@@ -38,6 +38,7 @@ struct backup_entry { /* What one checkpoint says of a partition's backup. */
 struct cut_partition { /* One that is tiered or backed up. */
     bool is_backup;
     bool was_added;      /* A recent checkpoint has its topic without it. */
+    bool awaits_tiering; /* It has become tiered, and its former backup covers the cut. */
     int64_t covered_ms;  /* As its leaders report it. */
     int64_t untiered_ms; /* When it was not uploaded yet, if that was recent, or when it joined the cut. */
 

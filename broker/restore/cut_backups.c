@@ -280,6 +280,7 @@ enum err cut_former_backup(struct cut *cut, const struct topic *topic, struct ti
     state.start = known->state.start > state.start ? known->state.start : state.start;
     enum err err = plan_option(&self, &(struct backup_option){&state, &state.base, cut->cut_ms}, &lost);
 
+    known->lost_offset = lost == INT64_MAX ? -1 : lost;
     if (!err && lost == INT64_MAX) {
         tier_cut_free(&known->segments);
         known->segments = (struct tier_cut){.kept.start = former.start, .end = former.end};

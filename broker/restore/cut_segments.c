@@ -213,8 +213,9 @@ static void add_notes(struct cut *cut, int64_t chosen_ms)
                  "the cut is before the backup began, so transactions of that time may be incomplete");
 
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);)
-        for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)) && known->is_backup; i++)
-            note_backup(cut, topic, i);
+        for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
+            if (known->is_backup || known->awaits_tiering)
+                note_backup(cut, topic, i);
 }
 
 static void give_up_shutdown(struct cut *cut)

@@ -8,7 +8,7 @@ from support import backup_reading
 from support.backup_reading import HOUR_MS, moment
 from support.backup_tools import backup_settings, holding, produce, segments_in, wait_for_backup
 from support.cluster import Cluster, wait_for
-from support.restoring import TIERED, accept, checkpoints, restore, run, values_of
+from support.restoring import TIERED, accept, checkpoints, refusal, restore, run, values_of
 
 TOPICS = {"plain": {}, "tiered": TIERED}
 
@@ -101,3 +101,22 @@ def test_a_partition_whose_uploads_have_not_caught_up(clusters, tmp_path):
     for failed in run(cluster.nodes[1], "--dry-run"), backup_reading.run(cluster, "t"):
         assert "uploads of t-0" in failed.stderr
         accepted(failed)
+
+
+def test_a_topic_that_has_just_become_tiered_is_whole_by_its_former_backup(clusters, tmp_path):
+    cluster = clusters(1, num_io_threads=3, remote_log_segment_bytes=65536, **backup_settings(tmp_path, remote_backup_delete_delay_ms=HOUR_MS))
+    node = cluster.nodes[1]
+    cluster.create("t")
+    for number in range(8):
+        produce(cluster, "t", [("k", f"record-{number}-" + "x" * 100000)])
+    wait_for_backup(cluster)
+    wait_for(lambda: cluster.run("backup", "status").returncode == 0, "a restorable point")
+
+    cluster.cairn("config", "set", "--all-brokers", "remote.log.manager.copy.max.bytes.per.second=1000")
+    cluster.cairn("config", "set", "--topic", "t", "remote.storage.enable=true")
+    wait_for(lambda: restore(node, "--dry-run")["tiered_topics"], "a checkpoint")
+    assert len(backup_reading.read(cluster, "t")) == 8
+
+    node.kill()
+    holding(segments_in(tmp_path), "record-7-")[0].unlink()
+    assert "an object of t-0 with offset 7" in refusal(node, "--dry-run")
