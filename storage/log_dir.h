@@ -54,6 +54,7 @@ struct log_dir {
     bool saving;            /* It is on its way to an orderly end. */
     bool preparing;         /* A round of checkpoints is under way: see replica/offset_checkpoints.h. */
     bool points_unsaved;    /* The last checkpoints failed: the recovery points on disk may be too high. */
+    _Atomic bool is_short;  /* It is full or nearly so, and retention waits for no reader. */
     _Atomic bool full;      /* No records are taken in until there is room again... */
     int64_t room;           /* ...for so many bytes. */
     int64_t writing;        /* See log_dir_begin_write(). Atomic. */

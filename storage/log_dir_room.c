@@ -12,17 +12,19 @@
 
 enum { RESERVE_MAX = 64 << 20, BALLAST_MAX = 4 << 20 };
 
+/* A disk is short of space with less than a tenth free, unless that is still so much. */
+enum { SHORT_ONE_IN = 10, SHORT_GIB_MAX = 16, GIB = 1 << 30 };
+
 static int64_t ballast_size(const struct log_dir *dir)
 {
     return dir->reserve / 4 < BALLAST_MAX ? dir->reserve / 4 : BALLAST_MAX;
 }
 
-static bool find_free(struct log_dir *dir, int64_t *free_bytes)
+static bool find_free(struct log_dir *dir, int64_t *total, int64_t *free_bytes)
 {
-    int64_t total;
-    if (dir->failed || dir->disk->ops->space(dir->disk, dir->path, &total, free_bytes))
+    if (dir->failed || dir->disk->ops->space(dir->disk, dir->path, total, free_bytes))
         return false;
-    dir->reserve = total / 20 < RESERVE_MAX ? total / 20 : RESERVE_MAX;
+    dir->reserve = *total / 20 < RESERVE_MAX ? *total / 20 : RESERVE_MAX;
     return true;
 }
 
@@ -42,8 +44,9 @@ static enum err take_ballast(const struct log_dir *dir, const char *path)
 void log_dir_trim_ballast(struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
+    int64_t total;
     int64_t free_bytes;
-    if (!dir->disk->ops->hold || dir->ballast == BALLAST_IMPOSSIBLE || !find_free(dir, &free_bytes))
+    if (!dir->disk->ops->hold || dir->ballast == BALLAST_IMPOSSIBLE || !find_free(dir, &total, &free_bytes))
         return;
     uint32_t denials = __atomic_load_n(&dir->disk->denials, __ATOMIC_RELAXED);
     bool is_tight = free_bytes < ballast_size(dir) * (dir->ballast == BALLAST_DROPPED ? 3 : 1);
@@ -63,10 +66,11 @@ void log_dir_trim_ballast(struct log_dir *dir)
 
 void log_dir_measure(struct log_dir *dir)
 {
+    int64_t total;
     int64_t free_bytes;
     int64_t room_before = __atomic_load_n(&dir->room, __ATOMIC_SEQ_CST);
     int64_t writing = __atomic_load_n(&dir->writing, __ATOMIC_SEQ_CST);
-    if (!find_free(dir, &free_bytes))
+    if (!find_free(dir, &total, &free_bytes))
         return;
     int64_t reserve = dir->reserve;
     if (dir->ballast == BALLAST_HELD)
@@ -87,6 +91,7 @@ void log_dir_measure(struct log_dir *dir)
                   full ? "a disk is full: writes to this log directory are rejected until space is freed"
                        : "disk space is available again: writes to this log directory are accepted",
                   "dir=%s free=%lld reserve=%lld", dir->path, (long long)free_bytes, (long long)reserve);
+    dir->is_short = full || (free_bytes < total / SHORT_ONE_IN && free_bytes < (int64_t)SHORT_GIB_MAX * GIB);
     dir->full = full;
 }
 

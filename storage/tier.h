@@ -16,6 +16,7 @@
 #include "common/time_span.h"
 #include "common/uuid.h"
 #include "storage/plog.h"
+#include "storage/retention_holds.h"
 #include "storage/tier_index.h"
 
 enum { TIER_CLUSTER_MAX = 128, TIER_RECENT = 4 };
@@ -147,6 +148,7 @@ struct tier_retention {
     int64_t before_ms;              /* Segments that are older go; INT64_MIN: none by age. */
     struct time_span expired_ahead; /* So do those with these timestamps, which are in the future. */
     int64_t excess_bytes;           /* So many may go by size. */
+    struct retention_holds holds;   /* What they need stays all the same. */
     /* The result: */
     struct tier_state next;
     struct remote_segment oldest; /* Of those that stay; all zero: none. */
@@ -156,6 +158,9 @@ struct tier_retention {
 int64_t tier_age_ms(const struct remote_segment *segment); /* The time from which retention.ms counts. */
 bool tier_is_expired(const struct tier_state *state, const struct remote_segment *oldest,
                      const struct tier_retention *retention);
+/* The readers of `holds` that keep that segment, if it has expired. */
+unsigned tier_readers_of(const struct tier_state *state, const struct remote_segment *oldest,
+                         const struct tier_retention *retention);
 /* Only reads. The objects are deleted by a sweep, once the metadata has the new state. */
 NODISCARD enum err tier_plan_retention(struct tier_access *access, struct tier_retention *retention);
 

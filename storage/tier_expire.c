@@ -20,13 +20,25 @@ int64_t tier_age_ms(const struct remote_segment *segment)
     return segment->max_timestamp >= 0 ? segment->max_timestamp : segment->uploaded_ms;
 }
 
+static bool is_excess(const struct tier_state *state, const struct remote_segment *oldest,
+                      const struct tier_retention *retention)
+{
+    return oldest->bytes_before + oldest->size - state->first_bytes_before <= retention->excess_bytes;
+}
+
 bool tier_is_expired(const struct tier_state *state, const struct remote_segment *oldest,
                      const struct tier_retention *retention)
 {
     int64_t age_ms = tier_age_ms(oldest);
-    int64_t bytes = oldest->bytes_before + oldest->size - state->first_bytes_before;
     bool is_old = age_ms < retention->before_ms || time_span_has(retention->expired_ahead, age_ms);
-    return oldest->end <= state->start || is_old || bytes <= retention->excess_bytes;
+    return oldest->end <= state->start || is_old || is_excess(state, oldest, retention);
+}
+
+unsigned tier_readers_of(const struct tier_state *state, const struct remote_segment *oldest,
+                         const struct tier_retention *retention)
+{
+    struct expired_segment segment = {oldest->end, tier_age_ms(oldest), is_excess(state, oldest, retention)};
+    return oldest->end <= state->start ? 0 : retention_holds_on(&retention->holds, segment).readers;
 }
 
 static void drop_segment(struct tier_state *next, const struct remote_segment *segment)
@@ -59,7 +71,8 @@ static enum err expire_page(struct tier_access *access, const page_list *pages, 
 
     enum err err = tier_list_segments(&access->walk, pages, number, &segments);
     for (size_t i = 0; !err && i < segments.count && !retention->oldest.sequence; i++)
-        if (tier_is_expired(&access->state, &segments.items[i], retention))
+        if (tier_is_expired(&access->state, &segments.items[i], retention) &&
+            !tier_readers_of(&access->state, &segments.items[i], retention))
             drop_segment(&retention->next, &segments.items[i]);
         else
             retention->oldest = segments.items[i];

@@ -115,8 +115,9 @@ static bool is_log_due(struct backup_work *work, const struct partition_figures 
     bool has_waited = backup_now(work) - work->waiting_ms >= upload_wait_ms(work);
     bool is_large = figures->size - work->waiting_size >= setting(work, "remote.log.segment.bytes");
     const struct backed_up *backup = work->base.partition->backup;
-    bool holds_deletion =
-        backup->wanted_start > end || backup->expired_end > end || figures->copy_lag_segments > 0;
+    bool holds_deletion = backup->wanted_start > end ||
+                          work->base.partition->retention_wait.expired_end > end ||
+                          figures->copy_lag_segments > 0;
     return figures->high_watermark > end && (has_waited || is_large || holds_deletion);
 }
 

@@ -56,8 +56,6 @@ struct backup_work {
     int64_t waiting_ms;   /* Since when records wait for their upload. */
     int64_t waiting_size; /* The local size then. */
     int64_t purge_ms;     /* Since when a DeleteRecords waits for it; 0: none does. */
-    int64_t expired_end;  /* backed_up.expired_end, as the last pass saw it. */
-    int64_t expired_ms;   /* Since when it has had that value. */
     enum backup_task_kind last_kind;
 
     bool is_examined;  /* The local log was compared with the backup in this leader epoch. */

@@ -102,21 +102,6 @@ static int64_t deletion_wait_ms(const struct backup_work *work)
     return is_failing(work) ? FAILING_UPLOAD_WAIT_MS : SLOW_UPLOAD_WAIT_MS;
 }
 
-static void release_expired(struct backup_work *work)
-{
-    struct backed_up *backup = work->base.partition->backup;
-    int64_t expired_end = backup->expired_end;
-    if (expired_end != work->expired_end) {
-        work->expired_end = expired_end;
-        work->expired_ms = backup_now(work);
-    }
-
-    if (expired_end > backup->released_end && backup_now(work) - work->expired_ms >= deletion_wait_ms(work)) {
-        mark_reached("backup,retention", "retention stops waiting for the backup");
-        backup->released_end = expired_end;
-    }
-}
-
 static void release_purge(struct backup_work *work)
 {
     if (!work->base.partition->backup->wanted_start) {
@@ -149,7 +134,6 @@ static void reset_work(struct backup_work *work)
     work->is_examined = work->must_restart = work->has_diverged = false;
     work->waiting_ms = INT64_MIN / 2;
     work->purge_ms = 0;
-    work->base.partition->backup->released_end = 0; /* A truncation may give those offsets to new records. */
     work->has_garbage = true;
     work->sweep_ms = backup_now(work) + DAY_MS;
     work->led_ms = work->settled_ms = backup_wall(work);
@@ -333,7 +317,6 @@ void backups_pass(struct backups *backups)
 
         struct partition_figures figures = partition_figures(work->base.partition);
         release_old_records(work, &figures);
-        release_expired(work);
         release_purge(work);
         if (work->base.partition->role == PARTITION_LEADER &&
             (has_proposal(&work->base) || (!work->base.busy && backup_may_have_task(work, &figures))))

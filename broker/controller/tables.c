@@ -8,6 +8,7 @@
 #include "broker/metadata/levels.h"
 #include "broker/metadata/store_holds.h"
 #include "broker/metadata/table_claim.h"
+#include "broker/metadata/table_positions.h"
 #include "common/bugs.h"
 #include "common/store_config.h"
 
@@ -34,6 +35,9 @@ static void set_record(struct controller *controller, struct uuid id, const stru
     char key[UUID_TEXT], text[TABLE_RECORD_TEXT];
     controller_set_config(controller, RESOURCE_TABLE, STR(""), str_of(uuid_print(id, key)),
                           table ? str_of(table_record_print(table, text)) : STR_NULL);
+
+    if (!table || table->role != TABLE_CURRENT)
+        controller_remove_configs(controller, RESOURCE_TABLE, STR(TABLE_POSITIONS_NAME), key);
 
     bool is_given_up = !table || table->role == TABLE_INHERITED;
     if (is_given_up && image_table_claim(controller->image).number && !has_own_commits(controller->image))
@@ -216,6 +220,27 @@ static int16_t update_claim(struct controller *controller, const struct update_t
 
 /* ---- UpdateTable ---- */
 
+static void set_positions(struct controller *controller, const struct update_table_request *request)
+{
+    struct buf list = {0};
+
+    for (int32_t i = 0; i < request->positions.count; i++) {
+        buf_printf(&list, "%s%lld", list.size ? "," : "", (long long)request->positions.items[i]);
+        if ((i + 1) % TABLE_POSITIONS_PER_KEY != 0 && i + 1 < request->positions.count)
+            continue;
+
+        struct table_positions_key key = table_positions_key(request->table_id, i);
+        struct str value = {(const char *)list.data, (int32_t)list.size};
+        const char *old =
+            image_config(controller->image, RESOURCE_TABLE, STR(TABLE_POSITIONS_NAME), key.text);
+        if (!old || !str_is(value, old))
+            controller_set_config(controller, RESOURCE_TABLE, STR(TABLE_POSITIONS_NAME), str_of(key.text),
+                                  value);
+        list.size = 0;
+    }
+    buf_free(&list);
+}
+
 int16_t controller_update_table(struct controller *controller, const struct update_table_request *request)
 {
     const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
@@ -259,6 +284,8 @@ int16_t controller_update_table(struct controller *controller, const struct upda
     if (!image_table_claim(controller->image).number)
         make_claim(controller, &(struct table_claim){0}, request->claim_period_ms);
     set_record(controller, table.id, &table);
+    if (image_has_table_positions(controller->image))
+        set_positions(controller, request);
     return KE_NONE;
 }
 

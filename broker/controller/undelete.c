@@ -9,6 +9,8 @@
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/tiers.h"
 #include "broker/metadata/cut_topics.h"
+#include "broker/metadata/deleted_times.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -299,7 +301,12 @@ static void warn(const struct alteration *self, struct str text)
     self->response->warnings.items[self->response->warnings.count++] = text;
 }
 
-/* Retention has paused, and would take at once what has expired meanwhile. */
+static bool keeps_ages(const struct controller *controller)
+{
+    return image_feature(controller->image, CAIRN_FEATURE) >= CAIRN_JOURNAL;
+}
+
+/* Retention has paused. Below that level, it would take at once what has expired meanwhile. */
 static int16_t check_retention(const struct alteration *self)
 {
     const struct controller *controller = self->controller;
@@ -310,7 +317,7 @@ static int16_t check_retention(const struct alteration *self)
 
     int64_t age_ms =
         controller->deletions.stamp_ms - image_deleted_topic(controller->image, self->topic).time_ms;
-    if (age_ms >= retention_ms)
+    if (age_ms >= retention_ms && !keeps_ages(controller))
         return refuse(
             self, KE_INVALID_CONFIG,
             arena_printf(self->arena,
@@ -319,8 +326,10 @@ static int16_t check_retention(const struct alteration *self)
                          (long long)retention_ms, (long long)age_ms));
 
     warn(self, arena_printf(self->arena,
-                            "Retention applies again, and deletes records older than retention.ms=%lld.",
-                            (long long)retention_ms));
+                            "Retention applies again, and deletes records older than retention.ms=%lld%s.",
+                            (long long)retention_ms,
+                            keeps_ages(controller) ? ", not counting the time for which the topic was deleted"
+                                                   : ""));
     return KE_NONE;
 }
 
@@ -354,6 +363,21 @@ static void set_configs(const struct alteration *self, struct str name)
         controller_set_config(controller, RESOURCE_TOPIC, name, self->request->configs.items[i].name,
                               self->request->configs.items[i].value);
     controller_review_cut_role(controller, name, role);
+}
+
+static void note_deleted_time(const struct alteration *self, struct str name)
+{
+    struct controller *controller = self->controller;
+    struct deleted_time time = {.start_ms = image_deleted_topic(controller->image, self->topic).time_ms,
+                                .end_ms = controller->deletions.stamp_ms};
+    if (!keeps_ages(controller) || time.end_ms <= time.start_ms)
+        return;
+
+    struct buf times = {0};
+    deleted_times_print(controller->image, name, time, &times);
+    controller_set_config(controller, RESOURCE_DELETED_TOPIC, name, STR(DELETED_KEY_TIMES),
+                          (struct str){(const char *)times.data, (int32_t)times.size});
+    buf_free(&times);
 }
 
 /* Clients without topic ids ignore metadata with a lower epoch than they have seen under the same name. */
@@ -401,7 +425,9 @@ static void undelete(struct alteration *self)
         warn(self, changed_acls);
 
     /* The configs come first, so that no broker applies the old retention. */
-    set_configs(self, arena_str(self->arena, str_of(self->topic->name)));
+    struct str reserved_name = arena_str(self->arena, str_of(self->topic->name));
+    note_deleted_time(self, reserved_name);
+    set_configs(self, reserved_name);
     controller_decide(controller,
                       &(struct meta_record){.type = META_TOPIC_RENAMED, .topic = {id, self->new_name}});
     forget_deletion(self);

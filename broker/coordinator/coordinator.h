@@ -87,6 +87,7 @@ struct coordinators {  /* Of one event loop. */
     int loading;                           /* Shards. Atomic. */
     struct map dlq_counts;                 /* For metrics; see share/dlq.h. */
     struct wait_reports *wait_reports;     /* Only the control loop's; see share/wait_reports.h. */
+    struct map retention_questions;        /* The same; see share/retention_questions.h. */
     /* Asks another broker, or this one. */
     void (*ask_broker)(void *node, int32_t id, const struct call *call, const void *request);
     /* Why a mirror keeps a topic from being auto-created; NULL: none does. For the control loop. */

@@ -158,6 +158,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     store_hold_health_describe(admin, arena, response);
     registry_health_describe(admin, arena, response);
     queue_health_describe(admin, arena, response);
+    retention_health_describe(admin, arena, response);
     table_health_describe(admin, arena, response);
     rule_findings_describe(admin->view, arena, response);
 }

@@ -28,6 +28,10 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
 void store_hold_health_describe(const struct admin *admin, struct arena *arena,
                                 struct describe_node_response *response);
 
+/* ---- retention_health.c ---- */
+void retention_health_describe(const struct admin *admin, struct arena *arena,
+                               struct describe_node_response *response);
+
 /* ---- clock_health.c ---- */
 void clock_health_describe(const struct admin *admin, struct arena *arena,
                            struct describe_node_response *response);

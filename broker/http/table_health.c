@@ -30,16 +30,16 @@ static struct finding find_delay(const struct admin *admin, const struct written
     if (trouble)
         return (struct finding){
             arena_printf(arena, "table %.*s is not written: %s", STR_ARG(name), trouble->why),
-            STR("It lacks the topic's newer records, and gets a gap if retention deletes them first."),
-            STR("remove the cause; the broker keeps trying. Raise the topic's retention if that takes long")};
+            STR("It lacks the topic's newer records, and retention keeps them until the disk runs short."),
+            STR("remove the cause; the broker keeps trying")};
     if (lag_ms < LAGGING_MS)
         return (struct finding){0};
 
     return (struct finding){
         arena_printf(arena, "table %.*s has been behind its topic for %lld minutes", STR_ARG(name),
                      (long long)lag_ms / 60000),
-        STR("A new table first copies the topic's earlier records. It gets a gap if retention deletes some "
-            "first."),
+        STR("A new table first copies the topic's earlier records. Retention keeps them until the disk runs "
+            "short."),
         STR("watch its rows with `cairn table list`; if it does not catch up, move the leader of partition 0 "
             "to a broker with free CPU time")};
 }

@@ -29,6 +29,7 @@ static void publish(struct registration *registration)
 
     replicas_update_all(registration->replicas, registration->assigned);
     registration->assigned = NULL;
+    retention_wait_review_groups(registration->replicas);
     replicas_drop_strays(registration->replicas);
 }
 

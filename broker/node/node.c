@@ -25,6 +25,7 @@
 #include "broker/registry/registry.h"
 #include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
+#include "broker/share/retention_questions.h"
 #include "broker/table/tables.h"
 #include "broker/txn/txn.h"
 
@@ -64,6 +65,12 @@ static void on_moved(struct replicas *replicas, struct partition *partition, int
         mirrors_on_role(&node->mirrors, partition);
     if (partition->state.leader_epoch || partition->role != PARTITION_IDLE) /* Or it has just been opened. */
         api_on_partition_moved(node->apis, partition, from_loop);
+}
+
+static void on_question(struct replicas *replicas, const struct partition *partition)
+{
+    struct node *node = replicas->owner;
+    retention_questions_ask(&node->coordinators, partition);
 }
 
 static void on_copy_visited(struct replicas *replicas, struct partition *partition)
@@ -225,6 +232,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->on_role = on_role;
     replicas->on_moved = on_moved;
     replicas->on_copy_visited = on_copy_visited;
+    replicas->on_question = on_question;
     replicas->on_isr = on_isr;
     replicas->on_dir_failed = on_dir_failed;
     replicas->on_offline = on_offline;

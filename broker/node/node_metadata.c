@@ -166,6 +166,8 @@ static void tell_components(struct node *node, const struct meta_record *record,
             replicas_configure(&node->replicas, record->config.name);
         else if (record->config.type == RESOURCE_BROKER)
             node->due.settings = true;
+        else if (record->config.type == RESOURCE_GROUP)
+            retention_wait_review_groups(&node->replicas);
         else if (record->config.type == RESOURCE_CLIENT_METRICS)
             node->telemetry.subscriptions.stale = true;
         break;

@@ -1,9 +1,9 @@
 /*
  * backed_up.h - a partition that has a backup in the remote store (common/backup_state.h).
  *
- * A backup changes neither what the partition serves nor what it keeps. It only lets deletions wait for the
- * upload, each for a bounded time, because a restore may need those records: compaction, DeleteRecords and
- * retention. The work with the store is done above, behind struct tier_hooks.
+ * A backup does not change what the partition serves. It lets deletions wait for the upload, because a
+ * restore may need those records: compaction and DeleteRecords for a bounded time, and retention by
+ * retention_wait.h. The work with the store is done above, behind struct tier_hooks.
  *
  * THREAD: the control loop with all loops paused, unless said otherwise.
  */
@@ -13,7 +13,7 @@
 #include "broker/replica/partition.h"
 #include "common/backup_state.h"
 
-/* How long DeleteRecords and retention wait at most. */
+/* How long DeleteRecords waits at most. */
 enum { FAILING_UPLOAD_WAIT_MS = 5000, SLOW_UPLOAD_WAIT_MS = 60000 };
 
 struct backup_work;
@@ -22,8 +22,6 @@ struct backed_up {
     struct backup_state state;    /* Committed. */
     _Atomic int64_t cleanable;    /* Compaction may go up to this offset. Any loop reads it. */
     _Atomic int64_t wanted_start; /* Of a leader's DeleteRecords that waits for the upload; 0: none does. */
-    _Atomic int64_t expired_end;  /* Retention waits to delete up to this offset; 0: it does not wait. */
-    _Atomic int64_t released_end; /* Up to this offset it has waited long enough. */
     struct backup_work *work;     /* The hooks' own. */
 };
 
@@ -35,10 +33,6 @@ void backed_up_free(struct partition *partition);
 bool backed_up_delays_start(struct partition *partition, int64_t offset);
 /* Moves it now, as the upload is committed or has taken too long. Only its own loop has to be paused. */
 void backed_up_move_start(struct partition *partition);
-
-/* On the partition's loop. How far retention may go towards `wanted` now. The rest waits for the upload. */
-int64_t backed_up_permit_retention(struct partition *partition, int64_t wanted);
-bool backed_up_resumes_retention(const struct partition *partition); /* That wait is over. On its loop. */
 
 /* The smaller of `offset` and what the backup lets compaction reach. Any loop. */
 int64_t backed_up_cleanable(const struct partition *partition, int64_t offset);

@@ -9,8 +9,10 @@
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/visits.h"
 #include "broker/replica/wall_clock.h"
 #include "storage/cleaner.h"
+#include "storage/plog_rolling.h"
 
 #include <stdlib.h>
 
@@ -162,7 +164,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     int64_t threads = thread_count(replicas);
     int64_t map_bytes = broker_setting_int(replicas->settings, "log.cleaner.dedupe.buffer.size") / threads;
     int64_t wall_ms = replicas_wall(replicas), lead_ms = replicas_stamp(replicas) - wall_ms;
-    int64_t aged_ms = wall_clock_for_retention(replicas, partition->log->config.delete_retention_ms);
+    int64_t aged_ms = wall_clock_for_topic(partition, partition->log->config.delete_retention_ms);
     int64_t gaps_ms = wall_ms > aged_ms ? wall_ms - aged_ms : 0;
     struct clean_how how = {
         .wall_ms = wall_ms - gaps_ms,
@@ -232,11 +234,38 @@ static enum err find_need(const struct partition *partition, int64_t wall_ms, st
 {
     int64_t lag_ms = partition->log->config.min_compaction_lag_ms;
     if (lag_ms > 0)
-        wall_ms = wall_clock_for_retention(partition->replicas, lag_ms);
+        wall_ms = wall_clock_for_topic(partition, lag_ms);
 
     struct log_moment moment = partition_cleanable(partition, wall_ms);
-    return cleaner_look(partition->log, backed_up_cleanable(partition, moment.stable_offset), moment.wall_ms,
-                        need);
+    int64_t limit = backed_up_cleanable(partition, moment.stable_offset);
+    enum err err = cleaner_look(partition->log, limit, moment.wall_ms, need);
+    if (err || !need->due)
+        return err;
+
+    limit = retention_wait_cleanable(partition);
+    return limit < need->to ? cleaner_look(partition->log, limit, moment.wall_ms, need) : OK;
+}
+
+/*
+ * Only complete segments are compacted, and no later append may come to complete this one. While records with
+ * old timestamps are arriving, it is closed no more often than the lag asks for.
+ */
+void compaction_roll_if_overdue(struct partition *partition, int64_t now_ms)
+{
+    struct plog *log = partition->log;
+    const struct segment *active = plog_active(log);
+    int64_t lag_ms = log->config.max_compaction_lag_ms;
+    if (!is_candidate(partition, now_ms) || lag_ms >= FOR_EVER_MS || active->size == 0 ||
+        partition->dir->full)
+        return;
+
+    bool is_overdue =
+        active->first_timestamp > 0 && active->first_timestamp < replicas_wall(partition->replicas) - lag_ms;
+    bool is_filling =
+        active->begun_ms && now_ms - active->begun_ms < lag_ms && now_ms - log->last_append_ms < REGULAR_MS;
+    if (is_overdue && !is_filling && !plog_is_truncating(log) && plog_prepare_roll(log) &&
+        plog_roll(log) == OK)
+        partition_touch(partition);
 }
 
 static int64_t next_look_ms(const struct replicas *replicas)
@@ -303,6 +332,7 @@ static void look_around(struct timer *timer)
         running++;
     while (running < threads && replicas_are_informed(replicas) &&
            (partition = find_dirtiest(replicas, &need))) {
+        retention_wait_on_compaction(partition, need.to);
         begin(replicas, partition, &need, NULL);
         running++;
     }

@@ -19,6 +19,7 @@
 #include "broker/replica/flush_marker.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/journaling.h"
+#include "broker/replica/retention_wait.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "protocol/kafka_error.h"
@@ -215,6 +216,7 @@ struct partition {
     struct partition_assignment assignment;
     struct follower_checkpoint checkpoint;
     struct partition_mirror mirror;
+    struct retention_wait retention_wait;
     struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
     struct backed_up *backup;      /* See backed_up.h; NULL: the topic is tiered, or has no backup. */
     struct compaction *compaction; /* Under way; NULL: none. */

@@ -53,6 +53,7 @@ void replicas_free(struct replicas *replicas)
     journals_free(replicas);
     backlog_free(replicas);
     renames_free(replicas);
+    retention_wait_free_groups(replicas);
     checkpoint_waits_free(replicas);
     assignments_free(replicas);
     replicas_stop_jobs(replicas);
@@ -310,6 +311,7 @@ void replicas_broker_back(struct replicas *replicas, int32_t id)
 void replicas_configure_broker(struct replicas *replicas)
 {
     replicas_set_rates(replicas);
+    retention_wait_review_groups(replicas);
     if (timer_is_set(&replicas->compaction)) /* Its pause may have become shorter. */
         timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
 }

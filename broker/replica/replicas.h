@@ -103,6 +103,7 @@ struct replicas {
     struct moves_in moves_in;
     VEC(struct garbage) garbage;
     struct asides asides;
+    struct waiting_groups waiting_groups;
     VEC(struct freed_replica) freed; /* See moving.h. */
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
@@ -137,6 +138,8 @@ struct replicas {
     void (*on_assignment)(struct replicas *replicas); /* There is something in assignments.to_report. */
     /* On a data loop, once a second for each partition that it copies from another cluster. */
     void (*on_copy_visited)(struct replicas *replicas, struct partition *partition);
+    /* On the control loop, once a second while retention_wait.question_ms is set. */
+    void (*on_question)(struct replicas *replicas, const struct partition *partition);
     void (*on_flushed)(struct replicas *replicas, struct partition *partition);
     void (*on_rot)(struct replicas *replicas, struct partition *partition); /* Its log has some. */
 };
@@ -251,6 +254,8 @@ void compaction_stop(struct replicas *replicas);
 int64_t compaction_look_on_loop(struct replicas *replicas, struct loop *loop);
 void compaction_consider(struct partition *partition); /* The control loop has got such a report. */
 void compaction_leave(struct partition *partition);    /* Its log is about to be closed. */
+/* On the partition's loop: closes an active segment that is older than max.compaction.lag.ms. */
+void compaction_roll_if_overdue(struct partition *partition, int64_t now_ms);
 /* scrubbing.c */
 void scrubbing_init(struct replicas *replicas); /* Before there are partitions. */
 /* A reader waits for what is suspected: there are no pauses for a while. */

@@ -1,7 +1,6 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
 #include "broker/metadata/rules.h"
 #include "broker/replica/aside.h"
-#include "broker/replica/backed_up.h"
 #include "broker/replica/offset_checkpoints.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
@@ -278,6 +277,8 @@ static void visit(struct partition *partition, struct regular_pass *pass, int64_
 
     if (!list_empty(&partition->start_waits) && partition_try_pause(partition))
         partition_touch(partition); /* A broker that is gone is not waited for. */
+    if (partition->retention_wait.question_ms)
+        replicas->on_question(replicas, partition);
     if (partition->loop == CONTROL_LOOP)
         partition_visit(partition, pass, now);
 }
@@ -357,14 +358,22 @@ bool replicas_are_informed(const struct replicas *replicas)
     return !replicas->is_informed || (replicas->settled && replicas->is_informed(replicas));
 }
 
+static int64_t retention_wall(const struct partition *partition)
+{
+    int64_t retention_ms = partition->log->config.retention_ms;
+    if (!partition->dir->full)
+        return wall_clock_for_topic(partition, retention_ms);
+
+    int64_t wall_ms = wall_clock_if_full(partition->replicas, partition->log);
+    return wall_ms - wall_clock_deleted_ms(partition, wall_ms, retention_ms);
+}
+
 /* A full disk is relieved by the settings that are known: it may be the reason why there is no controller. */
 void partition_retain(struct partition *partition)
 {
     if (!replicas_are_informed(partition->replicas) && !partition->dir->full)
         return;
-    int64_t wall = partition->dir->full
-                       ? wall_clock_if_full(partition->replicas, partition->log)
-                       : wall_clock_for_retention(partition->replicas, partition->log->config.retention_ms);
+    int64_t wall = retention_wall(partition);
     int64_t watermark = partition->isr.high_watermark,
             lag_ms = replicas_wall(partition->replicas) - env_wall(partition->replicas->env);
     partition->log->file_clock_lag_ms = lag_ms > 0 ? lag_ms : 0;
@@ -374,10 +383,11 @@ void partition_retain(struct partition *partition)
     int64_t limit = tiered_retention_limit(partition);
     limit = limit < watermark ? limit : watermark;
     limit = warm < limit ? warm : limit;
+    limit = plog_expired_end(partition->log, wall, limit);
+    if (tiered_retention_limit(partition) == INT64_MAX) /* No store has these records for the readers. */
+        limit = retention_wait_permit(partition, limit);
     if (partition->tier)
-        limit = tiered_permit_cut(partition, plog_expired_end(partition->log, wall, limit));
-    else if (partition->backup)
-        limit = backed_up_permit_retention(partition, plog_expired_end(partition->log, wall, limit));
+        limit = tiered_permit_cut(partition, limit);
     if (plog_retain(partition->log, wall, limit))
         partition_touch(partition);
     lookout_oldest(partition);

@@ -2,7 +2,6 @@
 #include "broker/replica/visits.h"
 
 #include "broker/metadata/rules.h"
-#include "broker/replica/backed_up.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/wall_clock.h"
 #include "storage/plog_rolling.h"
@@ -131,11 +130,11 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     else if (partition->durable && partition->flushed_end < partition->log->end_offset)
         partition_touch(partition);
     pass->producers += partition->log->producers.by_id.count;
-    if ((partition->log->is_roll_due || backed_up_resumes_retention(partition)) &&
-        applies_retention(partition)) {
+    if ((partition->log->is_roll_due || retention_wait_resumes(partition)) && applies_retention(partition)) {
         partition->log->is_roll_due = false;
         partition_retain(partition);
     }
+    compaction_roll_if_overdue(partition, now);
     if (((uint64_t)second + partition->number) % IDLE_TURNS == 0) {
         plog_close_idle(partition->log);
         expiry_hurry(partition, now);

@@ -6,10 +6,12 @@
 #include "broker/replica/wall_clock.h"
 
 #include "broker/metadata/backups.h"
+#include "broker/metadata/deleted_times.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tiers.h"
 #include "broker/metadata/time_gaps.h"
 #include "broker/replica/replicas.h"
+#include "common/bugs.h"
 
 #include <stdlib.h>
 
@@ -80,6 +82,25 @@ int64_t wall_clock_for_retention(const struct replicas *replicas, int64_t retent
     int64_t wall_ms = replicas_wall(replicas);
     struct time_gaps gaps = wall_clock_open_gaps(replicas, wall_ms);
     return wall_ms - time_gaps_delay_ms(&gaps, wall_ms, retention_ms);
+}
+
+int64_t wall_clock_deleted_ms(const struct partition *partition, int64_t wall_ms, int64_t retention_ms)
+{
+    if (has_bug(BUG_AGED_WHILE_DELETED))
+        return 0;
+    return deleted_times_delay_ms(partition->replicas->settings->image, str_of(partition->topic), wall_ms,
+                                  retention_ms);
+}
+
+/* A deletion lengthens the retention, which may then reach back to more gaps. */
+int64_t wall_clock_for_topic(const struct partition *partition, int64_t retention_ms)
+{
+    int64_t wall_ms = wall_clock_for_retention(partition->replicas, retention_ms);
+    int64_t delay_ms = wall_clock_deleted_ms(partition, wall_ms, retention_ms);
+    if (delay_ms == 0)
+        return wall_ms;
+
+    return wall_clock_for_retention(partition->replicas, span_of(retention_ms) + delay_ms) - delay_ms;
 }
 
 static int64_t newest_timestamp(const struct plog *log)

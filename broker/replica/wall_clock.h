@@ -5,6 +5,7 @@
 #include "broker/metadata/time_gaps.h"
 #include "common/time_span.h"
 
+struct partition;
 struct plog;
 struct replicas;
 
@@ -16,6 +17,10 @@ int64_t wall_clock_error_ms(const struct replicas *replicas);
 struct time_gaps wall_clock_open_gaps(const struct replicas *replicas, int64_t wall_ms);
 /* replicas_wall(), less the open gaps within this retention. It is only for comparing with that retention. */
 int64_t wall_clock_for_retention(const struct replicas *replicas, int64_t retention_ms);
+/* The same for a partition's records, also less the times for which its topic was deleted. */
+int64_t wall_clock_for_topic(const struct partition *partition, int64_t retention_ms);
+/* Those times alone, as far as this retention reaches back to them. */
+int64_t wall_clock_deleted_ms(const struct partition *partition, int64_t wall_ms, int64_t retention_ms);
 
 /*
  * The time for a log on a full disk, which waits for no gap. The disk may be the reason why no quorum agrees

@@ -2,6 +2,7 @@
 #include "broker/share/leader.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/share/retention_questions.h"
 #include "broker/share/start_offset.h"
 #include "common/bugs.h"
 #include "common/marks.h"
@@ -467,6 +468,7 @@ void share_leaders_free(struct share_leaders *leaders)
     map_free(&leaders->by_key);
     dlq_writer_free(leaders);
     wait_reports_free(leaders->coordinators);
+    retention_questions_free(leaders->coordinators);
     while (!list_empty(&leaders->posts)) {
         struct share_post *post = (struct share_post *)(void *)leaders->posts.next;
         list_unlink(&post->link);

@@ -361,54 +361,21 @@ static void on_written(struct job *job)
                  .bytes = totals.bytes,
                  .gaps = state->gap_count,
                  .url_crc = run->tables->url_crc,
+                 .positions = {run_positions_list(state, &run->commit.arena), state->positions.count},
                  .gap_ms = state->gaps.count ? state->gaps.items[state->gaps.count - 1].time_ms : 0});
 }
 
 /* ---- new rows ---- */
 
-static bool has_news(const struct table_run *run)
-{
-    const struct table_state *next = &run->commit.state, *last = run->loaded ? run->loaded->state : NULL;
-    if (!last || next->gap_count != last->gap_count)
-        return true;
-
-    for (int32_t i = 0; i < next->positions.count; i++)
-        if (next->positions.items[i].offset !=
-            (i < last->positions.count ? last->positions.items[i].offset : 0))
-            return true;
-    return false;
-}
-
 void run_on_fetched(struct table_run *run)
 {
-    if (!has_news(run)) {
+    if (!run_positions_are_news(run)) {
         on_appended(run);
         return;
     }
 
     run->step = RUN_WRITING;
     run_submit(run, write_objects, on_written);
-}
-
-/* A partition that the topic had before the first commit begins at its log start offset, and a later one at
- * 0. */
-static void begin_positions(struct table_run *run, int32_t partition_count)
-{
-    struct table_state *state = &run->commit.state;
-    const struct table_state last = *state;
-    int32_t count = partition_count > last.positions.count ? partition_count : last.positions.count;
-
-    wire_array(&run->commit.arena, &state->positions, table_state_position, count);
-    run->sources = mem_alloc((size_t)count * sizeof *run->sources);
-    for (int32_t i = 0; i < count; i++) {
-        struct table_state_position *position = &state->positions.items[i];
-        if (i < last.positions.count)
-            *position = last.positions.items[i];
-        else if (run->loaded)
-            position->offset = 0;
-        run->sources[i] =
-            (struct run_source){.need = position->offset < 0 ? NEEDS_START : NEEDS_RECORDS, .end_offset = -1};
-    }
 }
 
 static void begin_fetch(struct table_run *run)
@@ -418,7 +385,7 @@ static void begin_fetch(struct table_run *run)
         return;
 
     begin_commit(run);
-    begin_positions(run, topic ? topic->partition_count : 1);
+    run_positions_begin(run, topic ? topic->partition_count : 1);
 
     run->step = RUN_FETCHING;
     run->next_partition = run->table->next_partition;

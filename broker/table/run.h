@@ -95,6 +95,12 @@ void run_drop(struct table_run *run);
 
 void run_fetch(struct table_run *run); /* The next request, or run_on_fetched(). */
 
+/* ---- run_positions.c ---- */
+
+void run_positions_begin(struct table_run *run, int32_t partition_count);
+bool run_positions_are_news(const struct table_run *run); /* Is there anything to commit? */
+int64_t *run_positions_list(const struct table_state *state, struct arena *arena); /* Their offsets. */
+
 /* ---- tables.c ---- */
 
 void tables_on_run_ended(struct tables *tables);

@@ -18,6 +18,17 @@ static int64_t bytes_not_uploaded(const struct partition *partition)
     return bytes;
 }
 
+static bool oldest_may_go(struct tier_work *work, const struct tier_retention *retention)
+{
+    const struct tier_state *state = &work->base.partition->tier->state;
+    if (!tier_is_expired(state, &work->oldest, retention))
+        return false;
+
+    unsigned readers = tier_readers_of(state, &work->oldest, retention);
+    retention_wait_for(work->base.partition, readers);
+    return readers == 0;
+}
+
 bool retention_plan(struct tier_work *work, struct task *task)
 {
     const struct partition *partition = work->base.partition;
@@ -31,23 +42,23 @@ bool retention_plan(struct tier_work *work, struct task *task)
     partition_publish(work->base.partition);
     if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
         return false;
-    retention->before_ms =
-        tier->retention_ms < 0
-            ? INT64_MIN
-            : wall_clock_for_retention(partition->replicas, tier->retention_ms) - span_of(tier->retention_ms);
+    retention->before_ms = tier->retention_ms < 0 ? INT64_MIN
+                                                  : wall_clock_for_topic(partition, tier->retention_ms) -
+                                                        span_of(tier->retention_ms);
     retention->expired_ahead = wall_clock_expired_ahead(partition->replicas, tier->retention_ms);
     if (has_bug(BUG_REMOTE_AGED_LOCALLY) && partition->log->config.retention_ms >= 0)
         retention->before_ms = replicas_wall(partition->replicas) - partition->log->config.retention_ms;
     retention->excess_bytes = tier->retention_bytes < 0
                                   ? 0
                                   : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;
+    retention->holds = retention_wait_holds(partition);
     if (start == state->start && start < partition->log->start_offset &&
         (tier->start_epoch.offset != start || work->newest_ms == INT64_MAX))
         return true;
     if (state->head.sequence == state->first_sequence)
         work->oldest = state->head;
     if (work->oldest.sequence >= state->first_sequence)
-        return tier_is_expired(state, &work->oldest, retention);
+        return oldest_may_go(work, retention);
     return tier->retention_ms >= 0 || retention->excess_bytes > 0 || state->start > state->first_base;
 }
 
@@ -95,7 +106,7 @@ void retention_without_store(struct tier_work *work)
     if (!uploads_fail || partition_check_leader(partition, -1) || !replicas_are_informed(partition->replicas))
         return;
 
-    int64_t wall_ms = wall_clock_for_retention(partition->replicas, tier->retention_ms);
+    int64_t wall_ms = wall_clock_for_topic(partition, tier->retention_ms);
     int64_t watermark = partition->isr.high_watermark;
     int64_t warm = partition_warm_ages(partition, wall_ms);
     struct plog_expiry expiry = {.retention_ms = tier->retention_ms,
@@ -103,5 +114,10 @@ void retention_without_store(struct tier_work *work)
                                  .wall_ms = wall_ms,
                                  .limit = warm < watermark ? warm : watermark,
                                  .remote_has_expired = remote_has_expired(work, wall_ms)};
-    tiered_want_start(partition, plog_total_expired_end(partition->log, &expiry));
+    int64_t expired_end = plog_total_expired_end(partition->log, &expiry);
+    int64_t permitted = retention_wait_permit(partition, expired_end);
+
+    /* A reader that needs the first local segment may need the remote ones too. */
+    if (permitted == expired_end || permitted > partition->log->start_offset)
+        tiered_want_start(partition, permitted);
 }

@@ -63,11 +63,12 @@ test("undeletes in place of a newer topic, and that one under another name", asy
     assert.deepEqual([await read(cluster, "bills"), await read(cluster, "bills-new")], ["old\n", "new\n"]);
 });
 
-test("takes a longer retention when the topic's own has passed", async (page, cluster) => {
-    await createDeleted(cluster, "brief", "kept\n", "--config", "retention.ms=1");
+test("takes a longer retention, but no shorter one", async (page, cluster) => {
+    await createDeleted(cluster, "brief", "kept\n", "--config", "retention.ms=60000");
     await show(page, "topics?deleted=1");
     await click(page, "Undelete brief");
-    await assert.rejects(submit(page, "Undelete"), /All records would be deleted at once/);
+    await fill(page, { "retention.ms": "1" });
+    await assert.rejects(submit(page, "Undelete"), /would keep less/);
 
     await fill(page, { "retention.ms": "-1" });
     await submit(page, "Undelete");

@@ -92,7 +92,7 @@ def test_retention_that_waits_keeps_up_with_a_producer(clusters, tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_an_outage_of_the_store_only_delays_deletions_and_the_read_names_the_loss(clusters, tmp_path, kind):
+def test_an_outage_of_the_store_only_delays_delete_records_and_the_read_names_the_loss(clusters, tmp_path, kind):
     store = tmp_path / "store"
     cluster = start(clusters, store, remote_log_manager_task_retry_backoff_max_ms=200)
     cluster.create("t", **KINDS[kind])
@@ -105,13 +105,35 @@ def test_an_outage_of_the_store_only_delays_deletions_and_the_read_names_the_los
     produce(cluster, "t", [("k", "lost"), ("k", "lost")])
     lost = moment()
     assert delete_records(cluster, "t", len(EARLY) + 1).returncode == 0
-    expire(cluster, len(EARLY) + 2)
+    assert delete_records(cluster, "t", len(EARLY) + 2).returncode == 0
     store.unlink()
     away.rename(store)
     wait_for_cut(cluster.nodes[1])
 
     assert read(cluster, "t", "--at", uploaded) == EARLY_VALUES
     assert re.search("deleted before (its|their) upload", refusal(cluster, "t", "--at", lost))
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_retention_waits_out_an_outage_of_the_store(clusters, tmp_path, kind):
+    store = tmp_path / "store"
+    cluster = start(clusters, store, remote_log_manager_task_retry_backoff_max_ms=200)
+    cluster.create("t", **KINDS[kind])
+    produce(cluster, "t", EARLY[:5])
+    wait_for_cut(cluster.nodes[1])
+
+    away = break_store(store)
+    produce(cluster, "t", EARLY[5:])
+    before = moment()
+    cluster.cairn("config", "set", "--topic", "t", "retention.ms=7")
+    time.sleep(7)  # DeleteRecords would have given up by now.
+    assert start_of(cluster, "t") <= 5
+
+    store.unlink()
+    away.rename(store)
+    wait_for(lambda: start_of(cluster, "t") == len(EARLY), "retention")
+    wait_for_cut(cluster.nodes[1])
+    assert read(cluster, "t", "--at", before) == EARLY_VALUES
 
 
 def test_a_full_disk_ends_the_wait_of_retention(clusters, tmp_path, layer):  # noqa: F811
@@ -130,6 +152,7 @@ def test_a_full_disk_ends_the_wait_of_retention(clusters, tmp_path, layer):  # n
     break_disk(node.disks[0], "little")
     wait_for(lambda: start_of(cluster, "t") == 2, "retention")
     assert time.monotonic() - begun < 60 and not holding(segments_in(tmp_path), "waits")
+    assert "t-0 at offsets 1 to 1 without waiting for the backup" in cluster.run("doctor").stdout
 
 
 def test_segments_that_expire_one_by_one_are_read_as_of_each_time(clusters, tmp_path):

@@ -237,8 +237,9 @@ def test_a_share_group_goes_on_where_it_was(clusters):
     assert consumer.acquire(1) == [2]
 
 
-def test_retention_pauses_and_an_undelete_that_would_empty_the_topic_is_refused(clusters):
+def test_below_level_9_an_undelete_that_would_empty_the_topic_is_refused(clusters):
     cluster = clusters(1, log_retention_check_interval_ms=50, **SMALL)
+    cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=8")
     fill(cluster, "t", ["a"])
     fill(cluster, "probe", ["a"])
     cluster.cairn("config", "set", "--topic", "t", "retention.ms=5000")

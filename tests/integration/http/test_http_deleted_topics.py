@@ -69,11 +69,10 @@ def test_one_of_several_returns_under_another_name_or_in_place_of_a_newer_one(ap
     assert (values(api, "old"), values(api, "t"), deleted_ids(api)) == (["first"], ["second"], [newest])
 
 
-def test_a_retention_that_has_passed_must_be_changed(api):
-    create_deleted(api, "kept", **{"retention.ms": "1"})
-    wait_for(lambda: time.time() * 1000 > api.get(LIST)["topics"][0]["deletedMs"] + 1000, "the retention to pass")
+def test_a_retention_is_raised_by_the_undelete(api):
+    create_deleted(api, "kept", **{"retention.ms": "3600000"})
 
-    assert api.error("POST", UNDELETE) == (400, "INVALID_CONFIG")
+    assert api.error("POST", UNDELETE, {"configs": {"retention.ms": "1"}}) == (400, "INVALID_CONFIG")
     assert api.post(UNDELETE, {"configs": {"retention.ms": "-1"}})["warnings"] == []
     assert values(api, "t") == ["kept"]
 
