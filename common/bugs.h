@@ -299,10 +299,10 @@ enum bug {
     BUG_TABLE_OUTLIVES_RESTORE, /* W5 with only,tables,backup: a restored cluster continues a table. */
     BUG_TABLE_MOVE_UNNOTICED,   /* W7 with only,tables: a copy on other machines drops a table. */
 
-    BUG_BACKUP_OVERTAKEN,   /* Retention waits for no upload. */
-    BUG_TABLE_OVERTAKEN,    /* A follower's retention waits for no table. */
-    BUG_JOBS_EXPIRE,        /* Retention waits for no share group. */
-    BUG_AGED_WHILE_DELETED, /* Records age while their topic is deleted. */
+    BUG_BACKUP_OVERTAKEN,   /* D5 with only,backup,retention: retention waits for no upload. */
+    BUG_TABLE_OVERTAKEN,    /* D5 with only,tables,retention: a follower's retention waits for no table. */
+    BUG_JOBS_EXPIRE,        /* D6 with only,share-waits,retention: retention waits for no share group. */
+    BUG_AGED_WHILE_DELETED, /* D7 with only,undelete,retention: records age while their topic is deleted. */
 
     BUG_HOLD_SWEPT,   /* O7 with only,tiers,delete-records: a broker deletes held objects. */
     BUG_HOLD_ENDLESS, /* P15 with only,tiers: objects stay held after a move. */

@@ -15,6 +15,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "common/config.h"
 #include "common/crc32c.h"
+#include "common/minmax.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/share/waits.h"
 #include "tests/sim/storage/deletions.h"
@@ -54,6 +55,7 @@ struct takings {
     /* Where its last snapshot is committed in STATE_TOPIC. NULL: it has none. */
     const struct history *state;
     int64_t snapshot;
+    int64_t subscribed_end; /* The partition's committed end when it got the first one. */
 
     struct leadership nodes[MACHINES_MAX + 1];
 };
@@ -388,6 +390,12 @@ int64_t takings_first_owed_at(const struct world *world, struct place place, int
     return INT64_MAX;
 }
 
+int64_t takings_owed_from(const struct world *world, struct place place)
+{
+    const struct takings *takings = map_get(&world->truth->takings, &place, sizeof place);
+    return takings && takings->state ? max_i64(takings->stored, takings->subscribed_end) : INT64_MAX;
+}
+
 static void note_state(const struct world *world, const struct history *state, const struct record *record)
 {
     struct arena arena = {0};
@@ -400,6 +408,8 @@ static void note_state(const struct world *world, const struct history *state, c
         const struct share_snapshot_value *value =
             coordinator_decode(&share_snapshot_value_message, record->value, &arena);
         struct place place = {snapshot->topic_id, snapshot->partition};
+        if (!takings_of(world, place)->state && history_at(world, place))
+            takings_of(world, place)->subscribed_end = history_at(world, place)->end;
         takings_of(world, place)->state = value ? state : NULL;
         takings_of(world, place)->snapshot = record->offset;
         if (value)

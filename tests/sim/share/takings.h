@@ -45,6 +45,8 @@ enum taking_end {
 void takings_ended(struct world *world, struct place place, int64_t first, int64_t last, enum taking_end end);
 /* Returns the first offset that the group had no reason to pass at that time, or INT64_MAX. */
 int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t wall_ms);
+/* The first offset that the group has not passed, of those committed since it subscribed, or INT64_MAX. */
+int64_t takings_owed_from(const struct world *world, struct place place);
 int64_t takings_accepted(const struct world *world); /* How many records; each counts once. */
 bool takings_are_all(const struct world *world, struct buf *why);
 void takings_free(struct world *world);

@@ -19,6 +19,7 @@
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/storage/cleaned.h"
 #include "tests/sim/storage/keys.h"
+#include "tests/sim/storage/retention_waits.h"
 #include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
@@ -205,8 +206,11 @@ void deletions_retain(const struct machine *machine, struct partition *partition
     const struct plog *log = partition->log;
     bool expires = world->plan.trim && !plan_brokers_own(partition->topic);
     int64_t before = log->start_offset, retained = expires ? find_retained(machine, log) : 0;
+    struct awaited awaited = retention_waits_find(machine, partition);
 
     retain(partition);
+    if (log->start_offset > before)
+        retention_waits_check(machine, partition, awaited);
 
     /* deletions_watch() reports a start offset that is not allowed here. */
     if (log->start_offset > before && log->start_offset <= retained) {
