@@ -7,7 +7,7 @@
 #include "broker/controller/backups.h"
 #include "broker/controller/deleted_acls.h"
 #include "broker/controller/deleted_topics.h"
-#include "broker/controller/tiers.h"
+#include "broker/controller/tables.h"
 #include "broker/metadata/cut_topics.h"
 #include "broker/metadata/deleted_times.h"
 #include "broker/metadata/levels.h"
@@ -198,13 +198,20 @@ static int16_t check_replacement(struct alteration *self)
     if (!error)
         error = controller_check_deletable(self->controller, replaced, &self->response->error_message);
 
-    const char *reason = error ? NULL : controller_why_not_kept(self->controller, replaced);
-    if (!reason)
+    if (error)
         return error;
+
+    struct str reason = str_of(controller_why_not_kept(self->controller, replaced));
+    if (str_empty(reason))
+        reason =
+            controller_why_no_room(self->controller, replaced, self->topic->partition_count, self->arena);
+    if (str_empty(reason))
+        return KE_NONE;
     return refuse(self, KE_POLICY_VIOLATION,
                   arena_printf(self->arena,
-                               "Topic '%s' is not replaced, because it could not be undeleted: %s.",
-                               replaced->name, reason));
+                               "Topic '%s' is not replaced, because it could not be undeleted: %.*s. "
+                               "Undelete under another name, or delete that topic first.",
+                               replaced->name, STR_ARG(reason)));
 }
 
 static int16_t check_new_name(struct alteration *self)
@@ -347,7 +354,9 @@ static void warn_of_clients(const struct alteration *self)
                                 STR_ARG(self->request->name), STR_ARG(self->new_name)));
 
     if (self->replaced)
-        warn(self, STR("Restart the producers and consumers of the replaced topic, if any are running: some "
+        warn(self, STR("The replaced topic is kept like any deleted one, until its time has passed or a disk "
+                       "is nearly full. "
+                       "Restart the producers and consumers of the replaced topic, if any are running: some "
                        "fail or wait. Members of groups begin again at their old offsets. A consumer that "
                        "assigns its own partitions keeps its position, and so may skip or repeat records."));
 }
@@ -357,12 +366,9 @@ static void warn_of_clients(const struct alteration *self)
 static void set_configs(const struct alteration *self, struct str name)
 {
     struct controller *controller = self->controller;
-    enum cut_role role = topic_cut_role(&controller->settings, name);
-
     for (int32_t i = 0; i < self->request->configs.count; i++)
         controller_set_config(controller, RESOURCE_TOPIC, name, self->request->configs.items[i].name,
                               self->request->configs.items[i].value);
-    controller_review_cut_role(controller, name, role);
 }
 
 static void note_deleted_time(const struct alteration *self, struct str name)
@@ -431,12 +437,23 @@ static void undelete(struct alteration *self)
     controller_decide(controller,
                       &(struct meta_record){.type = META_TOPIC_RENAMED, .topic = {id, self->new_name}});
     forget_deletion(self);
+    controller_review_cut_role(controller, self->new_name, CUT_ROLE_NONE);
     raise_epochs(controller, id);
 
     verify(image_topic(controller->image, self->new_name) == image_topic_by_id(controller->image, id));
     log_event(controller->logger, LOG_INFO, "controller", "undeleted a topic",
               "topic=%.*s id=%s former_name=%.*s", STR_ARG(self->new_name), uuid_print(id, text),
               STR_ARG(self->request->name));
+}
+
+/* Only this request takes the table too. Whatever else ends a topic leaves it. */
+static void delete_permanently(const struct alteration *self)
+{
+    struct str tables = controller_drop_topic_table(self->controller, self->topic, self->arena);
+    if (tables.size > 0)
+        warn(self, tables);
+
+    controller_delete_permanently(self->controller, self->topic, "it was requested");
 }
 
 /* ---- the request ---- */
@@ -469,8 +486,21 @@ static int16_t check_permanent_deletion(struct alteration *self)
         return refuse(self, KE_INVALID_REQUEST, STR("A permanent deletion takes only a name and an id."));
 
     int16_t error = find_topic(self);
-    if (error || self->topic->is_deleted)
+    if (error)
         return error;
+
+    /* Delete on the cluster is enough for a topic, but not for a table. */
+    struct table_record table;
+    if (image_current_table(self->controller->image, self->topic->id, &table) &&
+        !controller_may(self->controller, ACL_DELETE, ACL_TOPIC, request->name))
+        return refuse(
+            self, KE_TOPIC_AUTHORIZATION_FAILED,
+            arena_printf(self->arena,
+                         "This drops the topic's table, which needs the right DELETE on topic '%.*s'.",
+                         STR_ARG(request->name)));
+
+    if (self->topic->is_deleted)
+        return KE_NONE;
     return controller_check_deletable(self->controller, self->topic, &self->response->error_message);
 }
 
@@ -521,6 +551,6 @@ void controller_alter_deleted(struct controller *controller,
     if (request->action == DELETED_TOPIC_UNDELETE)
         undelete(&self);
     else
-        controller_delete_permanently(controller, self.topic, "it was requested");
+        delete_permanently(&self);
     acl_comparison_free(&self.acls);
 }

@@ -2,6 +2,7 @@
 #include "broker/restore/cut.h"
 
 #include "broker/metadata/cut_topics.h"
+#include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/remote_deletions.h"
 #include "common/bugs.h"
 
@@ -179,16 +180,52 @@ static int compare_entries(const void *a, const void *b)
 
 /* ---- the time ---- */
 
+static bool has_caught_up(const struct cut_partition *known)
+{
+    return known->covered_ms && known->covered_ms >= known->untiered_ms;
+}
+
+static bool is_covered_until(const struct cut *cut, const struct topic *topic, int64_t time_ms)
+{
+    const struct cut_partition *known;
+    for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
+        if (!has_caught_up(known) || known->covered_ms - cut_margin(cut) < time_ms)
+            return false;
+    return true;
+}
+
+static bool has_tails(const struct cut *cut, const struct topic *topic)
+{
+    const struct cut_partition *known;
+    for (int32_t i = 0; (known = cut_partition_of(cut, topic->id, i)); i++)
+        if (!known->tail)
+            return false;
+    return true;
+}
+
+/* A deleted topic never holds the cut back. It has its part in one that its uploads have reached. */
+static bool is_left_behind(const struct cut *cut, const struct topic *topic)
+{
+    if (!topic->is_deleted)
+        return false;
+    if (cut->is_shut_down)
+        return !has_tails(cut, topic);
+    return cut->is_past || !is_covered_until(cut, topic, cut->cut_ms);
+}
+
 const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *topic)
 {
     if (cut->ignored && map_get_str(cut->ignored, str_of(topic->name)))
         return CUT_IGNORED;
-    return topic_reason_outside_cut(&cut->settings, str_of(topic->name));
+
+    const char *reason = topic_reason_outside_cut(&cut->settings, str_of(topic->name));
+    return !reason && is_left_behind(cut, topic) ? "is deleted, and its uploads were behind" : reason;
 }
 
-static bool has_caught_up(const struct cut_partition *known)
+bool cut_has_whole_deleted(const struct cut *cut, const struct topic *topic)
 {
-    return known->covered_ms && known->covered_ms >= known->untiered_ms;
+    return topic->is_deleted &&
+           is_covered_until(cut, topic, image_deleted_topic(cut->settings.image, topic).time_ms);
 }
 
 /*
@@ -226,7 +263,7 @@ static bool awaits_tiering(const struct cut *cut, const struct topic *topic,
 static void limit_by_topic(struct cut *cut, const struct topic *topic, const struct restore_point *point,
                            int64_t *covered_ms)
 {
-    bool has_part = !cut_reason_to_pass_over(cut, topic);
+    bool has_part = topic->is_deleted ? has_bug(BUG_DELETED_HOLDS_CUT) : !cut_reason_to_pass_over(cut, topic);
     int64_t joined_ms = image_joined_cut_ms(cut->settings.image, str_of(topic->name));
     struct cut_partition *known;
 
@@ -266,7 +303,7 @@ static void note_topic(struct cut *cut, const struct topic *topic)
 {
     const char *reason = cut_reason_to_pass_over(cut, topic);
     const struct cut_partition *known;
-    if (reason)
+    if (reason && !cut_has_whole_deleted(cut, topic))
         vec_push(&cut->notes,
                  arena_printf(&cut->arena, "topic %s %s, so it may lack its part of a transaction",
                               topic->name, reason)

@@ -117,6 +117,8 @@ NODISCARD enum err cut_group_offsets(struct cut *cut, struct store *store, int32
 int64_t cut_margin(const struct cut *cut);
 /* NULL: the topic's transactions are cut like all others. */
 const char *cut_reason_to_pass_over(const struct cut *cut, const struct topic *topic);
+/* Is the topic deleted, and uploaded until then? If so it lacks nothing, even if the cut passes over it. */
+bool cut_has_whole_deleted(const struct cut *cut, const struct topic *topic);
 bool cut_base_fits(const struct cut *cut, const struct backup_base *base, int64_t cut_ms);
 void cut_note_coverage(struct cut *cut); /* Adds the notes on what holds a cut back, or is left out of it. */
 void cut_take_closings(struct cut *cut);

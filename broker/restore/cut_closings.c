@@ -166,7 +166,8 @@ static bool has_all_tails(struct cut *cut, const struct map *closings,
     const struct topic *topic;
     for (size_t at = 0; map_next(&cut->settings.image->topics, &at, &topic);) {
         bool is_of_txns = strcmp(topic->name, CLOSING_TXN_TOPIC) == 0;
-        if (!is_of_txns && (!cut_partition_of(cut, topic->id, 0) || cut_reason_to_pass_over(cut, topic)))
+        bool is_outside = topic->is_deleted || cut_reason_to_pass_over(cut, topic);
+        if (!is_of_txns && (!cut_partition_of(cut, topic->id, 0) || is_outside))
             continue;
 
         for (int32_t i = 0; i < topic->partition_count; i++) {

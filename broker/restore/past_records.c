@@ -316,7 +316,7 @@ static bool plan_topic(struct restore_past *past, struct cut *cut, const struct 
         vec_free(&self.range.runs);
     }
 
-    if (reason)
+    if (reason && !cut_has_whole_deleted(cut, topic))
         vec_push(&cut->notes,
                  arena_printf(&cut->arena,
                               "topic %s %s, so it may lack records, and its part of a transaction",

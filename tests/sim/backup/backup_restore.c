@@ -192,6 +192,8 @@ static void check_restore(struct restoring *self, struct restore_draft *draft)
     world_note(self->world, (uint64_t)cut->cut_ms);
     if (cut->set->damaged.count)
         world_fail(self->world, "V1", "a restore cannot read the checkpoint %s", cut->set->damaged.items[0]);
+    if (cut->slowest && cut->slowest->is_deleted)
+        world_fail(self->world, "Z7", "the deleted topic %s holds the cut back", cut->slowest->name);
 
     set_due_time(self);
     self->disk = backup_disk_write(self);
