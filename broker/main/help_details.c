@@ -163,7 +163,7 @@ static const struct help_details details[] = {
      "--time WHERE\tAlso show the offset at this place\n" HELP_WHERE,
      "cairn topic offsets orders --time -15m\n"},
     {"topic delete", NULL,
-     "--permanent\tDo not keep it for undeleting; also for a deleted topic\n"
+     "--permanent\tDo not keep it for undeleting, and drop its table; also for a deleted topic\n"
      "--id ID\tWith --permanent: the deleted topic with this id\n",
      "cairn topic delete orders\n"},
     {"topic undelete", NULL,

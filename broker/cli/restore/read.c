@@ -103,7 +103,7 @@ static void note_partition_gaps(struct backup_read *self, int32_t index, struct 
     const struct cut *cut = &self->backup.cut;
     const struct topic *topic = self->backup.topic;
     const struct cut_partition *known = cut_partition_of(cut, topic->id, index);
-    bool must_catch_up = !cut->is_shut_down && !cut_reason_to_pass_over(cut, topic);
+    bool must_catch_up = !cut->is_shut_down && (topic->is_deleted || !cut_reason_to_pass_over(cut, topic));
 
     if (must_catch_up && !known->covered_ms && !known->awaits_tiering)
         findings_differ(notes,

@@ -76,10 +76,10 @@ export function deletePermanently({ name, id, deletedMs }) {
         action: "Delete permanently",
         danger: true,
         confirmName: name,
-        body: () => h("p", null, `The topic that was deleted at ${dateTime(deletedMs)} can then no longer be undeleted.`),
+        body: () => h("p", null, `The topic that was deleted at ${dateTime(deletedMs)} can then no longer be undeleted. If it has a table, that is dropped too, with its files.`),
         submit: async () => {
             await call("DELETE /v1/topics/{topic}", { params: { topic: name, permanent: true, id } });
-            return `Deleted topic ${name} permanently`;
+            return `Deleted topic ${name} permanently, with its table if it had one`;
         },
     });
 }
