@@ -29,6 +29,11 @@ struct node_remote;
 struct registry;
 struct tables;
 
+struct metadata_due { /* Work that waits for the end of a run of records; see node_metadata.h. */
+    bool settings;
+    struct former_topics renamed, gone;
+};
+
 struct node {
     struct runtime runtime;
     struct loops loops;
@@ -48,11 +53,8 @@ struct node {
     struct registry *registry;
     struct tables *tables;
     struct apis *apis;
-    struct admin *admin;  /* Answers over HTTP. */
-    struct metadata_due { /* Work that waits for the end of a run of records; see node_metadata.h. */
-        bool settings;
-        struct former_topics renamed, gone;
-    } due;
+    struct admin *admin; /* Answers over HTTP. */
+    struct metadata_due due;
 };
 
 /*

@@ -467,8 +467,15 @@ static void plan_undelete(struct plan *plan, struct prng *prng)
         plan->snapshot_bytes = FEW_RECORDS_BYTES;
 }
 
+/* Under a new producer id the next transaction would not meet the marker. */
+static void plan_offline(struct plan *plan, struct prng *prng)
+{
+    plan_undelete(plan, prng);
+    plan->last_epoch = INT16_MAX - 1;
+}
+
 const struct script undelete_scripts[] = {
     {"undelete", take_turns, plan_undelete, SETTINGS},
-    {"undelete-offline", lose_and_return, plan_undelete, SETTINGS},
+    {"undelete-offline", lose_and_return, plan_offline, SETTINGS},
     {0},
 };
