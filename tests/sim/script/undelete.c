@@ -443,9 +443,9 @@ static void delete_offline(struct script_run *run, struct twin *twin)
     produce(run, twin, &producer);
     end_transaction(run, producer, !commits);
 
-    run->get_well(world);
     check_outcome(run, twin, first, commits);
     check_outcome(run, twin, first + 1, !commits);
+    run->get_well(world);
 }
 
 static void lose_and_return(struct script_run *run)
