@@ -6,6 +6,8 @@ import pytest
 from support.backup_tools import backup_settings, lose_and_restore, wait_for_backup
 from support.bad_disk import break_disk, failing_disks, mend_disk
 from support.cluster import GUARD_S, wait_for
+from support.http_api import SASL_PORT, password_of, start_secured
+from support.listener_tools import Connection
 from support.restoring import values_of, write
 from support.schemas import call
 from support.tables import path_of, start_table, table_settings, tables
@@ -120,6 +122,24 @@ def test_only_a_permanent_deletion_on_request_drops_the_table(clusters, tmp_path
     cluster.cairn("kafka-topics", "--delete", "--topic", "never-kept")
     assert [table["status"] for table in tables(cluster)] == ["topic-deleted"] * 2
     assert list(folders["expired"].rglob("*.parquet")) and list(folders["never-kept"].rglob("*.parquet"))
+
+
+def test_dropping_the_table_needs_the_right_on_the_topic_and_is_audited(clusters, tmp_path):
+    plain = f'org.apache.kafka.common.security.plain.PlainLoginModule required user_eve="{password_of("eve")}";'
+    cluster = start_secured(clusters(1, start=False, audit_log_enable="true", **table_settings(tmp_path)), (),
+                            sasl_enabled_mechanisms="PLAIN", sasl_jaas_config=plain)
+    start_table(cluster)
+    connection = Connection(cluster.nodes[1], SASL_PORT)
+    assert connection.logs_in("eve", password_of("eve"))
+
+    def is_deleted():
+        return not connection.call("alter_deleted_topic", 0, action=1, name="t", new_name=None)["error_code"]
+
+    cluster.cairn("acl", "add", "eve", "delete", "--cluster")
+    assert not is_deleted() and tables(cluster)[0]["status"] == "active"
+    cluster.cairn("acl", "add", "eve", "delete", "--topic", "t")
+    wait_for(is_deleted, "the ACL")
+    wait_for(lambda: "table dropped" in cluster.nodes[1].log(), "the audit line")
 
 
 def cpu_ticks(node):
