@@ -41,6 +41,9 @@ void backup_trim_review(struct backup_work *work)
         trim->base_start = base_start(&state->base);
         trim->seen_ms = backup_wall(work);
         trim->swept_start = 0;
+
+        /* No sweep may take the trimmed objects before a checkpoint has this state. */
+        work->settled_ms = max_i64(work->settled_ms, trim->seen_ms + 1);
     }
 
     if (trim->start <= trim->base_start || trim->start > state->start) {

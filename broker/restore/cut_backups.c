@@ -10,6 +10,7 @@
 #include "broker/metadata/remote_deletions.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 struct lost_part { /* No state with this base is complete if it goes beyond this offset. */
     int64_t taken_ms;
@@ -31,11 +32,41 @@ struct backup_option {
     int64_t cut_ms;
 };
 
+/* A checkpoint may also repeat earlier states of the same backup. */
+static bool is_newer(const struct backup_entry *entry, const struct backup_entry *other)
+{
+    if (entry->metadata_offset != other->metadata_offset)
+        return entry->metadata_offset > other->metadata_offset;
+    return entry->state->version > other->state->version;
+}
+
+static const struct backup_entry *newest_entry(const struct cut_partition *known)
+{
+    const struct backup_entry *newest = &known->entries.items[0];
+    for (size_t i = 1; i < known->entries.count; i++)
+        if (is_newer(&known->entries.items[i], newest))
+            newest = &known->entries.items[i];
+    return newest;
+}
+
+static int64_t base_start(const struct backup_base *base)
+{
+    return tier_segment_count(&base->segments) ? base->segments.start : base->end;
+}
+
+/* A trim (backup/backup_trim.c) keeps a base's time, and also applies to the earlier states with that base.
+ */
+static int64_t trimmed_start(const struct choosing *self, const struct backup_state *state)
+{
+    const struct backup_base *newest =
+        self->known->entries.count ? &newest_entry(self->known)->state->base : NULL;
+    return newest && newest->taken_ms == state->base.taken_ms ? base_start(newest) : 0;
+}
+
 /* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
 static int64_t start_at_cut(const struct choosing *self, const struct backup_option *option)
 {
-    const struct backup_base *base = option->base;
-    int64_t start = tier_segment_count(&base->segments) ? base->segments.start : base->end;
+    int64_t start = max_i64(base_start(option->base), trimmed_start(self, option->state));
     if (self->is_closed)
         return option->state->start > start ? option->state->start : start;
 
@@ -187,23 +218,6 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
             known->lost_offset = self->lost.items[0].offset;
     }
     return err;
-}
-
-/* A checkpoint may also repeat earlier states of the same backup. */
-static bool is_newer(const struct backup_entry *entry, const struct backup_entry *other)
-{
-    if (entry->metadata_offset != other->metadata_offset)
-        return entry->metadata_offset > other->metadata_offset;
-    return entry->state->version > other->state->version;
-}
-
-static const struct backup_entry *newest_entry(const struct cut_partition *known)
-{
-    const struct backup_entry *newest = &known->entries.items[0];
-    for (size_t i = 1; i < known->entries.count; i++)
-        if (is_newer(&known->entries.items[i], newest))
-            newest = &known->entries.items[i];
-    return newest;
 }
 
 /* Takes what is left of the newest state. With its older base, compaction has removed less. */
