@@ -58,9 +58,14 @@ static int64_t base_start(const struct backup_base *base)
  */
 static int64_t trimmed_start(const struct choosing *self, const struct backup_state *state)
 {
-    const struct backup_base *newest =
-        self->known->entries.count ? &newest_entry(self->known)->state->base : NULL;
-    return newest && newest->taken_ms == state->base.taken_ms ? base_start(newest) : 0;
+    const struct backup_entry *newest = NULL;
+
+    for (size_t i = 0; i < self->known->entries.count; i++) {
+        const struct backup_entry *entry = &self->known->entries.items[i];
+        if (entry->state->base.taken_ms == state->base.taken_ms && (!newest || is_newer(entry, newest)))
+            newest = entry;
+    }
+    return newest ? base_start(&newest->state->base) : 0;
 }
 
 /* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
@@ -122,9 +127,12 @@ static enum err plan_option(struct choosing *self, const struct backup_option *o
     if (!err)
         err = plan_list(self, log, cut_takes_newer(self->cut), &known->segments);
 
-    int64_t log_loss = first_loss(self, &known->segments);
-    if (!err && log_loss >= log.head.end && log_loss != INT64_MAX)
+    /* A later segment may be incomplete, or from after a trim, so that its index lacks the oldest ones. */
+    if (!err && first_loss(self, &known->segments) != INT64_MAX) {
         err = plan_list(self, log, false, &known->segments);
+        if (!err && first_loss(self, &known->segments) != INT64_MAX)
+            err = plan_list(self, log, cut_takes_newer(self->cut), &known->segments);
+    }
     if (err)
         return err;
 
