@@ -233,7 +233,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registry/registry_driver.c tests/sim/disk.c tests/sim/disk_cache.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
-	$(addprefix broker/shell/,curl.c file_cache.c url.c) \
+	$(addprefix broker/shell/,curl.c file_cache.c file_modes.c url.c) \
 	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
 	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c tests/unit/table/file_reader.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \

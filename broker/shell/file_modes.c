@@ -3,7 +3,6 @@
 #include "broker/shell/file_modes.h"
 
 #include "broker/metadata/image.h"
-#include "broker/shell/shell.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -89,10 +88,10 @@ static void close_entries(DIR *dir)
     }
 }
 
-enum err file_modes_make_private_dir(const char *path)
+enum err file_modes_make_private_dir(struct disk *disk, const char *path)
 {
     bool is_new = access(path, F_OK) != 0;
-    enum err err = shell_disk.ops->make_dir(&shell_disk, path);
+    enum err err = disk->ops->make_dir(disk, path);
     DIR *dir = err ? NULL : opendir(path);
     if (!dir)
         return err;

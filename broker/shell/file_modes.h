@@ -21,6 +21,6 @@ mode_t file_mode_for_dir(const char *path);
  * Creates a data directory or a store, or closes an existing one that is open to all users. Of a directory
  * that this user cannot change, it closes the entries instead. Only a failure to create it is an error.
  */
-NODISCARD enum err file_modes_make_private_dir(const char *path);
+NODISCARD enum err file_modes_make_private_dir(struct disk *disk, const char *path);
 
 #endif

@@ -86,7 +86,7 @@ bool lock_dir(const char *dir, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX], pid[32];
     snprintf(path, sizeof path, "%s/.lock", dir);
-    enum err err = file_modes_make_private_dir(dir);
+    enum err err = file_modes_make_private_dir(&shell_disk, dir);
     if (err == ERR_IO && errno == EACCES) {
         buf_printf(why,
                    "%s: cannot create the directory: permission denied. Create it for the user that runs "

@@ -308,7 +308,7 @@ static bool write_file(struct import *import, const char *path, const struct buf
 static bool claim(struct import *import, const char *dir)
 {
     const char *path = join(import, dir, marker_name(import)), *text = marker_text(import);
-    if (file_modes_make_private_dir(dir))
+    if (file_modes_make_private_dir(&shell_disk, dir))
         return import_failed(import, "create", dir);
     int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {

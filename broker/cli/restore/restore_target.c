@@ -136,7 +136,7 @@ static bool claim(struct restore_command *restore, struct target *target)
 {
     struct import *node = &restore->node;
     const char *dir = target->dir->target, *path = join(restore, dir, RESTORE_MARKER);
-    if (file_modes_make_private_dir(dir))
+    if (file_modes_make_private_dir(&shell_disk, dir))
         return import_failed(node, "create", dir);
     if (!import_source_check_lock(node, target->dir) || !check_dir(restore, target->dir))
         return false;

@@ -475,7 +475,7 @@ struct shell_store *store_dir_open(const char *path, bool create)
     dir->base = (struct shell_store){.store = {&ops, dir->url}, .close = dir_close};
     /* If this fails, every call says so: the node starts all the same. */
     bool is_new = create && !has_root(dir);
-    if (create && file_modes_make_private_dir(dir->root) == OK && is_new)
+    if (create && file_modes_make_private_dir(&shell_disk, dir->root) == OK && is_new)
         (void)!shell_disk.ops->sync_all(&shell_disk, dir->root);
     return &dir->base;
 }
