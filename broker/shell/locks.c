@@ -3,6 +3,7 @@
 #include "broker/shell/locks.h"
 
 #include "broker/shell/file_modes.h"
+#include "broker/shell/shell.h"
 #include "common/config_dirs.h"
 #include "storage/segment.h"
 
