@@ -72,7 +72,11 @@ bool backup_trim_is_due(const struct backup_work *work)
         return false;
 
     int64_t delay_ms = span_of(backup_delete_delay_ms(&work->backups->view->settings));
-    int64_t wait_ms = delay_ms + delay_ms / DELAYS_IN_SLACK + interval_ms(work);
+
+    /* A first upload holds the point's time back at once, so a short delay alone does not show a standstill.
+     */
+    int64_t wait_ms = max_i64(delay_ms + delay_ms / DELAYS_IN_SLACK + interval_ms(work),
+                              CUT_INTERVALS_RECENT * interval_ms(work));
     return backup_now(work) - work->trim.noted_ms >= wait_ms && may_trim(work);
 }
 
