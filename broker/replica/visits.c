@@ -96,7 +96,7 @@ static void look_for_slow_disk(struct partition *partition, int64_t now)
 static bool has_files_to_sync(const struct partition *partition)
 {
     const struct plog *log = partition->log;
-    bool is_new = partition->created && log->cuts == 0 && log->segments.count == 1;
+    bool is_new = partition->created && log->cuts == 0 && plog_active(log)->base == 0;
     bool is_safe = is_new && (log->end_offset == 0 || journaling_covers(partition));
     return (log->dirty.count && !is_safe) || log->behind;
 }
