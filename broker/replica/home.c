@@ -185,7 +185,8 @@ static bool is_home_of(const struct partition *partition, const char *name)
 
 /*
  * The same name under another id, or under none, is a stray (strays.h). Only one with neither id nor records
- * is deleted: a crash left it. ERR_SCARCE: there may be one.
+ * is deleted: a crash left it. An assigned replica in another log directory is not in the way: a disk that
+ * was away during a rename brings back the old name. ERR_SCARCE: there may be one.
  */
 enum err partition_make_way(struct partition *partition, const char *name)
 {
@@ -204,7 +205,9 @@ enum err partition_make_way(struct partition *partition, const char *name)
         struct partition *left = there && !err ? replicas_find(replicas, old, partition->index) : NULL;
         if (left && !is_home_of(left, name))
             left = NULL;
-        if (!there || left == partition)
+        bool is_neighbor =
+            left && dir != partition->dir && replicas_assigned_topic(replicas, old, partition->index);
+        if (!there || left == partition || is_neighbor)
             continue;
         if (left && has_bug(BUG_NAME_INHERITS)) {
             partition_close(left);
