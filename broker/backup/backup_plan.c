@@ -172,15 +172,7 @@ static bool has_diverged(const struct backup_work *work)
 {
     const struct backup_state *state = backup_state_of(work);
     const struct plog *log = work->base.partition->log;
-    int64_t end = backup_end(state);
-    if (log->end_offset < end || state->log.head.end != end)
-        return log->end_offset < end;
-
-    /* A log that begins at the backup's end has no record in common with it. But epochs never fall. */
-    int32_t before = end > log->start_offset ? epochs_at(&log->epochs, end - 1) : -1;
-    int32_t after = end < log->end_offset ? epochs_at(&log->epochs, end) : -1;
-    return (before >= 0 && before != state->log.head.last_epoch) ||
-           (after >= 0 && after < state->log.head.last_epoch);
+    return log->end_offset < backup_end(state) || backed_up_has_other_records(state, log);
 }
 
 bool backup_is_continued(const struct backup_work *work)

@@ -49,6 +49,19 @@ void backed_up_refresh(struct partition *partition)
     hooks->on_backup_change(hooks->owner, partition);
 }
 
+bool backed_up_has_other_records(const struct backup_state *state, const struct plog *log)
+{
+    int64_t end = backup_end(state);
+    if (log->end_offset < end || state->log.head.end != end)
+        return false;
+
+    /* A log that begins at the backup's end has no record in common with it. But epochs never fall. */
+    int32_t before = end > log->start_offset ? epochs_at(&log->epochs, end - 1) : -1;
+    int32_t after = end < log->end_offset ? epochs_at(&log->epochs, end) : -1;
+    return (before >= 0 && before != state->log.head.last_epoch) ||
+           (after >= 0 && after < state->log.head.last_epoch);
+}
+
 bool backed_up_delays_start(struct partition *partition, int64_t offset)
 {
     struct backed_up *backup = partition->backup;

@@ -29,6 +29,9 @@ struct backed_up {
 void backed_up_refresh(struct partition *partition);
 void backed_up_free(struct partition *partition);
 
+/* Whether the log's epochs contradict the backup's last one, as after an unclean election. On its loop. */
+bool backed_up_has_other_records(const struct backup_state *state, const struct plog *log);
+
 /* For DeleteRecords, on the partition's loop. true: the log start offset moves after the upload. */
 bool backed_up_delays_start(struct partition *partition, int64_t offset);
 /* Moves it now, as the upload is committed or has taken too long. Only its own loop has to be paused. */

@@ -28,7 +28,13 @@ static int64_t backup_needs(const struct partition *partition)
 
     if (tier && tier->copies && image_backup_since_ms(partition->replicas->settings->image) > 0)
         return tier->state.head.end;
-    return partition->backup ? backup_end(&partition->backup->state) : INT64_MAX;
+    if (!partition->backup)
+        return INT64_MAX;
+
+    /* A backup of other records begins again, and the next leader needs this log's epochs to see that. */
+    const struct backup_state *state = &partition->backup->state;
+    const struct plog *log = partition->log;
+    return backed_up_has_other_records(state, log) ? log->start_offset : backup_end(state);
 }
 
 static int64_t table_needs(const struct partition *partition)
