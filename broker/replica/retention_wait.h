@@ -7,8 +7,7 @@
  *     The reader                      needs the records from     as told by
  *     the backup                      the end of its uploads     the metadata
  *     a table                         its committed position     the metadata; compaction waits for it too
- *     a share group that has waits    its start offset           its coordinator
- * (share/retention_questions.h)
+ *     a share group that has waits    its start offset           share/retention_questions.h
  *
  * A share group may be abandoned, so it needs a record only for a time: its delay and all its back-offs, and
  * then the topic's retention.ms, in which a worker can take it. Until the coordinators have answered, every

@@ -12,11 +12,13 @@ enum { QUESTIONS_MAX = 1000 };
 struct retention_question {
     struct coordinators *control;
     struct partition_key key;
-    size_t group; /* The index of the one that is asked about. */
+    size_t group;  /* The index of the one that is asked about. */
+    int32_t asked; /* The partition that the letter names: that of the key, or the topic's first. */
     struct letter *letter;
     struct groups_answer answer;
 };
 
+static void ask(struct retention_question *question, int32_t partition);
 static void go_on(struct retention_question *question);
 
 static void end(struct retention_question *question)
@@ -25,10 +27,15 @@ static void end(struct retention_question *question)
     mem_free(question);
 }
 
-/* A group that has subscribed, but never fetched, begins where share.auto.offset.reset says. */
+/*
+ * A partition that was added while the group had no members is read from its first record. A group that has
+ * subscribed, but never fetched, begins where share.auto.offset.reset says.
+ */
 static int64_t start_of(const struct retention_question *question, const char *group,
                         const struct read_share_group_state_response_partition *state)
 {
+    if (question->asked != question->key.index)
+        return 0;
     if (state->start_offset >= 0)
         return state->start_offset;
 
@@ -47,6 +54,11 @@ static void on_answer(void *context, int16_t error, const void *result)
         return;
     }
 
+    if (is_no_reader && question->asked > 0) {
+        ask(question, 0);
+        return;
+    }
+
     const struct waiting_group *group = &groups->list.items[question->group++];
     int64_t start = is_no_reader ? INT64_MAX : start_of(question, group->name, result);
     if (start < answer->end_offset && !has_bug(BUG_JOBS_EXPIRE)) {
@@ -54,6 +66,21 @@ static void on_answer(void *context, int16_t error, const void *result)
         answer->wait_ms = max_i64(answer->wait_ms, group->wait_ms);
     }
     go_on(question);
+}
+
+static void ask(struct retention_question *question, int32_t partition)
+{
+    struct coordinators *control = question->control;
+    struct str group = str_of(control->replicas->waiting_groups.list.items[question->group].name);
+    question->asked = partition;
+    question->letter = letter_new(control, (struct share_id){group, question->key.id, partition});
+
+    /* A summary cannot tell a group that has only subscribed from none. This epoch fences nobody. */
+    struct read_share_group_state_request_partition *asked =
+        wire_new(&question->letter->arena, read_share_group_state_request_partition);
+    asked->partition = partition;
+    asked->leader_epoch = -1;
+    letter_send(question->letter, API_READ_SHARE_GROUP_STATE, 0, asked, on_answer, question);
 }
 
 static void go_on(struct retention_question *question)
@@ -72,16 +99,7 @@ static void go_on(struct retention_question *question)
         return;
     }
 
-    struct str group = str_of(groups->list.items[question->group].name);
-    question->letter = letter_new(control, (struct share_id){group, key.id, key.index});
-
-    /* A summary looks the same for a group that has only subscribed and for none. This epoch fences nobody.
-     */
-    struct read_share_group_state_request_partition *asked =
-        wire_new(&question->letter->arena, read_share_group_state_request_partition);
-    asked->partition = key.index;
-    asked->leader_epoch = -1;
-    letter_send(question->letter, API_READ_SHARE_GROUP_STATE, 0, asked, on_answer, question);
+    ask(question, key.index);
 }
 
 void retention_questions_ask(struct coordinators *control, const struct partition *partition)

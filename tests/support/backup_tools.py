@@ -77,12 +77,12 @@ def lose_and_restore(cluster, *more):
     return reports[0]
 
 
-def produce(cluster, topic, records):
-    """(key, value) pairs, to the first partition."""
+def produce(cluster, topic, records, partition=0):
+    """(key, value) pairs."""
     writer = Writer(cluster, topic)
     writer.producer.list_topics(topic, GUARD_S)
     for key, value in records:
-        writer.write(value, key=key, partition=0)
+        writer.write(value, key=key, partition=partition)
     writer.finish()
 
 
@@ -91,8 +91,8 @@ def records_of(cluster, topic):
     return sorted(lines_of(cluster, topic, "%p %o %k %s", isolation_level="read_committed", fetch_wait_max_ms=10))
 
 
-def start_of(cluster, topic):
-    answer = ask_leader(cluster, "list_offsets", 7, topic, 0, {"replica_id": -1}, timestamp=-2)
+def start_of(cluster, topic, partition=0):
+    answer = ask_leader(cluster, "list_offsets", 7, topic, partition, {"replica_id": -1}, timestamp=-2)
     assert answer["error_code"] == 0, answer
     return answer["offset"]
 

@@ -117,6 +117,32 @@ def test_a_delayed_job_stays_without_a_worker_until_it_is_done(clusters, tmp_pat
     wait_for(lambda: start_of(cluster, "t") == 2, "retention")
 
 
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_delayed_job_stays_in_a_partition_that_was_added_without_a_worker(clusters, tmp_path, kind):
+    cluster = start(clusters, tmp_path)
+    cluster.create("t", **KINDS[kind])
+    subscribe(cluster, share_delivery_delay_ms=HOUR_MS).leave()
+    set_group(cluster, share_auto_offset_reset="latest")
+    cluster.cairn("topic", "add-partitions", "t")
+    produce(cluster, "t", RECORDS, partition=1)
+    let_retention_run(cluster, **KINDS[kind])
+    assert start_of(cluster, "t", partition=1) == 0
+
+    set_group(cluster, share_delivery_delay_ms=0)
+    worker = ShareConsumer(cluster, "t", partition=1)
+    worker.acknowledge(dict.fromkeys(worker.acquire(2), ACCEPT))
+    wait_for(lambda: start_of(cluster, "t", partition=1) == 2, "retention")
+
+
+def test_retention_does_not_wait_in_any_partition_of_a_topic_that_the_group_does_not_read(clusters, tmp_path):
+    cluster = start(clusters, tmp_path)
+    cluster.create("t")
+    subscribe(cluster, share_delivery_delay_ms=HOUR_MS).leave()
+    cluster.create("other", partitions=2, retention_ms=1)
+    produce(cluster, "other", RECORDS, partition=1)
+    wait_for(lambda: start_of(cluster, "other", partition=1) == 2, "retention")
+
+
 def test_a_job_in_its_back_off_stays_on_every_replica(clusters, tmp_path):
     cluster = start(clusters, tmp_path, nodes=3)
     cluster.create("t", retention_ms=1)
