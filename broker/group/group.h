@@ -35,6 +35,9 @@ struct groups {
     struct timer regular;
     struct map misplaced; /* These two are for renamed_offsets.h. */
     struct timer renaming;
+    struct {
+        int64_t metadata_offset, sent_ms;
+    } mirrored; /* Of the latest CommitMirrorOffsets. */
 };
 
 struct group_offset {

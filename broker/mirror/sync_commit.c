@@ -80,6 +80,7 @@ static struct delivery *delivery_to(struct sync_task *task, struct map *deliveri
     delivery->request->name = str_of(task->sync->mirror->name);
     delivery->request->mirror_id = task->sync->mirror->id;
     delivery->request->metadata_offset = sync_image(task)->next_offset;
+    delivery->request->sent_ms = env_now(task->sync->mirror->mirrors->runtime->env);
     map_put_int(deliveries, broker_id, delivery);
     return delivery;
 }

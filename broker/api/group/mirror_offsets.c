@@ -55,6 +55,21 @@ static bool use_shard(struct delivery *self, const struct shard *shard)
     return false;
 }
 
+/*
+ * A request on a connection that the sender has given up may arrive after its successor. With the same
+ * metadata both come from one process, so their times can be compared. is_late() covers the other cases.
+ */
+static bool keeps_order(const struct delivery *self, struct groups *groups)
+{
+    const struct commit_mirror_offsets_request *body = self->body;
+    if (body->metadata_offset == groups->mirrored.metadata_offset && body->sent_ms < groups->mirrored.sent_ms)
+        return false;
+
+    groups->mirrored.metadata_offset = body->metadata_offset;
+    groups->mirrored.sent_ms = body->sent_ms;
+    return true;
+}
+
 /* It is written again in good time, so that it does not expire while the source has the group. */
 static bool is_aging(const struct delivery *self, const struct group_offset *offset)
 {
@@ -152,12 +167,8 @@ static int16_t take_unless_own(const struct delivery *self, struct group *group,
     bool repeated = mark->copied_offset > 0 && sent.source_offset == mark->copied_offset - 1;
     bool moved =
         comparable ? sent.source_offset != mark->source_offset : sent.change == OFFSET_MOVED && !repeated;
-    /* A reset at the source comes as a change. This request was delayed, and a later one has overtaken it. */
-    bool is_outdated =
-        comparable && sent.change == OFFSET_UNCHANGED && sent.source_offset < mark->source_offset;
-    if (is_outdated || !moved || !takes_offsets(group)) {
-        int64_t source_offset = is_outdated ? mark->source_offset : sent.source_offset;
-        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = source_offset});
+    if (!moved || !takes_offsets(group)) {
+        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = sent.source_offset});
         renew(self, group, topic, sent.index);
         return KE_NONE;
     }
@@ -176,6 +187,9 @@ static int16_t take_group(struct delivery *self, const struct commit_mirror_offs
                                                 : find_groups(self->api->common, sent->group_id, &groups);
     if (error)
         return error;
+    if (!keeps_order(self, groups))
+        return KE_STALE_BROKER_EPOCH;
+
     struct group *group = group_find(groups, sent->group_id);
     if (group && group->share)
         return KE_NON_EMPTY_GROUP;
@@ -281,6 +295,8 @@ static void take_share_group(struct delivery *self, int32_t index)
         error = find_groups_of(self->api->common, "share", sent->group_id, &groups);
     if (!error && !coordinator_writable(groups->shard))
         error = KE_COORDINATOR_NOT_AVAILABLE;
+    if (!error && !keeps_order(self, groups))
+        error = KE_STALE_BROKER_EPOCH;
     self->response->group_errors.items[index] = error;
     if (error)
         return;
@@ -335,7 +351,10 @@ static int16_t lower_shard(struct delivery *self, int32_t index, const struct ma
         return KE_COORDINATOR_NOT_AVAILABLE;
     if (use_shard(self, shard))
         return KE_NONE;
-    const struct groups *groups = shard->state;
+    struct groups *groups = shard->state;
+    if (!keeps_order(self, groups))
+        return KE_STALE_BROKER_EPOCH;
+
     for (size_t at = 0; !error && map_next(&groups->by_id, &at, &group);)
         if (takes_offsets(group))
             error = lower_group(self, group, ends);

@@ -42,7 +42,7 @@ def set_config(cluster, topic, name, value):
     assert response["responses"][0]["error_code"] == 0, response
 
 
-def deliver(target, broker_id, group, topic, offset, source_offset=None):
+def deliver(target, broker_id, group, topic, offset, source_offset=None, sent_ms=None):
     """CommitMirrorOffsets for a group that has moved at the source, as a sync broker sends it. Yields the error code."""
     node = target.nodes[1]
     metadata = b"".join(path.read_bytes() for path in pathlib.Path(node.disks[0]).glob("__cluster_metadata-0/*.log"))
@@ -50,7 +50,8 @@ def deliver(target, broker_id, group, topic, offset, source_offset=None):
     topic_id = call(node, "metadata", 12, topics=[{"name": topic}])["topics"][0]["topic_id"]
     tags = b"\0" if source_offset is None else b"\1\0\x08" + struct.pack(">q", source_offset)
     offsets = packed([topic_id + struct.pack(">iqi", 0, offset, -1) + packed("") + b"\2" + tags])
-    body = b"\0" + struct.pack(">i", broker_id) + packed("m") + mirror_id + packed([packed(group) + offsets + b"\0"]) + packed([]) * 2 + b"\0"
+    body = b"\0" + struct.pack(">i", broker_id) + packed("m") + mirror_id + packed([packed(group) + offsets + b"\0"]) + packed([]) * 2
+    body += b"\0" if sent_ms is None else b"\1\1\x08" + struct.pack(">q", sent_ms)
     return struct.unpack_from(">h", ask(node, 31003, 0, body), 5)[0]
 
 
@@ -300,6 +301,25 @@ def test_a_move_that_is_delivered_twice_does_not_undo_a_commit_here(source, clus
 
     assert deliver(target, 1, "moved", "twice", 6, source_offset=6) == 0
     assert committed(target, "moved", "twice")[0] == 6
+
+
+def test_a_request_that_a_later_one_has_overtaken_changes_no_offset(source, clusters):
+    target = clusters(1, **SMALL)
+    source.create("overtaken")
+    mirror(target, source, "overtaken", **NEVER)
+    wait_for(lambda: partition_count(target, "overtaken") == 1, "the topic")
+    commit(target, "other", "overtaken", 0)
+
+    deliver(target, 1, "moved", "overtaken", 5, source_offset=5, sent_ms=2000)
+    deliver(target, 1, "moved", "overtaken", 3, source_offset=3, sent_ms=1000)
+    assert committed(target, "moved", "overtaken")[0] == 5
+
+    commit(target, "moved", "overtaken", 8)
+    deliver(target, 1, "moved", "overtaken", 3, source_offset=3, sent_ms=1000)
+    assert committed(target, "moved", "overtaken")[0] == 8
+
+    deliver(target, 1, "moved", "overtaken", 3, source_offset=3, sent_ms=3000)
+    assert committed(target, "moved", "overtaken")[0] == 3
 
 
 def test_a_forced_promotion_needs_no_source_and_notes_what_is_missing(clusters):
