@@ -1,9 +1,11 @@
 /* leader_waits.c - see leader_waits.h. */
 #include "broker/metadata/share_waits.h"
 #include "broker/replica/tiered.h"
+#include "broker/replica/wall_clock.h"
 #include "broker/share/leader.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "messages.h"
 
 enum {
@@ -45,7 +47,9 @@ void leader_waits_advance(struct share_leader *leader)
     if (!is_in_use(&leader->share))
         return;
 
-    struct wait_clock clock = {.now_ms = env_now(env), .wall_ms = env_wall(env)};
+    /* A clock that is ahead of the other nodes' makes no record due. */
+    int64_t ahead_ms = max_i64(wall_clock_error_ms(coordinators_of(leader)->replicas), 0);
+    struct wait_clock clock = {.now_ms = env_now(env), .wall_ms = env_wall(env) - ahead_ms};
     if (leader->share.limits.waits.backoff_ms > 0)
         env->ops->random(env, &clock.jitter, sizeof clock.jitter);
     share_advance(&leader->share, clock);

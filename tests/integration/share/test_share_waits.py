@@ -226,6 +226,17 @@ def test_only_delays_follow_a_jump_of_the_clock(start):
     wait_for_row(cluster, consumer, waiting=1)
 
 
+def test_a_leader_whose_clock_is_ahead_delivers_nothing_early(start):
+    cluster, consumer = start(nodes=3, share_delivery_delay_ms=0)
+    leader = cluster.leader("t")
+    cluster.turn(leader, 1200)
+    wait_for(lambda: f"the clock of node {leader.id} is" in cluster.run("doctor").stdout, "the agreed time")
+
+    write(cluster, [600_000, -60_000])
+    assert consumer.acquire(1) == [1]
+    assert consumer.poll() == []
+
+
 @pytest.mark.parametrize("name, value, allowed", [
     ("share.retry.backoff.ms", -1, "0 to 3600000"), ("share.retry.backoff.max.ms", 3600001, "1 to 3600000"),
     ("share.delivery.delay.ms", -2, "-1 to 31536000000"), ("share.partition.max.waiting.records", 20001, "1 to 20000"),
