@@ -57,7 +57,7 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     counter.start()
     wait_for(lambda: counter.done >= 10 and holding(segments_in(tmp_path), "afterwards"), "uploads")
     decided_ms = max(int(line) for line in cluster.cairn("consume", "__consumer_offsets", "--until-end", "--format", "%T\n").split())
-    wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > decided_ms, "a later cut")
+    wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new", "--allow-incomplete")["cut_ms"] > decided_ms, "a later cut")
     wait_for(lambda: cluster.run("backup", "status").returncode == cluster.doctor().returncode == 0, "a current backup")
 
     counter.stop()

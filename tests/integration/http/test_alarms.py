@@ -182,7 +182,8 @@ def test_doctor_says_of_each_voter_why_no_leader_is_elected(clusters):
         return f"controller {node.id} at {node.host}:{CONTROLLER_PORT} {state}"
 
     def only_finding(findings):
-        finding, = (finding["finding"] for finding in findings if "% full" not in finding["finding"])
+        finding, *others = (finding["finding"] for finding in findings if "% full" not in finding["finding"])
+        assert not others, [finding, *others]
         assert "quorum has no leader: an election needs 2 of 3 voters" in finding and named(dead, "is down") in finding
         return finding
 
@@ -192,8 +193,8 @@ def test_doctor_says_of_each_voter_why_no_leader_is_elected(clusters):
         assert done.returncode == 1
         return only_finding(json.loads(done.stdout))
 
+    other.signal(signal.SIGSTOP)  # It stops first, or its vote could still fence the dead broker.
     dead.kill()
-    other.signal(signal.SIGSTOP)
     wait_for(lambda: "does not respond" in survivor.get("/readyz", None), "the check of the voters")
     assert named(other, "does not respond") in by_command(survivor.address)
     assert named(other, "does not respond") in only_finding(Api(survivor).get("/v1/doctor")["findings"])

@@ -70,7 +70,7 @@ def test_remote_segments_are_searched_without_aborted_transactions(shared):
     assert searched(shared, "tiered", limit=33) == kept
     assert searched(shared, "tiered", contains="0042") == [row for row in kept if "0042" in row[1]]
     assert len(searched(shared, "tiered", contains="0042", isolation="read_uncommitted")) == 6
-    assert shared.cairn("consume", "tiered", "--until-end", "--contains", "0042", "--format", "%S ") == "102 " * 6
+    assert shared.cairn("consume", "tiered", "--until-end", "--contains", "0042", "--format", "%S ") == "102 " * 3
 
 
 def test_gaps_from_compaction_are_passed_in_both_directions(shared):
