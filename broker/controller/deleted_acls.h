@@ -28,9 +28,6 @@ static inline bool controller_has_recorded_acls(const struct controller *control
 
 /* For the client of the request in hand. It ends with deleted_acls_reader_free(). */
 struct deleted_acls_reader controller_former_rights(const struct controller *controller);
-/* Did that client have this right on the topic when it was deleted? */
-bool former_rights_allow(struct deleted_acls_reader *rights, const struct topic *topic,
-                         enum acl_operation operation);
 
 /* Fills `plan` with the changes that an undelete under `name` needs. false: they do not fit into a batch. */
 bool controller_plan_acls(const struct controller *controller, const struct topic *topic, struct str name,

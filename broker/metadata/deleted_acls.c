@@ -139,3 +139,24 @@ void deleted_acls_reader_free(struct deleted_acls_reader *reader)
     }
     map_free(&reader->sets);
 }
+
+/* ---- rights ---- */
+
+static bool allowed_on(struct deleted_acls_reader *rights, const struct topic *topic,
+                       enum acl_operation operation, enum acl_resource resource)
+{
+    struct acl_coverage then;
+    deleted_acls_read(rights, topic, resource, &then); /* Unknown ones are empty and not open. */
+
+    bool is_allowed = acl_may_by(rights->only, operation, &then.sets, then.is_open);
+    vec_free(&then.sets);
+    return is_allowed;
+}
+
+bool former_rights_allow(struct deleted_acls_reader *rights, const struct topic *topic,
+                         enum acl_operation operation)
+{
+    verify(topic->is_deleted);
+    return !rights->only || allowed_on(rights, topic, operation, ACL_TOPIC) ||
+           (operation == ACL_DELETE && allowed_on(rights, topic, operation, ACL_CLUSTER));
+}

@@ -4,11 +4,9 @@
  * Thousands of topics can share a set of ACLs on a prefix or on *. So each set is stored once, under its
  * digest, and a topic names its sets. Both are configs of RESOURCE_DELETED_TOPIC, from CAIRN_JOURNAL on:
  *
- *   name             key      value
- *   the topic's      "acls"   "TIME OPEN", then " tDIGEST" for each set on the topic and " cDIGEST" on the
- * cluster
- *   "@acls"          DIGEST   "OPERATION PERMISSION SIZE SIZE PRINCIPALHOST" for each ACL, with their two
- * sizes
+ *   name          key      value
+ *   the topic's   "acls"   "TIME OPEN", then " tDIGEST" for each set on the topic, " cDIGEST" on the cluster
+ *   "@acls"       DIGEST   "OPERATION PERMISSION SIZE SIZE PRINCIPALHOST" for each ACL, with their two sizes
  *
  * OPEN is 1 if a resource without ACLs was open to all. TIME is that of the deletion: release 1.2.0 leaves
  * the key behind when it undeletes a topic, and it must not count for a later deletion.
@@ -47,5 +45,9 @@ struct deleted_acls_reader {
 bool deleted_acls_read(struct deleted_acls_reader *reader, const struct topic *topic,
                        enum acl_resource resource, struct acl_coverage *coverage);
 void deleted_acls_reader_free(struct deleted_acls_reader *reader);
+
+/* Did the reader's only client have this right on the topic when it was deleted? Without one it is true. */
+bool former_rights_allow(struct deleted_acls_reader *rights, const struct topic *topic,
+                         enum acl_operation operation);
 
 #endif

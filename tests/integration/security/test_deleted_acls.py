@@ -53,6 +53,10 @@ def listed(cluster, user):
     return [topic["name"] for topic in ask(cluster, user, "describe_deleted_topics", 0)["topics"]]
 
 
+def tables(cluster, user):
+    return [table["name"] for table in ask(cluster, user, "describe_tables", 0, name=None)["tables"]]
+
+
 def restart(cluster):
     cluster.nodes[1].stop()
     start_secured_node(cluster.nodes[1])
@@ -163,3 +167,14 @@ def test_a_table_shows_only_schemas_that_the_registry_shows_to_its_users(cluster
     assert not shows_schema("eve-1")
     add_acls(cluster, acl(TOPIC, subject[:7], "eve", DESCRIBE, pattern=PREFIXED))
     assert shows_schema("eve-2")
+
+
+@each_change
+def test_the_table_of_a_deleted_topic_is_as_hidden_as_the_topic(clusters, tmp_path, is_open, before, after):
+    cluster = start(clusters, is_open, **table_settings(tmp_path))
+    cluster.create("orders", **ENABLED)
+    add_acls(cluster, *before)
+    cluster.cairn("topic", "delete", "orders")
+    change(cluster, before, after)
+
+    assert [tables(cluster, user) for user in ("alice", "eve")] == [["orders"], []]
