@@ -29,11 +29,12 @@ static void warn(struct looking *self, const struct topic *topic, const char *ke
 
     restore_warn(
         self->restore,
-        arena_printf(&self->restore->arena,
-                     "topic %s has %s, and retention deletes them once the cluster runs (%s=%lld). To keep "
-                     "them, restore again before any node starts, with --new --topic-config %s=-1",
-                     topic->name, what, key,
-                     (long long)topic_setting_int(&self->settings, str_of(topic->name), key), config.data));
+        arena_printf(
+            &self->restore->arena,
+            "topic %s has %s, and retention may delete them once the cluster runs (%s=%lld). To keep "
+            "them, restore again before any node starts, with --new --topic-config %s=-1",
+            topic->name, what, key, (long long)topic_setting_int(&self->settings, str_of(topic->name), key),
+            config.data));
 }
 
 /* A segment that cannot be read may be of any age. */
@@ -72,7 +73,7 @@ static void look_at_run(struct looking *self, const struct checkpoint_partition 
 {
     const struct topic *topic = image_topic_by_id(self->settings.image, run->topic_id);
     bool has_records = tier_segment_count(&run->state) > 0 && run->state.start < run->state.head.end;
-    if (!topic || !has_records ||
+    if (!topic || topic->is_deleted || !has_records ||
         !topic_setting_has(&self->settings, str_of(topic->name), "cleanup.policy", "delete"))
         return;
 
