@@ -125,6 +125,23 @@ static void check_metadata(struct findings *findings, const struct restore_sourc
                         loaded->name.broker_id, restore_time_print(metadata->stamp.written_ms, time));
 }
 
+/* The loss of a running cluster can interrupt any round. A shutdown promises that nothing is left out. */
+static void check_state(struct findings *findings, const struct restore_source *source,
+                        const struct loaded_checkpoint *loaded)
+{
+    const struct checkpoint_name *name = &loaded->name;
+    if (has_checkpoint(source, CHECKPOINT_STATE, name->id) ||
+        has_checkpoint(source, CHECKPOINT_RENEWAL, name->id))
+        return;
+
+    bool was_stopping = image_checkpoint_broker(source->set.metadata->image) < 0;
+    findings_differ(
+        findings,
+        "%sthe last checkpoint of broker %d is missing its state, or was interrupted, so the cut and "
+        "group offsets are those of the one before",
+        was_stopping ? CUT_INCOMPLETE : "", name->broker_id);
+}
+
 static void check_topics(struct findings *findings, const struct image *image,
                          const struct tier_checkpoint *state)
 {
@@ -156,19 +173,11 @@ void restore_missing_checkpoints(struct findings *findings, const struct restore
         if (loaded->name.sequence == last_round.sequence) {
             check_round(findings, source, loaded);
             check_metadata(findings, source, loaded);
+            check_state(findings, source, loaded);
         }
         if (loaded->name.kind == CHECKPOINT_STATE &&
             loaded->content.stamp.metadata_offset > newest->stamp.metadata_offset)
             newest = &loaded->content;
-
-        bool is_alone = loaded->name.sequence == last_round.sequence &&
-                        !has_checkpoint(source, CHECKPOINT_STATE, loaded->name.id) &&
-                        !has_checkpoint(source, CHECKPOINT_RENEWAL, loaded->name.id);
-        if (is_alone)
-            findings_differ(findings,
-                            "the last checkpoint of broker %d is missing its state, or was interrupted, so "
-                            "group offsets are those of the one before",
-                            loaded->name.broker_id);
     }
 
     check_topics(findings, source->set.metadata->image, newest);

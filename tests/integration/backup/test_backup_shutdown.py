@@ -1,4 +1,5 @@
 """A controlled shutdown of the whole cluster leaves nothing out of the backup."""
+import os
 import re
 
 import confluent_kafka
@@ -8,7 +9,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from support.backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and_restore, produce, records_of, segments_in,
                                   wait_for_backup)
 from support.cluster import GUARD_S, wait_for
-from support.restoring import TIERED, restore, wait_for_cut
+from support.restoring import TIERED, checkpoints, incomplete, restore, wait_for_cut
 from support.tiered_tools import claims_in
 
 HOUR_MS, REGISTRY_PORT = 3600000, 8081
@@ -112,6 +113,22 @@ def test_the_last_broker_may_have_nothing_to_upload(clusters, tmp_path):
     stop_at_once(cluster)
 
     assert restore(cluster.nodes[1], "--dry-run")["shut_down"]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_restore_fails_without_the_last_state_of_a_shutdown(clusters, tmp_path, nodes):
+    cluster = clusters(nodes, **backup_settings(tmp_path))
+    cluster.create("orders", 3)
+    produce(cluster, "orders", [("k", "first")])
+    wait_for_backup(cluster)
+    stop_at_once(cluster)
+
+    for node in cluster.nodes.values():
+        newest = [path for path in checkpoints(tmp_path, "state") if f"/checkpoints/{node.id}/" in path][-1]
+        os.rename(newest, tmp_path / "away")
+        assert f"broker {node.id}" in str(incomplete(cluster.nodes[1], "--dry-run")["missing"])
+        os.rename(tmp_path / "away", newest)
+    assert restore(cluster.nodes[1], "--dry-run")["missing"] == []
 
 
 def test_a_shutdown_waits_for_the_backup_to_begin(clusters, tmp_path):
