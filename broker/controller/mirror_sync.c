@@ -4,6 +4,8 @@
 #include "broker/metadata/cordons.h"
 
 #include "broker/controller/config_request.h"
+#include "broker/metadata/deleted_times.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirror_settings.h"
 #include "protocol/kafka_error.h"
 
@@ -61,6 +63,16 @@ static void set_keys(const struct update *self, struct str topic, struct str mir
                               uuid_is_zero(source_id) ? STR_NULL : str_of(uuid_print(source_id, id)));
 }
 
+/* After the promotion, the copy's records are then as old as the source's. */
+static void take_deleted_times(const struct update *self, const struct update_mirror_request_topic *asked)
+{
+    struct str times = asked->deleted_times;
+    bool is_valid = times.size > 0 && times.size <= DELETED_TIMES_TEXT_MAX && !str_has_nul(times);
+
+    if (is_valid && image_feature(self->controller->image, CAIRN_FEATURE) >= CAIRN_JOURNAL)
+        controller_set_config(self->controller, RESOURCE_DELETED_TOPIC, asked->name, STR(DELETED_KEY_TIMES), times);
+}
+
 /* The keys are decided before the partitions, so that no replica ever takes the topic for a local one. */
 static struct str create(const struct update *self, const struct update_mirror_request_topic *asked)
 {
@@ -81,6 +93,8 @@ static struct str create(const struct update *self, const struct update_mirror_r
     why = try_creation(self, &topic, false);
     if (why.size >= 0) /* The keys have filled the batch. */
         set_keys(self, asked->name, STR_NULL, UUID_ZERO);
+    else
+        take_deleted_times(self, asked);
     return why;
 }
 
@@ -127,6 +141,9 @@ static struct str take_topic(const struct update *self, const struct update_mirr
     if (!uuid_eq(topic->id, asked->topic_id) || !str_is(self->request->name, mirrored.mirror) ||
         mirrored.promoted_epoch)
         return STR_NULL;
+
+    take_deleted_times(self, asked);
+
     struct str why = STR_NULL;
     if (asked->partition_count > topic->partition_count && !mirrored.detached_epoch)
         why = add_partitions(self, asked->name, topic->partition_count, asked->partition_count);

@@ -12,6 +12,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/metadata/delete_protection.h"
+#include "broker/metadata/deleted_times.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/registry_topic.h"
 #include "broker/metadata/rules.h"
@@ -160,6 +161,9 @@ static void take_configs(struct sync_task *task, struct item *item,
             update->configs.items[update->configs.count++] =
                 (struct update_mirror_request_config){str_of(option->name), arena_str(&task->arena, value)};
     }
+
+    if (!str_is(result->deleted_times, deleted_times_of(sync_image(task), update->name)))
+        update->deleted_times = arena_str(&task->arena, result->deleted_times);
 }
 
 static void note_no_configs(struct sync_task *task, const struct item *item, int16_t error)
@@ -239,8 +243,8 @@ static void send_slice(struct sync_task *task)
     request->topics.count = 0;
     for (int32_t i = work->first; i < work->end; i++) {
         const struct item *item = &work->items[i];
-        if (item->needs_configs ? item->described && (item->new_partitions || item->update.configs.count)
-                                : true)
+        bool has_news = item->new_partitions || item->update.configs.count || item->update.deleted_times.size > 0;
+        if (!item->needs_configs || (item->described && has_news))
             request->topics.items[request->topics.count++] = item->update;
     }
     if (request->topics.count || !work->bound)

@@ -6,6 +6,7 @@
  */
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
+#include "broker/metadata/deleted_times.h"
 #include "broker/metadata/deleted_topics.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/min_isr.h"
@@ -349,6 +350,8 @@ static void describe(struct describing *d, const struct describe_configs_request
     switch (resource->resource_type) {
     case RESOURCE_TOPIC:
         describe_owned(d, resource, topic_options, topic_option_count, SETTING_TOPIC, result);
+        result->deleted_times =
+            arena_str(d->arena, str_of(deleted_times_of(api->view->image, resource->resource_name)));
         return;
     case RESOURCE_BROKER: describe_broker(d, resource, result); return;
     case RESOURCE_GROUP:

@@ -10,6 +10,7 @@ from support.backup_tools import produce, start_of
 from support.bad_disk import break_disk
 from support.cluster import wait_for
 from support.disks import layer  # noqa: F401
+from support.mirror_sync import mirror, rows
 from support.restoring import TIERED, settings, values_of
 from support.share_client import ACCEPT, RELEASE, ShareConsumer, set_group
 from support.tables import ENABLED, table_settings, wait_for_rows
@@ -191,6 +192,24 @@ def test_a_deleted_topic_does_not_age(clusters, tmp_path, configs):
     configure(cluster, "retention.ms=1")
     produce(cluster, "t", RECORDS)
     wait_for(lambda: start_of(cluster, "t") == 4, "retention")
+
+
+def test_the_promoted_mirror_of_an_undeleted_topic_has_not_aged_either(clusters, tmp_path):
+    source, target = start(clusters, tmp_path / "source"), start(clusters, tmp_path / "target")
+    source.create("t")
+    begun = time.monotonic()
+    produce(source, "t", RECORDS)
+    source.cairn("topic", "delete", "t")
+    time.sleep(4)
+    source.cairn("topic", "undelete", "t")
+    mirror(target, source, "t")
+    wait_for(lambda: [row["end"] for row in rows(target, "t")] == [2], "the records")
+    target.cairn("mirror", "promote", "m")
+
+    retention_s = time.monotonic() - begun - 2
+    configure(target, f"retention.ms={int(retention_s * 1000)}")
+    wait_for(lambda: start_of(target, "t") == 2, "retention")
+    assert time.monotonic() - begun >= retention_s + 4
 
 
 @pytest.mark.parametrize(("nodes", "policy", "last"), [(3, "compact", None), (1, "compact,delete", "new")])
