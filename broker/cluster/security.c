@@ -119,7 +119,8 @@ static bool open_provider(struct listener_auth *auth, const struct config *confi
                                      config,       listener,         mechanism};
     const char *session = sasl_config(&setup, "connections.max.reauth.ms");
     struct buf why = {0};
-    door->has[mechanism] = !sasl_server_open(&setup, &door->providers[mechanism], &why);
+    enum err err = sasl_server_open(&setup, &door->providers[mechanism], &why);
+    door->has[mechanism] = !err;
     door->session_ms[mechanism] = session ? span_of(strtoll(session, NULL, 10)) : 0;
     if (!door->has[mechanism])
         buf_printf(problems, "%ssasl.enabled.mechanisms: listener %s cannot use %s: %.*s",
@@ -127,7 +128,9 @@ static bool open_provider(struct listener_auth *auth, const struct config *confi
                    (char *)why.data);
     buf_free(&why);
 
-    return door->has[mechanism] || mechanism != SASL_OAUTHBEARER ||
+    if (!err || mechanism != SASL_OAUTHBEARER)
+        return true;
+    return err != ERR_MISSING &&
            !strimzi_is_validator(sasl_config(&setup, "sasl.server.callback.handler.class"));
 }
 

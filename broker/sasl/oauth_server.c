@@ -344,8 +344,10 @@ static enum err open_signed(const struct sasl_provider_args *args, struct oauth_
     else if (!server->rules.principal_claim || !server->rules.scope_claim)
         buf_printf(why,
                    "sasl.oauthbearer.sub.claim.name and sasl.oauthbearer.scope.claim.name must not be empty");
-    else if (!oauth_review_unverified(args, arena, &server->rules, why))
-        return open_keys(args, url, server, why);
+    else if (oauth_review_unverified(args, arena, &server->rules, why))
+        return ERR_MISSING;
+    else if (!open_keys(args, url, server, why))
+        return OK;
     return ERR_INVALID;
 }
 

@@ -22,7 +22,10 @@ bool sasl_config_is_per_mechanism(enum sasl_mechanism mechanism, const char *nam
 /* The mechanism's value, or else the listener's, the node's or the default. NULL: not set, or empty. */
 const char *sasl_config(const struct sasl_setup *setup, const char *name);
 
-/* For mechanisms with sasl_has_provider(). On an error `why` names the config that is wrong. */
+/*
+ * For mechanisms with sasl_has_provider(). On an error `why` names the config that is wrong.
+ * ERR_MISSING from OAUTHBEARER: it is set up, but lacks an expected issuer or audience.
+ */
 NODISCARD enum err sasl_server_open(const struct sasl_setup *setup, struct sasl_provider **provider,
                                     struct buf *why);
 NODISCARD enum err sasl_client_open(const struct sasl_setup *setup, struct sasl_provider **provider,

@@ -20,9 +20,10 @@ def test_without_an_audience_only_tokens_without_one_are_accepted(start, provide
     assert f"set {EXPECTED}audience, or {ALLOW}audience=true" in node.log()
 
 
-@pytest.mark.parametrize("issuer", [None, ""])
-def test_without_an_issuer_a_node_does_not_start(clusters, provider, issuer):  # noqa: F811
-    node = configure(clusters, validator_settings("client", provider.jwks_url) | {EXPECTED + "issuer": issuer}).nodes[1]
+@pytest.mark.parametrize("issuer, mechanisms", [(None, "OAUTHBEARER"), ("", "OAUTHBEARER"), (None, "OAUTHBEARER,SCRAM-SHA-512")])
+def test_without_an_issuer_a_node_does_not_start(clusters, provider, issuer, mechanisms):  # noqa: F811
+    changes = {EXPECTED + "issuer": issuer, "sasl.enabled.mechanisms": mechanisms}
+    node = configure(clusters, validator_settings("client", provider.jwks_url) | changes).nodes[1]
     assert node.process.wait(GUARD_S) != 0
     assert f"{EXPECTED}issuer is not set" in node.log() and f"{ALLOW}issuer=true" in node.log()
     node.process = None  # Its exit is no crash.
