@@ -70,7 +70,8 @@ static void take_deleted_times(const struct update *self, const struct update_mi
     bool is_valid = times.size > 0 && times.size <= DELETED_TIMES_TEXT_MAX && !str_has_nul(times);
 
     if (is_valid && image_feature(self->controller->image, CAIRN_FEATURE) >= CAIRN_JOURNAL)
-        controller_set_config(self->controller, RESOURCE_DELETED_TOPIC, asked->name, STR(DELETED_KEY_TIMES), times);
+        controller_set_config(self->controller, RESOURCE_DELETED_TOPIC, asked->name, STR(DELETED_KEY_TIMES),
+                              times);
 }
 
 /* The keys are decided before the partitions, so that no replica ever takes the topic for a local one. */

@@ -243,7 +243,8 @@ static void send_slice(struct sync_task *task)
     request->topics.count = 0;
     for (int32_t i = work->first; i < work->end; i++) {
         const struct item *item = &work->items[i];
-        bool has_news = item->new_partitions || item->update.configs.count || item->update.deleted_times.size > 0;
+        bool has_news =
+            item->new_partitions || item->update.configs.count || item->update.deleted_times.size > 0;
         if (!item->needs_configs || (item->described && has_news))
             request->topics.items[request->topics.count++] = item->update;
     }
