@@ -391,10 +391,10 @@ static bool wants_shut_down(const struct registration *registration)
 /* The controller must know which replicas are blank before it may elect one of them. */
 static bool wants_fence(const struct registration *registration)
 {
-    if (!registration->runtime->published)
-        return true;
-    return registration->runtime->state == NODE_FENCED &&
-           (stamps_are_awaited(registration) || assignments_are_pending(registration->replicas));
+    return !registration->runtime->published ||
+           (registration->runtime->state == NODE_FENCED &&
+            (stamps_are_awaited(registration) || assignments_are_pending(registration->replicas) ||
+             replicas_await_first_flushes(registration->replicas)));
 }
 
 static void report(struct registration *registration, bool shuts_down)

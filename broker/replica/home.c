@@ -149,6 +149,8 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     partition->isr.high_watermark = opened.watermark;
     partition->old_watermark = opened.old_watermark;
     partition->flush_marker.state = opened.has_flush_marker ? FLUSH_MARKER_PRESENT : FLUSH_MARKER_ABSENT;
+    partition->awaits_first_flush =
+        opened.has_flush_marker && opened.log->recovery_point < opened.log->end_offset;
     partition->looked_base = plog_active(partition->log)->base;
     journaling_begin_log(partition);
     return OK;

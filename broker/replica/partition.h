@@ -200,8 +200,10 @@ struct partition {
     struct journal_run journal_run;
     struct journal_copies journal_copies;
     bool flushing;
-    int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
-    int64_t flushed_end;     /* On disk, when `durable`. */
+    _Atomic bool awaits_first_flush; /* It was opened with records that may have been acknowledged, beyond
+                                        the recovery point. */
+    int64_t flush_ms;                /* Not before: there was no room for what a flush needs. */
+    int64_t flushed_end;             /* On disk, when `durable`. */
     int64_t noted_point;     /* The highest recovery point that this process has put into a checkpoint. */
     int64_t flushing_ms;     /* When the last flush began. */
     int64_t flushed_ms;      /* When all of it was last on its way there. */

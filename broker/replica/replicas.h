@@ -108,10 +108,11 @@ struct replicas {
     bool checkpoint_due;             /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
     struct checkpoint_waits checkpoint_waits;
-    int64_t complain_ms; /* Not before is it told again that records cannot be written... */
-    int64_t slow_ms;     /* ...and that a disk does not answer. */
-    struct map gone;     /* "NAME-N" that a checkpoint may still have -> the first round without it. */
-    struct map missing;  /* "NAME-N" -> the directory that had it before this start; until `settled`. */
+    int64_t complain_ms;            /* Not before is it told again that records cannot be written... */
+    int64_t slow_ms;                /* ...and that a disk does not answer. */
+    int64_t first_flushes_until_ms; /* See replicas_await_first_flushes(); 0: it has not been called. */
+    struct map gone;    /* "NAME-N" that a checkpoint may still have -> the first round without it. */
+    struct map missing; /* "NAME-N" -> the directory that had it before this start; until `settled`. */
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
@@ -207,6 +208,12 @@ void replicas_dir_failed(struct replicas *replicas, struct log_dir *dir, enum er
 /* Now and then, of what nobody else tells: a full disk and a broken one have their own words. */
 void replicas_complain(struct partition *partition, enum err err);
 void replicas_flush(struct replicas *replicas, struct partition *partition, bool all);
+/*
+ * After a crash, a log's last records count as committed only once they are flushed again. A leader would
+ * until then show consumers an end before acknowledged records. It is true for at most
+ * replica.lag.time.max.ms.
+ */
+bool replicas_await_first_flushes(struct replicas *replicas);
 void partition_retain(
     struct partition *partition); /* Applies retention, now or when the disk has answered. */
 void replicas_take_garbage(struct replicas *replicas, struct partition *partition);

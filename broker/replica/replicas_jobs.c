@@ -67,6 +67,8 @@ static void flush_done(struct job *job)
     int64_t synced_end = records_sync_end(partition ? partition->log : NULL, &done->records);
     if (partition) {
         partition->flushing = false;
+        if (done->flush.has_active && partition->awaits_first_flush)
+            partition->awaits_first_flush = false;
         if (done->awaited_dir && !err)
             journals_note_sync(done->awaited_dir, partition_env(partition), partition->loop, done->began_ns);
         replicas_complain(partition, err);
@@ -116,6 +118,21 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
         records_sync_begin(partition->log, &job->records);
     partition->flushing = true;
     partition_env(partition)->ops->submit(partition_env(partition), &job->job);
+}
+
+bool replicas_await_first_flushes(struct replicas *replicas)
+{
+    const struct partition *partition;
+    int64_t now = env_now(replicas->env);
+    if (!replicas->first_flushes_until_ms)
+        replicas->first_flushes_until_ms = now + replicas->lag_ms;
+    if (now >= replicas->first_flushes_until_ms)
+        return false;
+
+    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
+        if (partition->log && partition->awaits_first_flush && !partition->dir->failed)
+            return true;
+    return false;
 }
 
 /* ---- checkpoints ---- */

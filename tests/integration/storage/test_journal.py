@@ -4,12 +4,13 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import time
 
 import pytest
 
-from support.clients import Writer, check_complete, delete_records, move_replica, read_all
-from support.cluster import wait_for
+from support.clients import Writer, check_complete, delete_records, kcat, move_replica, read_all
+from support.cluster import ROOT, wait_for
 from support.corruption import batches, damage, read
 from support.disks import home_of
 from support.exporting import config_of, export_all, run_export, target_of
@@ -269,6 +270,19 @@ def test_damage_in_records_that_the_journal_no_longer_has_is_not_truncated(clust
         end()
         assert read(segment_of(node, 0)) == damaged
         assert b"record-59-0" in pathlib.Path(node.disks[0], "journal").read_bytes()
+
+
+def test_the_first_consumer_after_a_crash_reads_all_acknowledged_records(clusters, tmp_path):
+    cluster = clusters(1, **LOOPS)
+    cluster.create("t", 60)
+    cluster.cairn("produce", "t", "--key-separator", ":", text="".join(f"{number}:v\n" for number in range(600)))
+    cluster.nodes[1].kill()
+
+    library = tmp_path / "slow_syncs.so"
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, os.path.join(ROOT, "tests/support/slow_syncs.c")], check=True)
+    cluster.environment = {"LD_PRELOAD": str(library), "SYNC_DELAY_US": "10000", "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    start_again(cluster.nodes[1])
+    assert kcat(cluster, "-C", "-e", "-q", "-t", "t").split() == ["v"] * 600
 
 
 def test_below_level_9_each_log_is_flushed(clusters):
