@@ -334,6 +334,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     bool may_pass = error == KE_NETWORK_EXCEPTION ||
                     excused(error == KE_INVALID_REPLICATION_FACTOR, "A1: brokers may have been missing");
     may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE && awaits_nodes(world, body);
+    done |= !err && admin->operation == OP_UNDELETE && undelete_lacks_room(world, body);
     if (!done && !may_pass)
         world_fail(world, "A1", "the administrator cannot %s %s: %s", operations[admin->operation].name,
                    subject->name, kafka_error_name(error));

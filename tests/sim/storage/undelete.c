@@ -83,6 +83,13 @@ int16_t undelete_error(const void *response)
     return has_cause || error == KE_NOT_CONTROLLER ? KE_NONE : error;
 }
 
+bool undelete_lacks_room(const struct world *world, const struct alter_deleted_topic_response *response)
+{
+    return response->error_code == KE_POLICY_VIOLATION && plan_has(&world->plan, WITH_FULL_DISKS) &&
+           excused(str_contains_any_case(response->error_message, STR("% full")),
+                   "A1: a full disk could not keep the replaced topic");
+}
+
 /* ---- checks ---- */
 
 static void check_wait(const struct world *world, const struct topic *topic)

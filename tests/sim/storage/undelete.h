@@ -25,6 +25,8 @@ const struct inode *undelete_find_file(const struct sim_disk *disk, const char *
 /* For the admin client. NULL: there is no topic to undelete or to delete again. */
 void *undelete_request(struct world *world, struct arena *arena);
 int16_t undelete_error(const void *response); /* KE_NONE also for a refusal that has a cause. */
+/* The refusal is right: a disk that the seed has filled would take the replaced topic at once. */
+bool undelete_lacks_room(const struct world *world, const struct alter_deleted_topic_response *response);
 
 /* The record is committed, and brokers_image() does not have it yet. */
 void undelete_on_metadata(struct world *world, const struct meta_record *record);
