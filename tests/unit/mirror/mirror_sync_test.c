@@ -60,7 +60,12 @@ Test(mirror_sync, a_topic_is_created_with_its_keys_and_configs)
 {
     struct update_mirror_request_config config = {STR("retention.ms"), STR("-1")};
     begin("-1");
-    cr_assert_eq(send_topic((topic_update){STR("t"), UUID_ZERO, {{9}}, 2, 2, {&config, 1}}), 0);
+    cr_assert_eq(send_topic((topic_update){.name = STR("t"),
+                                           .source_topic_id = {{9}},
+                                           .partition_count = 2,
+                                           .source_replicas = 2,
+                                           .configs = {&config, 1}}),
+                 0);
     struct mirrored_topic mirrored = image_mirrored_topic(image(), STR("t"));
     cr_expect_str_eq(mirrored.mirror, "m");
     cr_expect(uuid_eq(mirrored.source_id, (struct uuid){{9}}));
