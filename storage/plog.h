@@ -121,6 +121,7 @@ struct plog {
     struct segment_range range;   /* What the file of segment_range.h says. */
     bool keeps_range;             /* It creates those two files. */
     bool lacks_segments;          /* It was opened with fewer segments than the range said. */
+    bool found_holes;             /* Its opening has put files in the place of missing segments. */
     struct plog_changes *changes; /* See plog_changes.h. NULL: there has been none. */
     /* These four are explained in plog_rolling.h. */
     struct file *prepared; /* The next segment's file, once it exists. */

@@ -20,6 +20,7 @@ static enum err insert_stump(struct plog *log, size_t number, int64_t base)
             (log->segments.count - 1 - number) * sizeof(struct segment *));
     log->segments.items[number] = segment;
     segment->size = 1;
+    log->found_holes = true;
     return plog_write_safely(log->disk, segment->path, &stump_byte, 1);
 }
 

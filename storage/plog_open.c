@@ -124,6 +124,7 @@ static enum err add_missing(struct plog *log, const struct plog_how *how, int64_
     enum err err = segment_file(segment, true, &file);
     segment_close_files(segment);
     vec_push(&log->segments, segment);
+    log->found_holes = true;
     return err;
 }
 

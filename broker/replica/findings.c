@@ -10,6 +10,7 @@
 #include "broker/metadata/backups.h"
 #include "broker/replica/aside.h"
 #include "broker/replica/strays.h"
+#include "common/minmax.h"
 #include "storage/partition_metadata.h"
 #include "storage/plog_holes.h"
 
@@ -63,7 +64,11 @@ static bool knows_more(const struct plog *a, const struct plog *b)
     /* A log whose records are all deleted may name no epoch, and must not go back to an earlier end. */
     if ((epoch_a < 0 || epoch_b < 0) && a->end_offset != b->end_offset)
         return a->end_offset > b->end_offset;
-    return epoch_a != epoch_b ? epoch_a > epoch_b : a->end_offset > b->end_offset;
+    if (epoch_a != epoch_b)
+        return epoch_a > epoch_b;
+
+    /* An interrupted `mv` leaves one copy without some of its files. */
+    return a->end_offset != b->end_offset ? a->end_offset > b->end_offset : plog_size(a) > plog_size(b);
 }
 
 static bool is_part_of(const struct plog *part, const struct plog *whole)
@@ -86,7 +91,17 @@ static bool is_current(const struct partition *a, const struct partition *b)
     return epoch_a != epoch_b && !has_arrived ? epoch_a > epoch_b : knows_more(a->log, b->log);
 }
 
-/* A crash at the end of a move left both (move.c), or one began anew while the other's disk was not mounted.
+/* The records below it were deleted. That a copy lacks its first segments is no proof of that. */
+static int64_t recorded_start(const struct partition *partition, const char *name)
+{
+    const struct plog *log = partition->log;
+    int64_t start = max_i64(log_dir_offset(partition->dir, CHECKPOINT_START, name, 0), log->marked_start);
+    return min_i64(start, log->start_offset);
+}
+
+/*
+ * A crash at the end of a move left both (move.c), an operator has copied one, or one began anew while the
+ * other's disk was not mounted.
  */
 static void keep_one(struct replicas *replicas, struct partition *first, struct partition *second)
 {
@@ -95,17 +110,22 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     struct partition *other = kept == first ? second : first;
     struct log_dir *dir = other->dir;
     struct partition_key key = {kept->topic_id, kept->index};
+    snprintf(name, sizeof name, "%s-%d", kept->home, kept->index);
+
+    /* It may have the only copy of what the kept one lacks. Once it is closed, it is set aside as lost. */
+    if (kept->log && kept->log->found_holes)
+        partition_close_log(other);
+
     bool same = is_part_of(other->log, kept->log);
-    int64_t start = same ? other->log->start_offset : 0;
+    int64_t start = same ? recorded_start(other, name) : 0;
     if (kept->log && start > kept->log->start_offset && start <= kept->log->end_offset)
         plog_cut_start(kept->log, start); /* What was deleted there does not come back. */
-    snprintf(name, sizeof name, "%s-%d", kept->home, kept->index);
     log_event(replicas->logger, LOG_WARN, "replica",
               "found the same replica in two log directories; removing the duplicate",
               "replica=%s kept=%s removed=%s", name, kept->dir->path, dir->path);
     /* A log that ends before the other one's start may be of another history. */
-    bool is_needless =
-        same && (other->log->end_offset > kept->log->start_offset || start == other->log->end_offset);
+    bool is_needless = same && (other->log->end_offset > kept->log->start_offset ||
+                                other->log->start_offset == other->log->end_offset);
     if (!is_needless && !dir->failed)
         aside_replace_log(other, true);
     partition_close(other);

@@ -2,10 +2,11 @@
 import json
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 from support.blank_replicas import start
-from support.cluster import GUARD_S, wait_for
+from support.cluster import CAIRN, GUARD_S, wait_for
 
 EARLY, LATE = ["one", "two", "three"], ["four", "five"]
 METADATA = "__cluster_metadata-0"
@@ -95,6 +96,42 @@ def test_a_partition_serves_from_another_log_directory(clusters, nodes, change):
         node.kill()
     restart(cluster)
     assert read(cluster) == EARLY + LATE
+
+
+def in_two_directories(clusters):
+    """A stopped node whose topic has a segment for each of its records."""
+    cluster = clusters(1, disks=2, num_io_threads=8)
+    cluster.create("t", segment_ms=1)
+    for number, value in enumerate(EARLY):
+        cluster.cairn("produce", "t", "--timestamp", f"+{number + 1}s", text=value + "\n")
+    stop(cluster)
+
+    node = cluster.nodes[1]
+    source, target = home_of(node), other_disk(node) / "t-0"
+    copy(node)
+    assert len(list(target.glob("*.log"))) == len(EARLY)
+    return cluster, {"source": source, "target": target}
+
+
+@pytest.mark.parametrize("missing", [["*0.log"], ["*1.log"], ["*2.log"], ["*1.*"], ["*0.*", "segments-*", "leader-epoch*"]], ids=str)
+@pytest.mark.parametrize("side", ["source", "target"])
+def test_after_an_interrupted_move_the_whole_copy_serves(clusters, side, missing):
+    cluster, copies = in_two_directories(clusters)
+    for path in {path for pattern in missing for path in copies[side].glob(pattern)}:
+        path.unlink()
+
+    restart(cluster)
+    write(cluster, LATE)
+    assert read(cluster) == EARLY + LATE
+
+
+def test_of_two_incomplete_copies_none_is_deleted(clusters):
+    cluster, copies = in_two_directories(clusters)
+    for offset, directory in enumerate(copies.values()):
+        (directory / f"{offset:020}.log").unlink()
+
+    restart(cluster)
+    assert "lost" in subprocess.check_output([CAIRN, "set-aside", "list", *cluster.nodes[1].disks], text=True)
 
 
 def test_a_partition_can_be_moved_after_a_crash(clusters):
