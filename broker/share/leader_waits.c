@@ -1,11 +1,9 @@
 /* leader_waits.c - see leader_waits.h. */
 #include "broker/metadata/share_waits.h"
 #include "broker/replica/tiered.h"
-#include "broker/replica/wall_clock.h"
 #include "broker/share/leader.h"
 #include "common/bugs.h"
 #include "common/marks.h"
-#include "common/minmax.h"
 #include "messages.h"
 
 enum {
@@ -48,8 +46,9 @@ void leader_waits_advance(struct share_leader *leader)
         return;
 
     /* A clock that is ahead of the other nodes' makes no record due. */
-    int64_t ahead_ms = max_i64(wall_clock_error_ms(coordinators_of(leader)->replicas), 0);
-    struct wait_clock clock = {.now_ms = env_now(env), .wall_ms = env_wall(env) - ahead_ms};
+    int64_t own_ms = env_wall(env), agreed_ms = replicas_wall(coordinators_of(leader)->replicas);
+    bool is_ahead = own_ms - agreed_ms > CLOCK_TOLERANCE_MS;
+    struct wait_clock clock = {.now_ms = env_now(env), .wall_ms = is_ahead ? agreed_ms : own_ms};
     if (leader->share.limits.waits.backoff_ms > 0)
         env->ops->random(env, &clock.jitter, sizeof clock.jitter);
     share_advance(&leader->share, clock);

@@ -237,6 +237,21 @@ def test_a_leader_whose_clock_is_ahead_delivers_nothing_early(start):
     assert consumer.poll() == []
 
 
+def test_of_two_clocks_that_disagree_the_earlier_one_makes_records_due(start):
+    cluster, consumer = start(nodes=3, share_delivery_delay_ms=0)
+    write(cluster, [600_000, -60_000])
+    first, second, third = cluster.nodes.values()
+    for node in third, second, first:
+        node.kill()
+
+    second.start()
+    cluster.boot(first, 1200)
+    for node in first, second:
+        wait_for(node.answers, "the start")
+    assert consumer.acquire(1) == [1]
+    assert consumer.poll() == []
+
+
 @pytest.mark.parametrize("name, value, allowed", [
     ("share.retry.backoff.ms", -1, "0 to 3600000"), ("share.retry.backoff.max.ms", 3600001, "1 to 3600000"),
     ("share.delivery.delay.ms", -2, "-1 to 31536000000"), ("share.partition.max.waiting.records", 20001, "1 to 20000"),
