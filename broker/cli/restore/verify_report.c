@@ -33,11 +33,6 @@ static const char *const result_names[] = {[VERIFY_INTACT] = "intact",
 
 /* ---- the plan ---- */
 
-static bool is_about_loss(const char *note)
-{
-    return strncmp(note, RESTORE_MISSING, strlen(RESTORE_MISSING)) == 0;
-}
-
 static int64_t count_doubtful(const struct cut *cut)
 {
     const struct cut_partition *known;
@@ -55,8 +50,8 @@ void verify_list_problems(struct verification *self, finding_list *problems)
     const finding_list *notes = &self->draft.findings.differences;
     int64_t doubtful = count_doubtful(cut);
     for (size_t i = 0; i < notes->count; i++)
-        if (is_about_loss(notes->items[i]))
-            vec_push(problems, notes->items[i] + strlen(RESTORE_MISSING));
+        if (restore_gap_of(notes->items[i]))
+            vec_push(problems, (char *)restore_gap_of(notes->items[i]));
 
     if (cut->uncovered)
         vec_push(problems,
@@ -74,7 +69,7 @@ static void take_plan(struct verification *self, struct outcome *outcome)
     const finding_list *notes = &self->draft.findings.differences;
     const struct topic *topic;
     for (size_t i = 0; i < notes->count; i++)
-        if (!is_about_loss(notes->items[i]))
+        if (!restore_gap_of(notes->items[i]))
             vec_push(&outcome->notes, notes->items[i]);
 
     for (size_t at = 0; map_next(&settings->image->topics, &at, &topic);) {

@@ -1,6 +1,7 @@
 """A controlled shutdown of the whole cluster leaves nothing out of the backup."""
 import os
 import re
+import subprocess
 
 import confluent_kafka
 import pytest
@@ -8,7 +9,7 @@ import requests
 from confluent_kafka.admin import AdminClient, NewTopic
 from support.backup_tools import (COMPACTED, Counter, backup_settings, holding, lose_and_restore, produce, records_of, segments_in,
                                   wait_for_backup)
-from support.cluster import GUARD_S, wait_for
+from support.cluster import CAIRN, GUARD_S, wait_for
 from support.restoring import TIERED, checkpoints, incomplete, restore, wait_for_cut
 from support.tiered_tools import claims_in
 
@@ -127,6 +128,8 @@ def test_a_restore_fails_without_the_last_state_of_a_shutdown(clusters, tmp_path
         newest = [path for path in checkpoints(tmp_path, "state") if f"/checkpoints/{node.id}/" in path][-1]
         os.rename(newest, tmp_path / "away")
         assert f"broker {node.id}" in str(incomplete(cluster.nodes[1], "--dry-run")["missing"])
+        verified = subprocess.run([CAIRN, "backup", "verify", node.configure()[-1]], capture_output=True, timeout=GUARD_S, check=False)
+        assert verified.returncode == 1 and b"missing its state" in verified.stdout + verified.stderr
         os.rename(tmp_path / "away", newest)
     assert restore(cluster.nodes[1], "--dry-run")["missing"] == []
 
