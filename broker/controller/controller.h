@@ -84,6 +84,7 @@ struct controller {
         bool has_heartbeat;     /* A broker has told this controller its place. */
         int64_t agreed_ms;      /* The nodes agree that this time has come; 0: they agree on none. */
         int64_t move_until_ms;  /* The end of the holds that it can still take back, or 0. */
+        int64_t early_until_ms; /* The same for deletions before the first heartbeat. */
         int64_t reviewed_ms;    /* By the monotonic clock. */
     } holds;
     struct deleting {        /* For deleted_topics.h. */

@@ -93,7 +93,7 @@ static void take_over_doubts(struct controller *controller, const char *record)
 
     if (has_doubts && sole_offset != SOLE_OFFSET_UNUSED) {
         holds_on_move(controller);
-        controller->holds.move_until_ms = 0;
+        controller->holds.early_until_ms = controller->holds.move_until_ms = 0;
     }
 }
 

@@ -35,7 +35,7 @@ static void set_hold(struct controller *controller, struct str key, const struct
 
 /* ---- making them ---- */
 
-/* All states of this controller's move have the same end, by which they can be taken back. */
+/* The states that are made for one move have the same end, by which they can be taken back. */
 static int64_t end_of_move(struct controller *controller)
 {
     if (!controller->holds.move_until_ms)
@@ -92,6 +92,10 @@ void holds_on_move(struct controller *controller)
     const struct image *image = controller->image;
     const struct topic *topic;
     struct table_record table;
+
+    /* The first broker may come long after a deletion that this controller has held. */
+    controller->holds.early_until_ms = controller->holds.move_until_ms;
+    controller->holds.move_until_ms = 0;
 
     for (size_t at = 0; map_next(&image->topics, &at, (void *)&topic);) {
         bool is_tiered = image_is_tiered(image, str_of(topic->name));
@@ -189,10 +193,12 @@ static void end_states(struct controller *controller, struct ending ending)
 
 void holds_take_back_move(struct controller *controller)
 {
-    int64_t until_ms = controller->holds.move_until_ms;
-    controller->holds.move_until_ms = 0;
-    if (until_ms)
-        end_states(controller, (struct ending){until_ms, until_ms, false});
+    const int64_t ends_ms[] = {controller->holds.early_until_ms, controller->holds.move_until_ms};
+    controller->holds.early_until_ms = controller->holds.move_until_ms = 0;
+
+    for (size_t i = 0; i < countof(ends_ms); i++)
+        if (ends_ms[i])
+            end_states(controller, (struct ending){ends_ms[i], ends_ms[i], false});
 }
 
 /* A review reads all holds, so it is rarer if they are many. */
