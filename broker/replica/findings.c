@@ -82,13 +82,18 @@ static bool is_part_of(const struct plog *part, const struct plog *whole)
             (empty || epochs_at(&part->epochs, last) == epochs_at(&whole->epochs, last)));
 }
 
+static bool is_either_moved_by_hand(const struct partition *a, const struct partition *b)
+{
+    return a->assignment.arrival != ARRIVAL_NONE || b->assignment.arrival != ARRIVAL_NONE;
+}
+
 /* A directory that was missing at the last registration has only what the other copy has replaced. */
 static bool is_current(const struct partition *a, const struct partition *b)
 {
     int64_t epoch_a = a->dir->stamp.stamp >> STAMP_EPOCH_SHIFT,
             epoch_b = b->dir->stamp.stamp >> STAMP_EPOCH_SHIFT;
-    bool has_arrived = a->assignment.arrival != ARRIVAL_NONE || b->assignment.arrival != ARRIVAL_NONE;
-    return epoch_a != epoch_b && !has_arrived ? epoch_a > epoch_b : knows_more(a->log, b->log);
+    return epoch_a != epoch_b && !is_either_moved_by_hand(a, b) ? epoch_a > epoch_b
+                                                                : knows_more(a->log, b->log);
 }
 
 /* The records below it were deleted. That a copy lacks its first segments is no proof of that. */
@@ -126,13 +131,15 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     /* A log that ends before the other one's start may be of another history. */
     bool is_needless = same && (other->log->end_offset > kept->log->start_offset ||
                                 other->log->start_offset == other->log->end_offset);
+    /* Nothing has compared their bytes, and an operator may have made the copy because a disk is failing. */
+    bool becomes_stray = is_either_moved_by_hand(first, second);
     if (!is_needless && !dir->failed)
         aside_replace_log(other, true);
     partition_close(other);
     map_put(&replicas->partitions, &key, sizeof key, kept);
     replicas_note_gone(replicas, name);
     if (is_needless && !dir->failed)
-        replicas_set_aside(replicas, dir, name, false);
+        replicas_set_aside(replicas, dir, name, becomes_stray);
 }
 
 /* An empty log would take the place of one that is passed over. */

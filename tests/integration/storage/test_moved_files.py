@@ -134,6 +134,15 @@ def test_of_two_incomplete_copies_none_is_deleted(clusters):
     assert "lost" in subprocess.check_output([CAIRN, "set-aside", "list", *cluster.nodes[1].disks], text=True)
 
 
+def test_a_copy_that_was_made_by_hand_is_not_deleted(clusters):
+    cluster, _ = in_two_directories(clusters)
+    restart(cluster)
+
+    stray, = (path for disk in cluster.nodes[1].disks for path in pathlib.Path(disk).glob("t-0.*"))
+    assert stray.name.endswith("-stray") and len(list(stray.glob("*.log"))) == len(EARLY)
+    assert_healthy(cluster, EARLY)
+
+
 def test_a_partition_can_be_moved_after_a_crash(clusters):
     cluster = with_topic(clusters, 1)
     cluster.nodes[1].kill()
