@@ -226,6 +226,7 @@ bool client_error_passes(int16_t error)
     case KE_UNKNOWN_TOPIC_OR_PARTITION:
     case KE_NOT_ENOUGH_REPLICAS:
     case KE_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case KE_OFFSET_NOT_AVAILABLE:
     case KE_KAFKA_STORAGE_ERROR:
     case KE_REQUEST_TIMED_OUT: return true;
     default: return false;

@@ -251,8 +251,8 @@ void fetch_serve_gathered(struct fetch_session *session, bool expired)
         bytes += part->read.slice.size;
         backlog += part->backlog;
         awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
-        urgent |=
-            part->read.error || part->read.diverged || part->preferred >= 0 || part->is_behind || part->fills;
+        urgent |= part->read.error && !part->hides_end;
+        urgent |= part->read.diverged || part->preferred >= 0 || part->is_behind || part->fills;
         if (has_news(part, full)) {
             count++;
             continue;

@@ -118,8 +118,9 @@ static bool is_at_end(struct slot *slot, const struct partition *partition, bool
 {
     slot->idle.offsets = partition_published_offsets(partition);
     const struct visible_offsets *seen = &slot->idle.offsets;
+    bool is_known = seen->high_watermark >= partition->isr.epoch_start; /* See partition_is_unsure(). */
 
-    return slot->offset == (committed_only ? seen->stable_offset : seen->high_watermark) &&
+    return is_known && slot->offset == (committed_only ? seen->stable_offset : seen->high_watermark) &&
            slot->offset >= seen->start_offset &&
            (slot->last_epoch < 0 || slot->last_epoch == seen->latest_epoch);
 }

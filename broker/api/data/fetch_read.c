@@ -96,6 +96,22 @@ static void note_backlog(const struct part_query *query, struct part *part)
     part->is_behind = read->slice.goes_on || (read->remote && !read->cold);
 }
 
+/*
+ * A new leader without enough in-sync replicas cannot learn how much is committed. A consumer would take its
+ * high watermark for the end, and finish without acknowledged records.
+ */
+static void hide_unknown_end(const struct partition *partition, const struct read_want *want,
+                             struct part *part)
+{
+    bool is_at_end = want->replica_id == -1 && !part->read.error && !part->read.diverged &&
+                     !part->read.more && !part->read.slice.size && !part->read.remote && !part->read.cold;
+    part->hides_end = is_at_end && partition_is_unsure(partition) && !isr_suffices(&partition->isr);
+
+    /* Clients from before KIP-392 do not know the first error in a Fetch response. */
+    if (part->hides_end)
+        part->read = read_failure(want->any_replica ? KE_OFFSET_NOT_AVAILABLE : KE_NOT_LEADER_OR_FOLLOWER);
+}
+
 void part_read(struct fetch_api *api, struct partition *partition, const struct part_query *query,
                int32_t room, bool first, struct part *part)
 {
@@ -117,6 +133,7 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
         partition_read_records(partition, &want, now, &part->read);
     else
         partition_read(partition, &want, now, &part->read);
+    hide_unknown_end(partition, &want, part);
     note_backlog(query, part);
     if (part->read.cold && !part->read.remote && query->awaits_disk)
         part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;

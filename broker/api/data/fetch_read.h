@@ -26,6 +26,7 @@ struct part {
     struct topic_traffic *traffic; /* NULL: the partition is not here. */
     struct read_result read;
     struct proof *proof; /* Owned. Begun by another loop, if `read.unproved`; otherwise NULL. */
+    bool hides_end;      /* Its error lasts, so it does not hasten the response. */
     bool fills;          /* The response has no room for its records. */
     bool is_behind;  /* The reader is not in the last segment, so the response does not wait for min_bytes. */
     int32_t backlog; /* Bytes that the partition has for the reader, up to its partition_max_bytes. */

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from support.clients import Writer, check_complete, delete_records, kcat, move_replica, read_all
-from support.cluster import ROOT, wait_for
+from support.cluster import GUARD_S, ROOT, wait_for
 from support.corruption import batches, damage, read
 from support.disks import home_of
 from support.exporting import config_of, export_all, run_export, target_of
@@ -283,6 +283,28 @@ def test_the_first_consumer_after_a_crash_reads_all_acknowledged_records(cluster
     cluster.environment = {"LD_PRELOAD": str(library), "SYNC_DELAY_US": "10000", "ASAN_OPTIONS": "verify_asan_link_order=0"}
     start_again(cluster.nodes[1])
     assert kcat(cluster, "-C", "-e", "-q", "-t", "t").split() == ["v"] * 600
+
+
+@pytest.mark.parametrize("loops", [1, 8])
+def test_below_the_minimum_isr_no_consumer_is_told_an_end_before_acknowledged_records(clusters, loops):
+    cluster = clusters(3, num_io_threads=loops, replica_high_watermark_checkpoint_interval_ms=3600_000)
+    cluster.create("t", PARTITIONS, min_insync_replicas=3)
+    acknowledged = len(write(cluster).acknowledged)
+    for node in cluster.nodes.values():
+        node.kill()
+    for node_id in 1, 2:
+        cluster.nodes[node_id].start()
+    wait_for(lambda: all(cluster.nodes[node_id].answers() for node_id in (1, 2)), "two nodes")
+    wait_for(lambda: all(cluster.partition("t", index)["leader"] in (1, 2) for index in range(PARTITIONS)), "leaders")
+
+    with subprocess.Popen(["kcat", "-b", cluster.nodes[1].address, "-C", "-e", "-q", "-t", "t"], stdout=subprocess.PIPE) as consumer:
+        try:
+            with pytest.raises(subprocess.TimeoutExpired):
+                consumer.wait(2)
+            cluster.cairn("config", "set", "--topic", "t", "min.insync.replicas=1")
+            assert len(consumer.communicate(timeout=GUARD_S)[0].split()) == acknowledged
+        finally:
+            consumer.kill()
 
 
 def test_below_level_9_each_log_is_flushed(clusters):
