@@ -25,8 +25,10 @@ endif
 # WERROR=1 makes warnings errors. It is off by default, so that a newer compiler's warnings stop no user's build.
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes \
 	$(if $(filter 1,$(WERROR)),-Werror)
+# C23, by the name that Debian 12's compilers know too: the README's commands and the packages build with those.
+STANDARD := -std=gnu2x
 # char is unsigned on arm64 by default; the tests run with a signed one.
-CFLAGS = -std=gnu11 -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
+CFLAGS = $(STANDARD) -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
 CPPFLAGS := -I. -I$(B)/gen -MMD -MP
 LDFLAGS := -pthread -Wl,-z,relro,-z,now $(LDFLAGS_$(MODE))
 comma := ,
@@ -304,7 +306,7 @@ build/release/load: tests/bench/load.c
 
 build/release/generator: $(wildcard tests/bench/generator*.[ch])
 	@mkdir -p $(@D)
-	$(CC) -std=gnu11 -O2 $(WARNINGS) -I. -o $@ $(filter %.c,$^) -lssl -lcrypto -lisal
+	$(CC) $(STANDARD) -O2 $(WARNINGS) -I. -o $@ $(filter %.c,$^) -lssl -lcrypto -lisal
 
 build/release/slow_syncs.so: tests/support/slow_syncs.c
 	@mkdir -p $(@D)

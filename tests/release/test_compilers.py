@@ -38,7 +38,7 @@ def test_musl(tmp_path):
     sources = [path for folder in ("broker", "common", "protocol", "raft", "storage", "build/release/gen")
                for path in sorted((ROOT / folder).rglob("*.c"))]
     assert len(sources) > 100
-    command = ("musl-gcc", "-fsyntax-only", "-std=gnu11", "-Wall", "-Werror", "-I.", "-Ibuild/release/gen",
+    command = ("musl-gcc", "-fsyntax-only", "-std=gnu2x", "-Wall", "-Werror", "-I.", "-Ibuild/release/gen",
                "-isystem", include)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         results = pool.map(lambda source: attempt(*command, source), sources)

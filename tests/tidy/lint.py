@@ -27,7 +27,7 @@ LINTED = "tests/tidy/linted"
 def commands_for(path, generated, ruff):
     if path.endswith((".c", ".h")):
         only_this = json.dumps([{"name": path}])
-        return [["clang-tidy", "--quiet", f"--line-filter={only_this}", path, "--", "-xc", "-std=gnu11", "-I.",
+        return [["clang-tidy", "--quiet", f"--line-filter={only_this}", path, "--", "-xc", "-std=gnu2x", "-I.",
                  f"-I{generated}"]]
     if path.endswith(".py"):
         types = [] if path.startswith("tests/") else [["/usr/bin/mypy", "--strict", "--cache-dir=/dev/null", path]]
