@@ -16,6 +16,10 @@
 
 #include "storage/plog.h"
 
+/* While its segments are listed, for a `base` that has an index and no `.log`, before the segment
+ * `following`. */
+NODISCARD enum err plog_add_missing(struct plog *log, const struct plog_how *how, int64_t base,
+                                    int64_t following);
 /* While the log is opened, once it has its segments, its gaps and its list of epochs. */
 NODISCARD enum err plog_mark_holes(struct plog *log, const struct plog_how *how);
 bool plog_is_hole(struct plog *log, size_t number); /* Whether that segment is such a file. */

@@ -100,34 +100,6 @@ static enum err refuse_legacy(const struct plog *log, const struct segment *segm
     return legacy ? ERR_UNSUPPORTED : OK;
 }
 
-/*
- * Of this segment the indexes are there and the records are not: whatever clears `*.log` away has been here.
- * That would pass for retention or compaction, and other replicas would follow. An empty file in its place is
- * damage like any other. Indexes that a crash has left behind have no digest (plog_discard()). Above the
- * recovery point an empty file would pass for a torn end, and cost all records behind it.
- */
-static enum err add_missing(struct plog *log, const struct plog_how *how, int64_t base, int64_t following)
-{
-    struct segment *segment = segment_new(log->disk, log->dir, base);
-    int64_t end = segment_digested_end(segment);
-    bool fits = !log->segments.count || segment_digested_end(vec_last(&log->segments)) == base;
-    bool flushed = how->clean || following <= how->recovery_point;
-    if (!fits || !flushed || end <= how->start_offset || end <= base || end > following) {
-        segment_free(segment);
-        return OK;
-    }
-    log_event(log->logger, LOG_ERROR, "storage",
-              "a log segment is missing and is treated as corrupt. If no replica has it, use "
-              "kafka-delete-records to let consumers continue after it",
-              "file=%s end=%lld", segment->path, (long long)end);
-    struct file *file;
-    enum err err = segment_file(segment, true, &file);
-    segment_close_files(segment);
-    vec_push(&log->segments, segment);
-    log->found_holes = true;
-    return err;
-}
-
 /* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
 static enum err add_segments(struct plog *log, const struct plog_how *how, int64_t *bare)
 {
@@ -138,7 +110,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
     for (size_t i = 0, at = 0; !err && i < listing.bases.count; i++) {
         struct segment *segment = segment_new(log->disk, log->dir, listing.bases.items[i]);
         for (; !err && at < listing.indexed.count && listing.indexed.items[at] < segment->base; at++)
-            err = add_missing(log, how, listing.indexed.items[at], segment->base);
+            err = plog_add_missing(log, how, listing.indexed.items[at], segment->base);
         vec_push(&log->segments, segment);
         struct file *file = NULL;
         if (!err)
