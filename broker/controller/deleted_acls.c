@@ -186,7 +186,7 @@ struct str controller_change_acls(struct controller *controller, const struct ac
 
     struct buf text = {0};
     buf_printf(&text,
-               "The topic's ACLs were changed, so that nobody reads it who could not before its deletion");
+               "The topic's ACLs were changed, so that it has no reader that it lacked before its deletion");
     if (controller_may_quietly(controller, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME))
         describe_changes(plan, &text);
     buf_printf(&text, ". Review them with `cairn acl list`.");
