@@ -11,8 +11,24 @@ tests='libcriterion-dev librdkafka-dev kcat openssl python3-pytest-xdist python3
 gates='clang clang-format clang-tidy docker-compose valgrind'
 engine='docker.io docker-compose iptables'
 debian='debootstrap'
-node=$(command -v npm >/dev/null || echo nodejs npm)
 dist='dpkg-dev rpm xz-utils'
+
+# NAME OLDEST URL COMMAND...: a tool that Debian 12 has only in older versions. The command prints its version.
+require() {
+    name=$1 oldest=$2 url=$3
+    shift 3
+    found=$("$@" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | head -n 1)
+    printf '%s\n' "$oldest" "${found:-0}" | sort -CV && return
+    echo "This target needs $name $oldest or later, which Debian 12 does not have${found:+; PATH has $found}. Install it from $url" >&2
+    exit 1
+}
+
+require_go() { require Go 1.27 https://go.dev/dl go version; }
+require_node() { require Node.js 26 https://nodejs.org/en/download node --version; }
+require_java() {
+    require Java 25 https://adoptium.net javac --version
+    require Maven 3.10 https://maven.apache.org/download.cgi mvn --batch-mode --version
+}
 
 case ${1:-all} in
 build) wanted=$build ;;
@@ -21,30 +37,20 @@ lint) wanted="$build $tests clang-tidy shellcheck mypy python3-pip" ;;
 fuzz) wanted="$build $tests clang libclang-rt-dev" ;; # libFuzzer is only recommended by clang.
 bench) wanted="$build $tests curl iproute2 linux-perf" ;; # perf tells where the time goes when an aim is missed.
 drill) wanted="$build $tests iproute2 iptables e2fsprogs xfsprogs" ;;
-node) wanted=$node ;;
-console) wanted="$build $node chromium nginx" ;;
-screenshots) wanted="$build $node chromium fonts-inter pngquant" ;;
+node) require_node && exit ;;
+console) require_node && wanted="$build chromium nginx" ;;
+screenshots) require_node && wanted="$build chromium fonts-inter pngquant" ;;
 engine) wanted=$engine ;; # To run the image.
 debian) wanted=$debian ;; # To make a bare Debian.
 dist) wanted="$build $dist nasm" ;;
 dist-arm64) wanted="$build $dist gcc-aarch64-linux-gnu libc6-dev-arm64-cross libstdc++-12-dev-arm64-cross" ;;
 release) wanted="$build $tests $debian clang fish git iproute2 lintian man-db musl-tools qemu-user zsh" ;; # tests/release/
-stores) # tests/s3/
-    wanted="$build $tests"
-    command -v javac >/dev/null || wanted="$wanted openjdk-17-jdk-headless"
-    command -v mvn >/dev/null || wanted="$wanted maven"
-    command -v npm >/dev/null || wanted="$wanted nodejs npm"
-    ;;
+stores) require_java && require_node && wanted="$build $tests" ;; # tests/s3/
 interop)
+    require_java && require_node && require_go
     wanted="$build $tests python3-pip"
     wanted="$wanted libprotobuf-dev libprotoc-dev grpc-proto golang-github-gogo-googleapis-dev" # For their .proto files.
-    command -v javac >/dev/null || wanted="$wanted openjdk-17-jdk-headless"
-    command -v mvn >/dev/null || wanted="$wanted maven"
-    command -v npm >/dev/null || wanted="$wanted nodejs npm"
-    if ! command -v go >/dev/null; then
-        echo "The client tests need Go 1.21 or later, which Debian 12 does not have. Install it from https://go.dev/dl" >&2
-        exit 1
-    fi
+    wanted="$wanted openjdk-17-jdk-headless" # For Spark and Kafka's oldest clients; see tests/support/old_java.py.
     ;;
 *) wanted="$build $tests" ;;
 esac

@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 60
     container:
       # Debian 12 with git, make and Go. .ci/run installs the other packages.
-      image: golang:1-bookworm
+      image: golang:1.27-bookworm
       # The tests detach processes, which someone has to reap, and trace them. Chromium needs shared memory.
       options: --init --cap-add SYS_PTRACE --shm-size 1g
     steps:
@@ -24,7 +24,18 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven
+        env:
+          VERSION: 3.10.3
+        run: |
+          curl -fsSL "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION/apache-maven-$VERSION-bin.tar.gz" |
+            tar -xz -C /opt
+          echo "/opt/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
       - if: failure()

@@ -12,15 +12,13 @@ $(I)/kafka%/done: $(S)/kafka%.xml | $(I)/jars/done
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
 	@touch $@
 
-# Its name keeps it from the old clients, which have these classes; see jvm.py.
-$(I)/jars/connect-moved.jar: $(wildcard $(S)/moved/*.java) $(I)/jars/done
-	@rm -rf $@ $(I)/moved
-	javac -Xlint:all -proc:none -Werror -d $(I)/moved -cp '$(I)/jars/*' $(filter %.java,$^)
-	jar cf $@ -C $(I)/moved .
+# The name by which `make bench` asks for the jars.
+$(I)/jars/connect-moved.jar: $(I)/jars/done ;
 
-$(I)/classes/done: $(wildcard $(S)/java/*.java) $(I)/jars/done | $(I)/jars/connect-moved.jar
+# The oldest clients run these on Java 17; see jvm.py.
+$(I)/classes/done: $(wildcard $(S)/java/*.java) $(I)/jars/done
 	@rm -rf $(@D) && mkdir -p $(@D)
-	javac -Xlint:all,-serial,-try,-processing -Werror -d $(@D) -cp '$(I)/jars/*' $(filter %.java,$^)
+	javac --release 17 -Xlint:all,-serial,-try,-processing -Werror -d $(@D) -cp '$(I)/jars/*' $(filter %.java,$^)
 	@touch $@
 
 $(I)/avro/done: $(S)/avro/pom.xml | $(I)/jars/done

@@ -6,6 +6,7 @@ import subprocess
 import threading
 
 from support.cluster import GUARD_S, ROOT
+from support.old_java import java_17
 
 BUILT = os.path.join(ROOT, "build", "interop")
 # A JVM puts its own warnings on the standard output, which tests read: as when another that starts has locked its counters.
@@ -13,6 +14,7 @@ QUIET = ["-Xlog:disable", "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStd
 FLAGS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx1g", *QUIET]
 HOSTED = ("kafka-tools-", "kafka_2.13-")  # Loaded afresh for each command.
 NEW, OLD = "4.4.0", ("2.1.1", "2.8.2", "3.9.2", "4.3.0")  # As in pom.xml.
+NEED_JAVA_17 = ("2.1.1", "2.8.2")  # Their SASL login fails on Java 25.
 
 
 def class_path(hosted=True, version=NEW):
@@ -70,7 +72,8 @@ class Command:
 class Jvm:
     def __init__(self, version=NEW):
         shared, tools = class_path(version=version)
-        self.process = subprocess.Popen(["java", *FLAGS, "-Dtools=" + tools, "-cp", shared, "Host"],
+        launcher = java_17() if version in NEED_JAVA_17 else "java"
+        self.process = subprocess.Popen([launcher, *FLAGS, "-Dtools=" + tools, "-cp", shared, "Host"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.commands = {}
         threading.Thread(target=self._listen, daemon=True).start()

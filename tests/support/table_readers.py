@@ -17,6 +17,7 @@ import subprocess
 import pytest
 
 from support.cluster import ADMIN_PORT, GUARD_S, ROOT, wait_for
+from support.old_java import java_17
 from support.s3_mock import isolated
 
 INSTALLED, SOURCES = pathlib.Path(ROOT, "build/interop/tables"), pathlib.Path(ROOT, "tests/interop/tables")
@@ -203,7 +204,8 @@ def in_pyiceberg(value, kind):
 
 class Spark(Reader):
     def command(self, home):
-        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={home}",
+        """The Hadoop client of Spark 4.1 fails on Java 25, and Iceberg has no runtime for a later Spark."""
+        return [java_17(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={home}",
                 *(f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in OPENED),
                 "-Dio.netty.tryReflectionSetAccessible=true", "-cp", f"{INSTALLED}/spark/*", SOURCES / "SparkReader.java"]
 
