@@ -415,7 +415,7 @@ clang: | $(GENERATED) ## Check that the core and the fuzz targets compile with c
 
 RUFF := build/lint/bin/ruff
 $(RUFF):
-	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.9
 
 .PHONY: lint
 lint: $(if $(FILES),,lint-console) ## Run lint-console, and clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files); updates tests/tidy/linted

@@ -70,10 +70,7 @@ def go(engine):
 @pytest.fixture(scope="module")
 def node(engine):
     install("package.json", "node", "npm", "install", "--no-audit", "--no-fund", "--prefer-offline", "--ignore-scripts")
-    newer = LIBRARIES / "nodejs"  # Version 12 does not load in Node.js 20, and Debian 12 has 18.
-    if not (newer / "bin/node").exists():
-        run("micromamba", "create", "-y", "-q", "-p", newer, "-c", "conda-forge", "nodejs>=24")
-    return [newer / "bin/node", PROGRAMS / "start.js"]
+    return ["node", PROGRAMS / "start.js"]
 
 
 @pytest.mark.parametrize("module", ["apache", "confluent", "deprecated-kraft", "deprecated-zookeeper"])

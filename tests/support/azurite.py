@@ -13,7 +13,7 @@ import tempfile
 from support.azure_client import ACCOUNT, AZURE, KEY, AzureClient, settings_for
 from support.cluster import ROOT, free_port, wait_for
 
-VERSION = "3.35.0"  # The last that runs on Node.js 20.
+VERSION = "3.38.0"
 HOST = "127.0.0.1"
 
 
