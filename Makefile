@@ -365,7 +365,7 @@ BENCH_TOOLS_queues := build/interop/classes/done build/interop/franz/done build/
 BENCH_TOOLS_heal := build/release/load build/release/planning
 BENCH_TOOLS_large := build/release/large
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
-	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/connect-moved.jar))
+	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
 bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=durable, scaling, apps, latency, append, heal, tail, large, backup, undelete, tables or queues; ROWS=help)

@@ -23,7 +23,8 @@ for commit in $(printf '%s\n' "$@" | tests/slice.sh); do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then
         git archive --prefix="$dir/" "$commit" | tar -x
-        make -s -j"$(nproc)" -C "$dir" CFLAGS_release=-O0 MODE=release
+        # A release cannot answer the warnings of a later compiler.
+        make -s -j"$(nproc)" -C "$dir" CFLAGS_release=-O0 WARNINGS=-w MODE=release
     fi
     [ -n "${BUILD_ONLY:-}" ] || upgrade_from "$PWD/$dir/build/release/cairn"
 done

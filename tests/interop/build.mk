@@ -12,9 +12,6 @@ $(I)/kafka%/done: $(S)/kafka%.xml | $(I)/jars/done
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
 	@touch $@
 
-# The name by which `make bench` asks for the jars.
-$(I)/jars/connect-moved.jar: $(I)/jars/done ;
-
 # The oldest clients run these on Java 17; see jvm.py.
 $(I)/classes/done: $(wildcard $(S)/java/*.java) $(I)/jars/done
 	@rm -rf $(@D) && mkdir -p $(@D)
