@@ -215,7 +215,7 @@ def test_a_first_upload_that_has_not_ended_is_incomplete(clusters, tmp_path):
 
     report = wait_for(lambda: (found := verify(cluster.nodes[1], tmp_path / "store"))["topics"] == 2 and found, "a checkpoint")
 
-    assert (report["result"], report["objects"]) == ("incomplete", []) and "large-0" in str(report["notes"])
+    assert (report["result"], report["objects"]) == ("incomplete", []) and "large-0" in str(report["problems"])
 
 
 @pytest.mark.parametrize("topic", ["table", "tiered"])
