@@ -5,6 +5,7 @@
 #include "broker/client/exit_status.h"
 #include "broker/client/terminal.h"
 #include "broker/main/near_miss.h"
+#include "broker/main/openssl_memory.h"
 #include "broker/server/server.h"
 
 #include <stdio.h>
@@ -358,5 +359,6 @@ static int dispatch(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    openssl_memory_install();
     return exit_status_note(dispatch(argc, argv));
 }
