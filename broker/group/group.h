@@ -35,6 +35,7 @@ struct groups {
     struct timer regular;
     struct map misplaced; /* These two are for renamed_offsets.h. */
     struct timer renaming;
+    int64_t first_metadata_offset; /* The end of the metadata when this broker became their coordinator. */
     struct {
         int64_t metadata_offset, sent_ms;
     } mirrored; /* Of the latest CommitMirrorOffsets. */

@@ -271,6 +271,8 @@ static void *create(struct shard *shard)
 {
     struct groups *groups = mem_zalloc(sizeof *groups);
     groups->shard = shard;
+    groups->first_metadata_offset =
+        __atomic_load_n(&shard->coordinators->settings->image->next_offset, __ATOMIC_RELAXED);
     groups->regular.fire = look_after;
     return groups;
 }

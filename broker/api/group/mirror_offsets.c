@@ -57,12 +57,16 @@ static bool use_shard(struct delivery *self, const struct shard *shard)
 
 /*
  * A request on a connection that the sender has given up may arrive after its successor. With the same
- * metadata both come from one process, so their times can be compared. is_late() covers the other cases.
+ * metadata both come from one process, so their times can be compared. With older metadata than this
+ * coordinator began with, another one may have taken the successor. is_late() covers the other cases.
  */
 static bool keeps_order(const struct delivery *self, struct groups *groups)
 {
     const struct commit_mirror_offsets_request *body = self->body;
-    if (body->metadata_offset == groups->mirrored.metadata_offset && body->sent_ms < groups->mirrored.sent_ms)
+    bool is_overtaken =
+        body->metadata_offset == groups->mirrored.metadata_offset && body->sent_ms < groups->mirrored.sent_ms;
+    bool predates = body->metadata_offset >= 0 && body->metadata_offset < groups->first_metadata_offset;
+    if (is_overtaken || predates)
         return false;
 
     groups->mirrored.metadata_offset = body->metadata_offset;
