@@ -245,7 +245,8 @@ static bool is_beside_journal(const struct partition *partition)
 static struct journal_queue *find_queue(const struct partition *partition, size_t size, int64_t now_ms)
 {
     struct dir_journal *journal = partition->dir->journal;
-    if (!journal || !journal->is_usable || journal->journal.failure || !may_replay_into(partition))
+    bool is_available = journal && journal->is_usable && !journal->is_bypassed && !journal->journal.failure;
+    if (!is_available || !may_replay_into(partition))
         return NULL;
 
     if (!partition->journal_run.number && !is_beside_journal(partition))

@@ -172,7 +172,7 @@ static void retire_work(struct job *job)
 static void retire_done(struct job *job)
 {
     struct dir_journal *self = container_of(job, struct dir_journal, retirement);
-    self->is_retiring = false;
+    self->is_retiring = self->is_bypassed = false;
     if (self->retirement_err == ERR_IO)
         replicas_dir_failed(self->replicas, self->journal.dir, ERR_IO);
 }
@@ -195,6 +195,13 @@ static void submit_retirement(struct job *job)
     self->replicas->env->ops->submit(self->replicas->env, job);
 }
 
+/* To remove a large file can take long, so appends are flushed in their own logs meanwhile. */
+static void end_preparation(struct job *job)
+{
+    container_of(job, struct dir_journal, retirement)->is_bypassed = true;
+    submit_retirement(job);
+}
+
 /* Rounds wait for a retirement, so most of its syncing is done before it, while they go on. */
 static void retire(struct dir_journal *self, bool is_in_use)
 {
@@ -203,7 +210,7 @@ static void retire(struct dir_journal *self, bool is_in_use)
 
     self->is_retiring = true;
     self->retirement_err = OK;
-    self->retirement = (struct job){.work = prepare_work, .done = submit_retirement, .lane = &self->left};
+    self->retirement = (struct job){.work = prepare_work, .done = end_preparation, .lane = &self->left};
     if (is_in_use)
         self->replicas->env->ops->submit(self->replicas->env, &self->retirement);
     else

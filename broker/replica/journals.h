@@ -35,6 +35,7 @@ struct dir_journal {
 
     struct job retirement;
     bool is_retiring;
+    _Atomic bool is_bypassed; /* A file that was in use is being removed. */
     enum err retirement_err;
 };
 

@@ -147,6 +147,14 @@ def test_files_that_take_long_to_go_halt_nobody(apart, what):
     wait_for(lambda: os.path.exists(disk + ".fault.waits"), "a removal to begin")
     check_service(cluster)
     assert left()
+
+    # The journal has copies of the deleted records, so within two seconds it is to go as well.
+    writer = Writer(cluster, "new")
+    for _ in range(10):
+        time.sleep(0.3)
+        writer.write(b"y")
+        writer.finish()
+
     mend_disk(disk)
     wait_for(lambda: not left(), "the files to go")
 
