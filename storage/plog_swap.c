@@ -148,7 +148,7 @@ static bool is_of_segment(const char *name)
 static enum err drop_replaced(struct plog *log, struct leftovers *left, const char *swapped)
 {
     char path[SEGMENT_PATH_MAX];
-    int64_t base = strtoll(swapped, NULL, 10), end;
+    int64_t base = strtoll(swapped, NULL, 10), end = base;
     path_in(log, swapped, path);
     enum err err = find_end(log, path, base, &end);
     for (size_t i = 0; i < left->names.count && !err; i++) {
