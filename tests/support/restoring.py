@@ -33,6 +33,11 @@ def restore(node, *more):
     return json.loads(done.stdout)[0]
 
 
+def preview(node, *more):
+    """A dry run's report beside a running cluster, whose newest segments may not be in a checkpoint yet."""
+    return restore(node, "--dry-run", "--allow-incomplete", *more)
+
+
 def refusal(node, *more):
     done = run(node, *more)
     assert done.returncode == 1, done.stdout + done.stderr

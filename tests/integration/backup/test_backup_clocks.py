@@ -12,7 +12,7 @@ from support.backup_status import status_of
 from support.backup_tools import Counter, backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
 from support.bad_clock import SkewedCluster
 from support.cluster import PATIENT, wait_for
-from support.restoring import checkpoints, lose, restore, values_of, write
+from support.restoring import checkpoints, lose, preview, restore, values_of, write
 
 HOUR_S = 3600
 MONTH_S = 30 * 24 * HOUR_S
@@ -57,7 +57,7 @@ def test_what_is_written_after_the_correction_is_restored(clusters, tmp_path, no
     counter.start()
     wait_for(lambda: counter.done >= 10 and holding(segments_in(tmp_path), "afterwards"), "uploads")
     decided_ms = max(int(line) for line in cluster.cairn("consume", "__consumer_offsets", "--until-end", "--format", "%T\n").split())
-    wait_for(lambda: restore(cluster.nodes[1], "--dry-run", "--new", "--allow-incomplete")["cut_ms"] > decided_ms, "a later cut")
+    wait_for(lambda: preview(cluster.nodes[1], "--new")["cut_ms"] > decided_ms, "a later cut")
     wait_for(lambda: cluster.run("backup", "status").returncode == cluster.doctor().returncode == 0, "a current backup")
 
     counter.stop()

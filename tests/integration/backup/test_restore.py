@@ -15,7 +15,7 @@ from support.clients import committed_offsets, lines_of
 from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, wait_for
 from support.http_api import Api
 from support.listener_tools import MAP, PLAIN, change, is_open, listeners, protocols, serves, tls_client
-from support.restoring import (TIERED, accept, checkpoints, command, incomplete, lose, offsets_of, refusal, restore, run, settings, values_of,
+from support.restoring import (TIERED, accept, checkpoints, command, incomplete, lose, offsets_of, refusal, preview, restore, run, settings, values_of,
                                wait_for_cut, write)
 from support.stores import Identity
 from support.wire_numbers import crc32c
@@ -209,7 +209,7 @@ def test_an_open_transaction_holds_the_cut_back(single, tmp_path):
     wait_for(lambda: "events-0 holds the cut" in run(node, "--dry-run").stdout, "the report to name the partition")
     wait_for(lambda: "other:0:2" in single.cairn("kafka-get-offsets", "--topic", "other", "--time", -5), "the upload")
     segments = "%s/*/*/*/0/*.log" % tmp_path
-    wait_for(lambda: restore(node, "--dry-run")["bytes"] >= sum(map(os.path.getsize, glob.glob(segments))), "a checkpoint")
+    wait_for(lambda: preview(node)["bytes"] >= sum(map(os.path.getsize, glob.glob(segments))), "a checkpoint")
     lose(single)
     assert restore(node)["aborted_transactions"] == 1
     single.start()
@@ -234,7 +234,7 @@ def test_a_topic_that_never_caught_up_is_named_and_old_checkpoints_do_not_hold_t
     assert producer.flush(GUARD_S) == 0
     single.cairn("config", "set", "remote.storage.enable=true", "--topic", "backlog")
     tiered_ms = int(time.time() * 1000)
-    wait_for(lambda: restore(node, "--dry-run", "--allow-incomplete")["cut_ms"] > tiered_ms, "the last checkpoint without the topic to be old")
+    wait_for(lambda: preview(node)["cut_ms"] > tiered_ms, "the last checkpoint without the topic to be old")
     lose(single)
     newest = checkpoints(tmp_path, "state")[-1]
     for confirmed_ms in tiered_ms - 30 * 86400 * 1000, int(time.time() * 1000):

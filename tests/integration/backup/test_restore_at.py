@@ -33,7 +33,9 @@ def settled_moment(cluster):
     """A time whose last checkpoint has all that was done so far. The first wait may end with an earlier round's metadata."""
     wait_for_cut(cluster.nodes[1])
     wait_for_cut(cluster.nodes[1])
-    return moment()
+    at = moment()
+    wait_for_cut(cluster.nodes[1])  # A deletion would otherwise end a topic's window before that time.
+    return at
 
 
 def pass_whole_seconds(cluster, at):

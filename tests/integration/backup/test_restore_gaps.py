@@ -8,7 +8,7 @@ from support import backup_reading
 from support.backup_reading import HOUR_MS, moment
 from support.backup_tools import backup_settings, holding, produce, segments_in, wait_for_backup
 from support.cluster import Cluster, wait_for
-from support.restoring import TIERED, accept, checkpoints, refusal, restore, run, values_of
+from support.restoring import TIERED, accept, checkpoints, refusal, preview, restore, run, values_of
 
 TOPICS = {"plain": {}, "tiered": TIERED}
 
@@ -114,7 +114,7 @@ def test_a_topic_that_has_just_become_tiered_is_whole_by_its_former_backup(clust
 
     cluster.cairn("config", "set", "--all-brokers", "remote.log.manager.copy.max.bytes.per.second=1000")
     cluster.cairn("config", "set", "--topic", "t", "remote.storage.enable=true")
-    wait_for(lambda: restore(node, "--dry-run")["tiered_topics"], "a checkpoint")
+    wait_for(lambda: preview(node)["tiered_topics"], "a checkpoint")
     assert len(backup_reading.read(cluster, "t")) == 8
 
     node.kill()

@@ -8,7 +8,7 @@ import pytest
 from support.backup_tools import backup_settings, holding, produce, records_of, segments_in, wait_for_backup
 from support.backup_waits import wait_for_status
 from support.cluster import wait_for
-from support.restoring import TIERED, lose, refusal, restore, run
+from support.restoring import TIERED, lose, refusal, preview, restore, run
 
 ORIGINAL = ["0 0 k original"]
 
@@ -146,8 +146,8 @@ def test_an_ignored_topic_does_not_hold_the_cut_back(clusters, tmp_path):
     cluster.nodes[3].kill()
 
     def gain_ms():
-        ignoring = restore(cluster.nodes[1], "--dry-run", "--ignore-topic", "clicks")["cut_ms"]
-        return ignoring - restore(cluster.nodes[1], "--dry-run")["cut_ms"]
+        ignoring = preview(cluster.nodes[1], "--ignore-topic", "clicks")["cut_ms"]
+        return ignoring - preview(cluster.nodes[1])["cut_ms"]
 
     wait_for(lambda: gain_ms() > 1000, "a later cut without the topic")
     lose(cluster)
