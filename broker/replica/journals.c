@@ -172,7 +172,8 @@ static void retire_work(struct job *job)
 static void retire_done(struct job *job)
 {
     struct dir_journal *self = container_of(job, struct dir_journal, retirement);
-    self->is_retiring = self->is_bypassed = false;
+    self->is_retiring = false;
+    self->is_bypassed = false;
     if (self->retirement_err == ERR_IO)
         replicas_dir_failed(self->replicas, self->journal.dir, ERR_IO);
 }
