@@ -67,7 +67,7 @@ Test(cluster_rules, the_table_has_the_defaults_of_the_options)
         }
         if (rule->kind == RULE_MIN_ISR) { /* Its default depends on the partition. */
             cr_assert_null(rule->fallback);
-            cr_assert_eq(atoi(value), MIN_ISR_DEFAULT);
+            cr_assert_eq(strtol(value, NULL, 10), MIN_ISR_DEFAULT);
             continue;
         }
         cr_assert_str_eq(rule->fallback, value ? value : "", "%s", rule->name);
