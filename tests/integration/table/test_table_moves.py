@@ -1,4 +1,5 @@
 """A copy of the disks that runs while the original is stopped deletes no file of its tables for a while."""
+import glob
 import json
 import shutil
 import time
@@ -34,7 +35,8 @@ def write_old_record(cluster, topic):
 
 
 def data_files(table):
-    return sorted(path_of(table["location"]).rglob("*.parquet"))
+    """Unlike Path.rglob(), this passes over a folder that a drop removes meanwhile."""
+    return sorted(glob.glob("**/*.parquet", root_dir=path_of(table["location"]), recursive=True))
 
 
 def snapshots(table):
