@@ -36,7 +36,8 @@ def write_old_record(cluster, topic):
 
 def data_files(table):
     """Unlike Path.rglob(), this passes over a folder that a drop removes meanwhile."""
-    return sorted(glob.glob("**/*.parquet", root_dir=path_of(table["location"]), recursive=True))
+    folder = path_of(table["location"])
+    return sorted(folder / name for name in glob.glob("**/*.parquet", root_dir=folder, recursive=True))
 
 
 def snapshots(table):
