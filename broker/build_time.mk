@@ -3,7 +3,9 @@
 # ---- optimization ----
 
 # The objects in a folder whose paths there begin with one of some words: $(call objects,FOLDER,WORDS)
-objects = $(filter $(foreach word,$(2),$(B)/$(1)/$(word)%),$(CORE_O) $(OUTER_O))
+# A word that matches no file is an error, so that a file which is moved does not change its level unnoticed.
+objects = $(foreach word,$(2),$(or $(filter $(B)/$(1)/$(word)%,$(CORE_O) $(OUTER_O)),\
+	$(error broker/build_time.mk lists $(1)/$(word), which matches no file; correct or remove it)))
 
 # What Produce, Fetch, replication, groups and transactions run keeps -O2, which `make instructions` checks. That is
 # all that is in neither list below, and these files of the listed folders, which see each request or batch.

@@ -77,9 +77,9 @@ def test_optimization(source, words, level):
     assert re.findall(r" (-O\w)", command_for(source, *words))[-1] == level
 
 
-def test_each_word_of_the_lists_names_an_object():
-    check = "$(foreach word,$(2),$(if $(filter $(B)/$(1)/$(word)%,$(CORE_O) $(OUTER_O)),,$(error $(1)/$(word))))"
-    succeed("B=build/none", "help", f"objects={check}")
+def test_a_word_of_the_lists_that_names_no_object_stops_the_build(progress):
+    done = progress("B=build/none", "help", "OUTER=broker/cli/args.c", cwd=ROOT)
+    assert done.returncode == 2 and "which matches no file" in done.stderr
 
 
 def test_only_gcc_without_a_cache_reads_the_precompiled_header():
