@@ -9,23 +9,26 @@ objects = $(foreach word,$(2),$(or $(filter $(B)/$(1)/$(word)%,$(CORE_O) $(OUTER
 
 # What Produce, Fetch, replication, groups and transactions run keeps -O2, which `make instructions` checks. That is
 # all that is in neither list below, and these files of the listed folders, which see each request or batch.
-O2_OBJECTS := $(call objects,broker,server/server. schema/record_names. schema/avro_decode. schema/proto_decode. \
-		schema/proto_scan. registry/state_ids.) \
-	$(call objects,broker/mirror,copy source) $(call objects,broker/tier,ahead. cache. fetch. search. tiers.)
+O2_OBJECTS := $(call objects,broker/node/server,server.) $(call objects,broker/services/registry,state_ids.) \
+	$(call objects,broker/base/schema,record_names. avro_decode. proto_decode. proto_scan.) \
+	$(call objects,broker/services/mirror,copy source) $(call objects,broker/services/tier,ahead. cache. fetch. search. tiers.)
 
 # Off the data path, but the work grows with the cluster or with a user's input.
 O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
-	$(call objects,broker,api/security/ balancer/ client/ controller/ http/metrics/ net/http sasl/ schema/) \
-	$(call objects,broker/metadata,balancing. dynamic_configs. meta_codec. mirror_settings. rules) \
-	$(call objects,broker/replica,aside findings. home. strays.) \
+	$(call objects,broker,tools/client/ front/api/security/ front/http/metrics/ core/balancer/ core/controller/) \
+	$(call objects,broker/base,net/http sasl/ schema/) \
+	$(call objects,broker/base/metadata,balancing. dynamic_configs. meta_codec. mirror_settings. rules) \
+	$(call objects,broker/core/replica,aside findings. home. strays.) \
 	$(call objects,broker/shell,http_parser. curl. store/store) \
 	$(call objects,storage,aside_ backup_ tier_cut. tier_expire. tier_lost. tier_survey. tier_verify.))
 
 # Commands, administration, what runs at startup or mostly waits for a remote service, and generated tables.
 Og_OBJECTS := $(filter-out $(O2_OBJECTS) $(O1_OBJECTS),$(GENERATED:%.c=%.o) \
-	$(call objects,broker,api/admin/ cli/ config/ diagnosis/ http/ lifecycle/ main/ mirror/ operations/ registry/ \
-		server/ table/report. table/run table/tables. telemetry/ backup/ checkpoint/ remote/ restore/ tier/) \
-	$(call objects,broker/cluster,identity. import_ kafka_metadata. listener_plan.) \
+	$(call objects,broker,tools/cli/ tools/main/ node/server/ core/lifecycle/ base/config/ base/telemetry/) \
+	$(call objects,broker/front,api/admin/ diagnosis/ http/ operations/) \
+	$(call objects,broker/services,backup/ checkpoint/ mirror/ registry/ remote/ restore/ tier/) \
+	$(call objects,broker/services/table,report. run tables.) \
+	$(call objects,broker/core/cluster,identity. import_ kafka_metadata. listener_plan.) \
 	$(call objects,broker/shell,java_ kerberos keystore oauth_ store/ url. tls_context. tls_keys. tls_protocols.) \
 	$(call objects,common,java_ providers. store_config.))
 

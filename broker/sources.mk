@@ -1,24 +1,25 @@
 # Which sources make up the binary. Included by the Makefile at the top level.
 
 # CORE runs in the simulator as well. OUTER uses the operating system.
-OUTER := $(wildcard $(patsubst %,broker/%/*.c,main shell shell/store client server cli cli/kafka cli/migrate cli/recover cli/restore))
-CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
-	$(filter-out $(OUTER),$(wildcard broker/*/*.c broker/api/*/*.c broker/http/*/*.c broker/table/*/*.c))
+sources_in = $(wildcard $(foreach folder,$(1),$(folder)/*.c $(folder)/*/*.c $(folder)/*/*/*.c))
+OUTER := $(call sources_in,broker/tools broker/node/server broker/shell)
+CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c broker/node/*.c) \
+	$(call sources_in,$(addprefix broker/,front services coordinators core base))
 
 # The Kafka client of the command line, for programs that tests build on it.
-CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broker/cli/connect.c
+CLIENT := $(wildcard broker/tools/client/*.c broker/shell/*.c) broker/tools/cli/args.c broker/tools/cli/connect.c
 
 # The fragments of the OpenAPI file. Their folder is a prerequisite so that a deleted one leaves the binary.
-OPENAPI := $(sort $(wildcard broker/http/openapi/*.json))
-$(B)/broker/http/openapi.o: $(OPENAPI) broker/http/openapi/
-$(B)/broker/http/openapi.o: private override CPPFLAGS += -DOPENAPI_FILES='"$(subst $() ,$(comma),$(OPENAPI))"'
+OPENAPI := $(sort $(wildcard broker/front/http/openapi/*.json))
+$(B)/broker/front/http/openapi.o: $(OPENAPI) broker/front/http/openapi/
+$(B)/broker/front/http/openapi.o: private override CPPFLAGS += -DOPENAPI_FILES='"$(subst $() ,$(comma),$(OPENAPI))"'
 
 # The web console. Its folders are prerequisites so that a deleted file leaves the binary.
-CONSOLE_DIRS := $(sort $(dir $(wildcard broker/console/* broker/console/*/*)))
+CONSOLE_DIRS := $(sort $(dir $(wildcard broker/front/console/* broker/front/console/*/*)))
 CONSOLE := $(sort $(wildcard $(foreach type,html css js svg,$(CONSOLE_DIRS:%=%*.$(type)))))
-$(B)/gen/console_table.c: broker/console/embed.sh $(CONSOLE) $(CONSOLE_DIRS)
+$(B)/gen/console_table.c: broker/front/console/embed.sh $(CONSOLE) $(CONSOLE_DIRS)
 	@mkdir -p $(@D)
-	@broker/console/embed.sh $(CONSOLE) >$@
+	@broker/front/console/embed.sh $(CONSOLE) >$@
 
 # The commit that `cairn version` prints; `make COMMIT=...` sets it for a tree without git. A new commit
 # recompiles only version.o, because the stamp file is rewritten only when its content differs.

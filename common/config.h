@@ -4,7 +4,7 @@
  * The table in options.c gives every option its name, type, default, scope and documentation. The
  * parser of server.properties, KAFKA_* variables, --override, DescribeConfigs, `cairn config` and the
  * reference page all come from it. An unknown name, and a known one without effect, is logged; see
- * broker/config/config_review.h for those that stop the start.
+ * broker/base/config/config_review.h for those that stop the start.
  *
  * Layers, the later wins: default, file, environment, --override; then what the cluster's metadata
  * holds for all brokers, for this broker, and for a topic.

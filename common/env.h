@@ -5,7 +5,7 @@
  * and helper threads come through the tables below and through nothing else. broker/shell/ fills
  * them with Linux, tests/sim/ with a seeded world, and the node cannot tell the difference.
  *
- * THREAD: each event loop of a node has a thread and a struct env of its own (broker/loop/loops.h). Only
+ * THREAD: each event loop of a node has a thread and a struct env of its own (broker/base/loop/loops.h). Only
  * `work` of a job runs elsewhere, and it may use nothing but the job itself and files that the node leaves
  * alone meanwhile.
  */

@@ -1,4 +1,5 @@
-/* options_balancer.c - the broker configs of the balancer; see config.h and broker/metadata/balancing.h. */
+/* options_balancer.c - the broker configs of the balancer; see config.h and broker/base/metadata/balancing.h.
+ */
 #include "common/config.h"
 
 #include "common/check.h"

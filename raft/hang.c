@@ -2,7 +2,7 @@
  * hang.c - giving up a leader whose process hangs, before the fetch timeout has passed.
  *
  * WHY. The fetch timeout has to allow for slow and lossy links. A follower that has shown the link to be good
- * (broker/quorum/leader_probe.c) need not wait for it. It starts a pre-vote, which succeeds only if a
+ * (broker/core/quorum/leader_probe.c) need not wait for it. It starts a pre-vote, which succeeds only if a
  * majority has given up the leader too, so one follower's mistake changes no epoch.
  *
  *     following --raft_on_leader_hung()--> suspecting --raft_on_response(), or time is up--> following

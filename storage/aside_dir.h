@@ -7,7 +7,7 @@
  * The name is that of a stray replica, which neither Cairn nor Kafka takes for a replica. The manifest names
  * its directory, so a directory that was renamed is an ordinary stray, and nothing deletes it.
  *
- * THREAD: any, unless said otherwise. The rules are in broker/replica/aside.h.
+ * THREAD: any, unless said otherwise. The rules are in broker/core/replica/aside.h.
  */
 #ifndef STORAGE_ASIDE_DIR_H
 #define STORAGE_ASIDE_DIR_H

@@ -1,6 +1,6 @@
 /*
  * dir_stamp.h - the file `directory-stamp`, by which the controller sees that a log directory has gone back
- * in time: see broker/metadata/directories.h.
+ * in time: see broker/base/metadata/directories.h.
  *
  * It has two slots, 4,096 bytes apart, which are overwritten in turn. So a write needs no free space, and a
  * torn one leaves the stamp before it. A slot is big-endian: the stamp (8 bytes), the directory's number (4),

@@ -19,7 +19,7 @@
  *
  * INVARIANTS (check). tail <= synced <= head, and a block is free between head and tail.
  *
- * OWNER: broker/replica/journaling.c. THREAD: unless it says otherwise, a function runs in a serial job.
+ * OWNER: broker/core/replica/journaling.c. THREAD: unless it says otherwise, a function runs in a serial job.
  */
 #ifndef STORAGE_JOURNAL_H
 #define STORAGE_JOURNAL_H

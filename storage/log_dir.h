@@ -67,7 +67,7 @@ struct log_dir {
     unsigned superseded;    /* A bit for each file that log_dir_checkpoint() has written during the round. */
     unsigned adopting;      /* A bit for each file that another thread may be renaming. */
     uint64_t saved_round;   /* The last round that has made all four files durable. */
-    struct dir_journal *journal; /* See broker/replica/journaling.h. NULL: there can be none. */
+    struct dir_journal *journal; /* See broker/core/replica/journaling.h. NULL: there can be none. */
     enum ballast ballast;
     uint32_t denials;                     /* Of the disk, when that was last looked after. */
     int partition_count;                  /* That are open. */

@@ -2,7 +2,7 @@
  * plog_empty.h - batches that compaction has left without records.
  *
  * WHY. Replicas need them: they keep a producer's sequence numbers, the start of a leader epoch and the end
- * of a segment (clean_filter.h). Some consumers fail on them, so broker/replica/read_empty.c skips them.
+ * of a segment (clean_filter.h). Some consumers fail on them, so broker/core/replica/read_empty.c skips them.
  *
  * An empty marker is a control batch without its record. Kafka's cleaner writes them, and so did Cairn's.
  *

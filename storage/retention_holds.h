@@ -1,7 +1,7 @@
 /*
  * retention_holds.h - which expired segments the cluster's own readers still need, on a disk or in the store.
  *
- * PURE. broker/replica/retention_wait.h has the rule, and collects the holds.
+ * PURE. broker/core/replica/retention_wait.h has the rule, and collects the holds.
  */
 #ifndef STORAGE_RETENTION_HOLDS_H
 #define STORAGE_RETENTION_HOLDS_H

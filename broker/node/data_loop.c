@@ -1,17 +1,17 @@
 /* data_loop.c - see data_loop.h. */
 #include "broker/node/data_loop.h"
 
-#include "broker/api/api.h"
-#include "broker/cluster/limits.h"
-#include "broker/coordinator/coordinator_check.h"
-#include "broker/coordinator/owners.h"
-#include "broker/group/group_check.h"
-#include "broker/group/matches.h"
-#include "broker/net/local_call.h"
-#include "broker/net/migration.h"
-#include "broker/replica/ownership.h"
-#include "broker/replica/visits.h"
-#include "broker/txn/txn_check.h"
+#include "broker/base/net/local_call.h"
+#include "broker/base/net/migration.h"
+#include "broker/coordinators/coordinator/coordinator_check.h"
+#include "broker/coordinators/coordinator/owners.h"
+#include "broker/coordinators/group/group_check.h"
+#include "broker/coordinators/group/matches.h"
+#include "broker/coordinators/txn/txn_check.h"
+#include "broker/core/cluster/limits.h"
+#include "broker/core/replica/ownership.h"
+#include "broker/core/replica/visits.h"
+#include "broker/front/api/api.h"
 
 #include <stdio.h>
 

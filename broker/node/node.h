@@ -10,18 +10,18 @@
 #ifndef BROKER_NODE_NODE_H
 #define BROKER_NODE_NODE_H
 
-#include "broker/cluster/dirs.h"
-#include "broker/cluster/peers.h"
-#include "broker/cluster/security.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/lifecycle/lifecycle.h"
-#include "broker/metadata/former_topics.h"
-#include "broker/metadata/tiers.h"
-#include "broker/mirror/mirrors.h"
-#include "broker/quorum/quorum.h"
-#include "broker/replica/tiered.h"
-#include "broker/replication/replication.h"
-#include "broker/telemetry/telemetry.h"
+#include "broker/base/metadata/former_topics.h"
+#include "broker/base/metadata/tiers.h"
+#include "broker/base/telemetry/telemetry.h"
+#include "broker/coordinators/coordinator/coordinator.h"
+#include "broker/core/cluster/dirs.h"
+#include "broker/core/cluster/peers.h"
+#include "broker/core/cluster/security.h"
+#include "broker/core/lifecycle/lifecycle.h"
+#include "broker/core/quorum/quorum.h"
+#include "broker/core/replica/tiered.h"
+#include "broker/core/replication/replication.h"
+#include "broker/services/mirror/mirrors.h"
 
 struct admin;
 struct apis;

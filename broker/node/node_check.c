@@ -1,17 +1,17 @@
 /* node_check.c - the invariants of a whole node; see node.h. */
-#include "broker/api/api.h"
-#include "broker/controller/controller_check.h"
-#include "broker/coordinator/coordinator_check.h"
-#include "broker/group/group_check.h"
-#include "broker/http/admin.h"
-#include "broker/net/local_call.h"
-#include "broker/net/migration.h"
+#include "broker/base/net/local_call.h"
+#include "broker/base/net/migration.h"
+#include "broker/coordinators/coordinator/coordinator_check.h"
+#include "broker/coordinators/group/group_check.h"
+#include "broker/coordinators/txn/txn_check.h"
+#include "broker/core/controller/controller_check.h"
+#include "broker/core/replica/ownership.h"
+#include "broker/front/api/api.h"
+#include "broker/front/http/admin.h"
 #include "broker/node/node.h"
 #include "broker/node/node_remote.h"
-#include "broker/registry/registry.h"
-#include "broker/replica/ownership.h"
-#include "broker/table/tables.h"
-#include "broker/txn/txn_check.h"
+#include "broker/services/registry/registry.h"
+#include "broker/services/table/tables.h"
 
 void node_check(const struct node *node)
 {

@@ -1,9 +1,9 @@
 /* node_remote.c - see node_remote.h. */
 #include "broker/node/node_remote.h"
 
-#include "broker/metadata/registry_topic.h"
+#include "broker/base/metadata/registry_topic.h"
 #include "broker/node/node.h"
-#include "broker/remote/task.h"
+#include "broker/services/remote/task.h"
 
 #define backups_of(part, field) (&container_of(part, struct node_remote, field)->backups)
 

@@ -6,8 +6,8 @@
 #ifndef BROKER_NODE_NODE_REMOTE_H
 #define BROKER_NODE_NODE_REMOTE_H
 
-#include "broker/backup/backups.h"
-#include "broker/tier/tiers.h"
+#include "broker/services/backup/backups.h"
+#include "broker/services/tier/tiers.h"
 
 struct node;
 

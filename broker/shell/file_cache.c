@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/file_cache.h"
 
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
 #include "broker/shell/file_modes.h"
 #include "common/list.h"
 #include "common/map.h"

@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/file_modes.h"
 
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -7,8 +7,8 @@
  * heartbeat every three seconds. Prints how long the groups took to settle after the last member had asked to
  * join, and how many heartbeats were answered in the SECONDS that followed.
  */
-#include "broker/cli/connect.h"
-#include "broker/client/client.h"
+#include "broker/tools/cli/connect.h"
+#include "broker/tools/client/client.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* lab.c - see lab.h. */
 #include "tests/bench/lab.h"
 
-#include "broker/http/admin.h"
+#include "broker/front/http/admin.h"
 #include "tests/bench/lab_parts.h"
 
 #include <stdio.h>

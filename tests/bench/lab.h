@@ -5,7 +5,7 @@
 #ifndef TESTS_BENCH_LAB_H
 #define TESTS_BENCH_LAB_H
 
-#include "broker/net/peer.h"
+#include "broker/base/net/peer.h"
 #include "common/buf.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"

@@ -2,7 +2,7 @@
 #ifndef TESTS_BENCH_LARGE_H
 #define TESTS_BENCH_LARGE_H
 
-#include "broker/controller/controller.h"
+#include "broker/core/controller/controller.h"
 #include "broker/node/node.h"
 #include "tests/bench/lab.h"
 

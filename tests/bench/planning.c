@@ -8,16 +8,16 @@
  * sizes when asked, and catch up with each move within a second. It ends some seconds after the first move,
  * and prints one JSON object with the longest time of each call, in milliseconds.
  */
-#include "broker/balancer/balancer.h"
-#include "broker/balancer/plan.h"
-#include "broker/metadata/balancing.h"
+#include "broker/base/metadata/balancing.h"
+#include "broker/core/balancer/balancer.h"
+#include "broker/core/balancer/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 enum { BROKERS = 9, BROKERS_GROWN = 12, FACTOR = 3, TOPIC_PARTITIONS = 100 };
-enum { PAGE_REPLICAS = 2000 }; /* As in broker/lifecycle/usage.c. */
+enum { PAGE_REPLICAS = 2000 }; /* As in broker/core/lifecycle/usage.c. */
 enum { STEP_MS = 250, CATCH_UP_MS = 1000, FOLLOW_MS = 15000, GIVE_UP_MS = 600000 };
 
 #define DISK_BYTES ((int64_t)16 << 40)

@@ -1,7 +1,7 @@
 // Prints TypeScript declarations for the OpenAPI files, so that tsc checks the console against the API.
 import { readFileSync, readdirSync } from "node:fs";
 
-const FOLDER = new URL("../../broker/http/openapi/", import.meta.url);
+const FOLDER = new URL("../../broker/front/http/openapi/", import.meta.url);
 const METHODS = ["get", "post", "put", "patch", "delete"];
 const files = readdirSync(FOLDER).filter(name => name.endsWith(".json"))
     .map(name => JSON.parse(readFileSync(new URL(name, FOLDER), "utf8")));

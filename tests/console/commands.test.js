@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { dirname, resolve } from "node:path";
 import { test as plainTest } from "node:test";
-import { commandLine, parseListener } from "../../broker/console/lib/address.js";
+import { commandLine, parseListener } from "../../broker/front/console/lib/address.js";
 import { show } from "./browser.js";
 import { GUARD_MS } from "./cluster.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";

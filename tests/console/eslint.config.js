@@ -24,6 +24,6 @@ export default [
             "semi": "error",
         },
     },
-    { files: ["broker/console/**"], languageOptions: { globals: globals.browser } },
+    { files: ["broker/front/console/**"], languageOptions: { globals: globals.browser } },
     { files: ["tests/console/**"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

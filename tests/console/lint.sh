@@ -7,5 +7,5 @@ tools=tests/console/node_modules/.bin
 mkdir -p build/console
 node tests/console/api_types.js >build/console/api.d.ts
 $tools/tsc -p tests/console
-$tools/eslint --max-warnings 0 -c tests/console/eslint.config.js broker/console tests/console
+$tools/eslint --max-warnings 0 -c tests/console/eslint.config.js broker/front/console tests/console
 echo "console: tsc and eslint found nothing"

@@ -1,5 +1,5 @@
 /* avro.c - Avro schemas and records; see fuzz.h. An input is a schema, a NUL byte, and a second part. */
-#include "broker/schema/schema.h"
+#include "broker/base/schema/schema.h"
 #include "common/printable.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,5 +1,5 @@
 /* batch_times.c - a batch whose timestamps are read for a share group with a delay. */
-#include "broker/share/batch_times.h"
+#include "broker/coordinators/share/batch_times.h"
 #include "common/check.h"
 #include "common/mem.h"
 #include "tests/fuzz/fuzz.h"

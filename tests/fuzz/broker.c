@@ -1,11 +1,11 @@
 /* broker.c - what brokers write for themselves and each other, and what operators and consumers write; see
  * fuzz.h. */
-#include "broker/cluster/replay.h"
-#include "broker/config/config_review.h"
-#include "broker/group/group.h"
+#include "broker/base/config/config_review.h"
+#include "broker/coordinators/group/group.h"
+#include "broker/coordinators/share/ledger.h"
+#include "broker/coordinators/txn/txn.h"
+#include "broker/core/cluster/replay.h"
 #include "broker/node/node.h"
-#include "broker/share/ledger.h"
-#include "broker/txn/txn.h"
 #include "common/duration.h"
 #include "common/pattern.h"
 #include "common/providers.h"

@@ -6,10 +6,10 @@ FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/unit/registr
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,curl.c file_cache.c file_modes.c url.c) \
 	$(addprefix broker/shell/store/,azure_page.c azure_settings.c s3_profile.c s3_settings.c s3_xml.c) \
-	broker/cli/lines.c broker/cli/json_line.c broker/cli/throttle_list.c tests/unit/table/file_reader.c \
-	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
-	$(addprefix broker/cli/migrate/import_,batches.c log.c records.c review.c) \
-	broker/shell/tls_name.c broker/cli/text_file.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))
+	broker/tools/cli/lines.c broker/tools/cli/json_line.c broker/tools/cli/throttle_list.c tests/unit/table/file_reader.c \
+	$(addprefix broker/tools/cli/migrate/export_,configs.c snapshot.c state.c) \
+	$(addprefix broker/tools/cli/migrate/import_,batches.c log.c records.c review.c) \
+	broker/shell/tls_name.c broker/tools/cli/text_file.c $(addprefix broker/tools/cli/kafka/,json.c dump.c dump_index.c system_records.c))
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.
 $(patsubst %,build/fuzz/%.o,common/guess common/map common/timers common/arena common/buf common/mem \

@@ -1,7 +1,7 @@
 /* checkpoint.c - what `cairn restore` and a starting broker read from the store: checkpoints and plans. */
-#include "broker/checkpoint/encryption.h"
-#include "broker/cluster/restored.h"
-#include "broker/restore/plan.h"
+#include "broker/core/cluster/restored.h"
+#include "broker/services/checkpoint/encryption.h"
+#include "broker/services/restore/plan.h"
 #include "common/crc32c.h"
 #include "storage/tier_committed.h"
 #include "storage/tier_verify.h"

@@ -1,5 +1,5 @@
 /* dlq.c - a source partition's bytes, as they are copied to a dead-letter topic. */
-#include "broker/share/dlq_batch.h"
+#include "broker/coordinators/share/dlq_batch.h"
 #include "common/check.h"
 #include "common/mem.h"
 #include "tests/fuzz/fuzz.h"

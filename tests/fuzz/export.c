@@ -1,7 +1,7 @@
 /* export.c - a stopped node's metadata log, as `cairn export` reads and translates it. */
 #include "tests/fuzz/fuzz.h"
 
-#include "broker/cli/migrate/export_snapshot.h"
+#include "broker/tools/cli/migrate/export_snapshot.h"
 #include "storage/plog.h"
 #include "tests/unit/disk.h"
 

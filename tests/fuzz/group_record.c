@@ -1,6 +1,6 @@
 /* group_record.c - a record of __consumer_offsets over HTTP. The first byte is the size of its key. */
-#include "broker/http/routes/records_export.h"
-#include "broker/http/routes/records_json.h"
+#include "broker/front/http/routes/records_export.h"
+#include "broker/front/http/routes/records_json.h"
 #include "common/check.h"
 #include "tests/fuzz/fuzz.h"
 

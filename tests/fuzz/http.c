@@ -1,6 +1,6 @@
 /* http.c - HTTP requests through evhttp, and the logins and origins in them. */
-#include "broker/net/http.h"
-#include "broker/http/origin.h"
+#include "broker/base/net/http.h"
+#include "broker/front/http/origin.h"
 #include "tests/bench/lab.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 /* import.c - Apache Kafka's metadata log and snapshots, and the plan files of `cairn import`. */
-#include "broker/cli/migrate/import_metadata.h"
-#include "broker/cluster/import_plan.h"
+#include "broker/core/cluster/import_plan.h"
+#include "broker/tools/cli/migrate/import_metadata.h"
 #include "storage/plog.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"

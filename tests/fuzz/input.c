@@ -1,5 +1,5 @@
 /* input.c - times and texts that people hand to the commands; see fuzz.h. */
-#include "broker/cli/lines.h"
+#include "broker/tools/cli/lines.h"
 #include "common/date.h"
 #include "common/encoding.h"
 #include "common/utf8.h"

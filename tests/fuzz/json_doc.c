@@ -1,5 +1,5 @@
 /* json_doc.c - JSON with comments and with numbers of any size; see fuzz.h. */
-#include "broker/schema/json_doc.h"
+#include "broker/base/schema/json_doc.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <jansson.h>

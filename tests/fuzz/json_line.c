@@ -1,5 +1,5 @@
 /* json_line.c - lines for `cairn produce --input json`; see fuzz.h. */
-#include "broker/cli/json_line.h"
+#include "broker/tools/cli/json_line.h"
 #include "common/printable.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,5 +1,5 @@
 /* json_schema.c - JSON Schemas, and records that are validated by them; see fuzz.h. Each line is one text. */
-#include "broker/schema/json_schema.h"
+#include "broker/base/schema/json_schema.h"
 #include "common/printable.h"
 #include "tests/fuzz/fuzz.h"
 

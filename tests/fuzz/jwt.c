@@ -9,9 +9,9 @@
  */
 #include "tests/fuzz/fuzz.h"
 
-#include "broker/sasl/jwt_keys.h"
-#include "broker/sasl/oauth_message.h"
-#include "broker/sasl/strimzi.h"
+#include "broker/base/sasl/jwt_keys.h"
+#include "broker/base/sasl/oauth_message.h"
+#include "broker/base/sasl/strimzi.h"
 #include "common/printable.h"
 
 #define NOW_MS 1700000000000LL

@@ -1,5 +1,5 @@
 /* kerberos.c - sasl.kerberos.principal.to.local.rules, and the key that a ticket names; see fuzz.h. */
-#include "broker/sasl/gssapi_rules.h"
+#include "broker/base/sasl/gssapi_rules.h"
 #include "common/kerberos_ticket.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,7 +1,7 @@
 /* mirror.c - a mirror's settings, and a node whose source cluster may say anything; see fuzz.h. */
-#include "broker/metadata/mirror_settings.h"
-#include "broker/metadata/stale_note.h"
-#include "broker/net/header.h"
+#include "broker/base/metadata/mirror_settings.h"
+#include "broker/base/metadata/stale_note.h"
+#include "broker/base/net/header.h"
 #include "broker/node/node.h"
 #include "protocol/list_offsets.h"
 #include "tests/bench/lab.h"

@@ -1,7 +1,7 @@
 /* net.c - how messages are cut out of a stream of bytes, and taken in by a follower; see fuzz.h. */
-#include "broker/net/header.h"
-#include "broker/net/stream.h"
-#include "broker/replica/replicas.h"
+#include "broker/base/net/header.h"
+#include "broker/base/net/stream.h"
+#include "broker/core/replica/replicas.h"
 #include "common/crc32c.h"
 #include "common/prng.h"
 #include "tests/fuzz/fuzz.h"

@@ -5,9 +5,9 @@
  * answer can be read. It also starts again with whatever that has left on its disk. Those who come as
  * controllers and brokers of its own cluster can make it end itself, in good order.
  */
-#include "broker/coordinator/coordinator.h"
-#include "broker/metadata/image.h"
-#include "broker/net/header.h"
+#include "broker/base/metadata/image.h"
+#include "broker/base/net/header.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "common/config.h"
 #include "messages.h"
 #include "tests/bench/lab.h"

@@ -1,7 +1,7 @@
 /* protobuf.c - .proto files, descriptors, and records in both directions; see fuzz.h. */
 #define _GNU_SOURCE
-#include "broker/schema/json_doc.h"
-#include "broker/schema/schema.h"
+#include "broker/base/schema/json_doc.h"
+#include "broker/base/schema/schema.h"
 #include "common/crypto.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,7 +1,7 @@
 /* protocol.c - what comes in through sockets, and in the records of internal topics; see fuzz.h. */
-#include "broker/api/data/batch_ids.h"
-#include "broker/schema/schema_id.h"
-#include "broker/telemetry/figures.h"
+#include "broker/base/schema/schema_id.h"
+#include "broker/base/telemetry/figures.h"
+#include "broker/front/api/data/batch_ids.h"
 #include "common/crc32c.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"

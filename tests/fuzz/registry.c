@@ -1,5 +1,5 @@
 /* registry.c - records of _schemas, and calls of the schema registry's REST API; see fuzz.h. */
-#include "broker/registry/text.h"
+#include "broker/services/registry/text.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/registry/registry_driver.h"
 

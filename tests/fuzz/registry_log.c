@@ -1,5 +1,5 @@
 /* registry_log.c - the batches of _schemas, which another registry may have written. */
-#include "broker/registry/parts.h"
+#include "broker/services/registry/parts.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { STABLE_OFFSET = 1000 };

@@ -1,5 +1,5 @@
 /* rules.c - the configs that a node reports; see fuzz.h. */
-#include "broker/metadata/client_auth.h"
+#include "broker/base/metadata/client_auth.h"
 #include "tests/fuzz/fuzz.h"
 
 /* A byte that picks the rule, and two values with a newline between them. */

@@ -1,6 +1,6 @@
 /* sasl.c - what is said by those who have not proved yet who they are, and lines of JAAS. */
-#include "broker/sasl/sasl.h"
-#include "broker/sasl/jaas.h"
+#include "broker/base/sasl/sasl.h"
+#include "broker/base/sasl/jaas.h"
 #include "tests/fuzz/fuzz.h"
 
 static bool find(const struct sasl_door *door, struct str user, enum sasl_mechanism mechanism,

@@ -1,7 +1,7 @@
 /* search.c - the parameters of a search over HTTP, and the batches that it reads. */
-#include "broker/http/routes/records_cursor.h"
-#include "broker/http/routes/records_json.h"
-#include "broker/sasl/jwt.h"
+#include "broker/base/sasl/jwt.h"
+#include "broker/front/http/routes/records_cursor.h"
+#include "broker/front/http/routes/records_json.h"
 #include "common/check.h"
 #include "storage/slice_search.h"
 #include "tests/fuzz/fuzz.h"

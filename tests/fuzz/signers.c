@@ -1,5 +1,5 @@
 /* signers.c - a node's list of keys in the metadata. */
-#include "broker/metadata/signers.h"
+#include "broker/base/metadata/signers.h"
 #include "tests/fuzz/fuzz.h"
 
 static void store_list(struct image *image, const uint8_t *data, size_t size)

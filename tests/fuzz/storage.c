@@ -1,5 +1,5 @@
 /* storage.c - what stands in a data directory; see fuzz.h. */
-#include "broker/cli/kafka/dump.h"
+#include "broker/tools/cli/kafka/dump.h"
 #include "common/crc32c.h"
 #include "storage/cleaner.h"
 #include "storage/log_dir.h"

@@ -1,6 +1,6 @@
 /* table.c - the states of Iceberg tables, and records on their way into rows; see fuzz.h. */
-#include "broker/metadata/table_claim.h"
-#include "broker/table/commit.h"
+#include "broker/base/metadata/table_claim.h"
+#include "broker/services/table/commit.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/table/file_reader.h"

@@ -1,10 +1,10 @@
 /* texts.c - names, rules and files that people write, and the names in their certificates; see fuzz.h. */
-#include "broker/acl/acl.h"
-#include "broker/cli/kafka/json.h"
-#include "broker/cli/text_file.h"
-#include "broker/metadata/deleted_acls.h"
-#include "broker/net/principal.h"
+#include "broker/base/acl/acl.h"
+#include "broker/base/metadata/deleted_acls.h"
+#include "broker/base/net/principal.h"
 #include "broker/shell/tls_parts.h"
+#include "broker/tools/cli/kafka/json.h"
+#include "broker/tools/cli/text_file.h"
 #include "tests/fuzz/fuzz.h"
 
 /* A line; the rest when there is no other one. */

@@ -1,5 +1,5 @@
 /* throttle_list.c - a topic's list of throttled replicas, as `cairn rebalance` reads and writes it. */
-#include "broker/cli/throttle_list.h"
+#include "broker/tools/cli/throttle_list.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_same_changes(const struct throttle_list *first, const struct throttle_list *second)

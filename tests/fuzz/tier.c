@@ -1,9 +1,9 @@
 /* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
 #include "storage/tier.h"
-#include "broker/metadata/backups.h"
-#include "broker/metadata/recovery.h"
-#include "broker/metadata/store_holds.h"
-#include "broker/metadata/tier_claim.h"
+#include "broker/base/metadata/backups.h"
+#include "broker/base/metadata/recovery.h"
+#include "broker/base/metadata/store_holds.h"
+#include "broker/base/metadata/tier_claim.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 /* variables.c - a container's environment, and the files that it names; see fuzz.h. */
-#include "broker/config/config_sources.h"
-#include "broker/sasl/jaas.h"
+#include "broker/base/config/config_sources.h"
+#include "broker/base/sasl/jaas.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct str content; /* Of every file. */

@@ -1,5 +1,5 @@
 /* verify_compare.c - the batches that `cairn mirror verify` compares; see fuzz.h. */
-#include "broker/mirror/verify_compare.h"
+#include "broker/services/mirror/verify_compare.h"
 #include "common/mem.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -90,7 +90,7 @@ $(B)/echo: $(B)/tests/interop/echo.o $(B)/libcairn.a
 $(B)/tests/interop/echo.o: $(B)/gen/data_messages.inc
 
 # The schema formats as a filter. The archive lets the linker take only what they need of common/.
-$(B)/libschema.a: $(filter $(B)/broker/schema/% $(B)/common/% %.pb-c.o,$(CORE_O))
+$(B)/libschema.a: $(filter $(B)/broker/base/schema/% $(B)/common/% %.pb-c.o,$(CORE_O))
 	@rm -f $@
 	@$(AR) rcs $@ $^
 

@@ -1,5 +1,5 @@
 /*
- * schema_probe.c - broker/schema as a filter, so that tests can compare it with the reference libraries.
+ * schema_probe.c - broker/base/schema as a filter, so that tests can compare it with the reference libraries.
  *
  * Each line of the input is a JSON object, and gets one line of output. A SOURCE is
  *
@@ -16,8 +16,8 @@
  *   "decode": [BASE64, ...]              "decoded": [{"json": TEXT} or {"error", "limit"}, ...]
  *   "encode": [TEXT, ...], "message"     "encoded": [{"base64": ...} or {"error", "limit"}, ...]
  */
-#include "broker/schema/json_doc.h"
-#include "broker/schema/schema.h"
+#include "broker/base/schema/json_doc.h"
+#include "broker/base/schema/schema.h"
 #include "common/crypto.h"
 #include "common/map.h"
 #include "common/printable.h"

@@ -47,9 +47,9 @@ def test_musl(tmp_path):
 
 
 def test_output_is_escaped_with_musl_too(tmp_path):
-    """musl does not let a program assign to stdout; see broker/client/streams.c."""
+    """musl does not let a program assign to stdout; see broker/tools/client/streams.c."""
     (tmp_path / "main.c").write_text(r"""
-        #include "broker/client/terminal.h"
+        #include "broker/tools/client/terminal.h"
         #include <stdio.h>
         int main(int argc, char **argv)
         {
@@ -58,7 +58,7 @@ def test_output_is_escaped_with_musl_too(tmp_path):
             fflush(stdout);
             fputs(argv[1], stderr), perror(argv[1]);
         }""")
-    sources = ["broker/client/terminal.c", "broker/client/streams.c",
+    sources = ["broker/tools/client/terminal.c", "broker/tools/client/streams.c",
                *(f"common/{name}.c" for name in ("arena", "buf", "err", "mem", "printable", "utf8"))]
     outputs = []
     for compiler in "gcc", "musl-gcc":

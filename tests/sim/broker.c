@@ -2,9 +2,9 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/mirror/mirror_groups.h"
 
-#include "broker/api/apis.h"
+#include "broker/front/api/apis.h"
 #include "broker/node/data_loop.h"
-#include "broker/table/tables.h"
+#include "broker/services/table/tables.h"
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/balancer/balancer.h"
@@ -71,7 +71,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     buf_printf(out,
                "broker.heartbeat.interval.ms=%d\nbroker.session.timeout.ms=%d\nreplica.lag.time.max.ms=%d\n",
                plan->heartbeat_ms, plan->session_ms, plan->lag_ms);
-    if (plan->hang_ms != 1200) /* Defaults stay unset: see broker/quorum/leader_probe.c. */
+    if (plan->hang_ms != 1200) /* Defaults stay unset: see broker/core/quorum/leader_probe.c. */
         buf_printf(out, "broker.hang.timeout.ms=%d\n", plan->hang_ms);
     if (plan->leader_ms != 2000)
         buf_printf(out, "controller.quorum.fetch.timeout.ms=%d\n", plan->leader_ms);

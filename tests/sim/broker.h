@@ -1,5 +1,5 @@
 /*
- * broker.h - a node as a process of the simulated world: what broker/server/server.c is on Linux.
+ * broker.h - a node as a process of the simulated world: what broker/node/server/server.c is on Linux.
  */
 #ifndef TESTS_SIM_BROKER_H
 #define TESTS_SIM_BROKER_H

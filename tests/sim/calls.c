@@ -1,8 +1,8 @@
 /* calls.c - see calls.h. */
 #include "tests/sim/calls.h"
 
-#include "broker/api/common/envelope.h"
-#include "broker/net/local_call.h"
+#include "broker/base/net/local_call.h"
+#include "broker/front/api/common/envelope.h"
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/api/node_acks.h"
 #include "tests/sim/api/throttles.h"

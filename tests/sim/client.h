@@ -6,7 +6,7 @@
 #ifndef TESTS_SIM_CLIENT_H
 #define TESTS_SIM_CLIENT_H
 
-#include "broker/net/peer.h"
+#include "broker/base/net/peer.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
 #include "tests/sim/truth.h"

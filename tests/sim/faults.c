@@ -1,8 +1,8 @@
 /* faults.c - see faults.h. */
 #include "tests/sim/faults.h"
 
-#include "broker/coordinator/owners.h"
-#include "broker/txn/txn.h"
+#include "broker/coordinators/coordinator/owners.h"
+#include "broker/coordinators/txn/txn.h"
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"

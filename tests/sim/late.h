@@ -1,9 +1,9 @@
 /*
  * late.h - requests between nodes that arrive very late, or twice.
  *
- * WHY. The simulated network delays a request only while its link is cut, and broker/net/senders.h drops most
- * of what then arrives on an old connection. The epochs in the requests have to protect the cluster without
- * that help: a proxy, or a node that does not send the tag, can deliver a request at any later time.
+ * WHY. The simulated network delays a request only while its link is cut, and broker/base/net/senders.h drops
+ * most of what then arrives on an old connection. The epochs in the requests have to protect the cluster
+ * without that help: a proxy, or a node that does not send the tag, can deliver a request at any later time.
  *
  * A request that a node sends is copied, and the copy is sent milliseconds to half a minute later from a
  * client's machine, without the sender tag. The original either goes out as usual (a duplicate), or is lost

@@ -1,7 +1,7 @@
 /* loops.c - see loops.h. */
 #include "tests/sim/loops.h"
 
-#include "broker/loop/loops.h"
+#include "broker/base/loop/loops.h"
 
 enum { UNREAD_MAX = 10000 };
 enum { US_PER_MS = 1000, HOP_US = 100, HELD_UP_US = 20000 };

@@ -5,8 +5,8 @@
  * run, and in what order; how long each message takes; and when a loop is held up, as by the scheduler. A
  * loop may also stop after its events and before its deferred work, where a real one can be paused.
  *
- * broker/loop/loops.h asks which loop is running, and so verifies that none uses what it does not own. Data
- * races as such are for ThreadSanitizer to find.
+ * broker/base/loop/loops.h asks which loop is running, and so verifies that none uses what it does not own.
+ * Data races as such are for ThreadSanitizer to find.
  */
 #ifndef TESTS_SIM_LOOPS_H
 #define TESTS_SIM_LOOPS_H

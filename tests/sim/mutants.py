@@ -26,10 +26,11 @@ import tempfile
 from mutations import mutations_of
 
 # Two of three seeds are given the features that reach a folder's code.
-FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "transactions", "broker/tier": "tiers",
-           "broker/mirror": "mirror", "broker/checkpoint": "backup", "broker/restore": "backup",
-           "broker/backup": "backup", "broker/remote": "backup,tiers", "broker/registry": "schemas",
-           "broker/balancer": "balancer"}
+FOLDERS = {"raft": "", "storage": "", "broker/core/replica": "", "broker/coordinators/txn": "transactions",
+           "broker/services/tier": "tiers", "broker/services/mirror": "mirror", "broker/services/checkpoint": "backup",
+           "broker/services/restore": "backup", "broker/services/backup": "backup",
+           "broker/services/remote": "backup,tiers", "broker/services/registry": "schemas",
+           "broker/core/balancer": "balancer"}
 AREAS = {"raft": "quorum", "checkpoint": "backup", "restore": "backup", "remote": "tier"}  # Where the name differs.
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))

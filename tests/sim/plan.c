@@ -1,8 +1,8 @@
 /* plan.c - see plan.h. */
 #include "tests/sim/plan.h"
 
-#include "broker/metadata/registry_topic.h"
-#include "broker/metadata/settings.h"
+#include "broker/base/metadata/registry_topic.h"
+#include "broker/base/metadata/settings.h"
 #include "protocol/record_batch.h"
 #include "tests/sim/excuses.h"
 

@@ -5,7 +5,7 @@
  * segment, a snapshot, a split frame) happens all the time.
  *
  * In three quarters of the seeds a node creates or deletes only one or three replicas in an iteration, and
- * leaves the rest to broker/replica/backlog.h.
+ * leaves the rest to broker/core/replica/backlog.h.
  */
 #ifndef TESTS_SIM_PLAN_H
 #define TESTS_SIM_PLAN_H

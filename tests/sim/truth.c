@@ -1,7 +1,7 @@
 /* truth.c - see truth.h. */
 #include "tests/sim/truth.h"
 
-#include "broker/replica/tiered.h"
+#include "broker/core/replica/tiered.h"
 #include "tests/sim/api/node_acks.h"
 #include "tests/sim/api/searcher.h"
 #include "tests/sim/api/throttles.h"

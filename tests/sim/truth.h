@@ -14,7 +14,7 @@
 #ifndef TESTS_SIM_TRUTH_H
 #define TESTS_SIM_TRUTH_H
 
-#include "broker/replica/partition.h"
+#include "broker/core/replica/partition.h"
 #include "common/uuid.h"
 #include "protocol/record_batch.h"
 #include "storage/plog.h"

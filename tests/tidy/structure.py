@@ -1,6 +1,6 @@
 """The rules of `make tidy` that concern the source tree as a whole.
 
-Includes form no cycle, neither between folders nor between headers. Only node/ and server/ name `struct node`,
+Includes form no cycle, neither between folders nor between headers. Only node/ names `struct node`,
 which stays small. A family of handlers reaches other components by its own struct, not by the shared one.
 The commands and the HTTP server leave the requests that operations/ builds to it.
 """
@@ -12,12 +12,12 @@ import re
 Source = collections.namedtuple("Source", "text code")  # `code` is `text` without comments and strings.
 
 NODE_FIELDS_MAX = 20
-NODE_FOLDERS = ("broker/node/", "broker/server/")
-FAMILY = re.compile(r"broker/api/(?!common/)\w+/")
+NODE_FOLDER = "broker/node/"
+FAMILY = re.compile(r"broker/front/api/(?!common/)\w+/")
 THROUGH_COMMON = re.compile(r"(?:\bcommon|\bapi_common_of\([^()]*\))\s*->\s*"
                             r"(server|peers|quorum|replicas|replication|coordinators)\b")
-FRONT_ENDS = ("broker/cli/", "broker/http/")
-# Each file of broker/operations/, and the requests that it builds.
+FRONT_ENDS = ("broker/tools/cli/", "broker/front/http/")
+# Each file of broker/front/operations/, and the requests that it builds.
 OPERATIONS = {
     "offsets": "list_offsets",
     "reset": "offset_commit|alter_share_group_offsets",
@@ -72,8 +72,8 @@ def count_fields(body):
 def node_uses(sources):
     for path, (_, code) in sorted(sources.items()):
         for match in re.finditer(r"\bstruct\s+node\b", code):
-            if not path.startswith(NODE_FOLDERS):
-                yield path, line_of(code, match), "only broker/node/ and broker/server/ name struct node"
+            if not path.startswith(NODE_FOLDER):
+                yield path, line_of(code, match), "only broker/node/ names struct node"
         for match in re.finditer(r"^struct node \{(.*?)^\};", code, re.M | re.S):
             if (count := count_fields(match[1])) > NODE_FIELDS_MAX:
                 yield path, line_of(code, match), (f"struct node has {count} fields, and may have {NODE_FIELDS_MAX}; "
@@ -86,7 +86,7 @@ def own_requests(sources):
     for path, (_, code) in sorted(sources.items()):
         for name, requests in OPERATIONS.items() if path.startswith(FRONT_ENDS) else ():
             for match in re.finditer(rf"\b(?:{requests})_request", code):
-                yield path, line_of(code, match), f"{match[0]} is built by broker/operations/{name}.h; use that"
+                yield path, line_of(code, match), f"{match[0]} is built by broker/front/operations/{name}.h; use that"
 
 
 def breaches(sources):

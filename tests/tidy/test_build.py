@@ -63,36 +63,36 @@ def command_for(source, *words):
 
 
 @pytest.mark.parametrize("source, words, level", [
-    *((source, [], "-O2") for source in ("common/buf", "storage/plog", "broker/api/data/produce", "broker/net/conn",
-                                         "broker/replication/fetcher", "broker/group/classic", "broker/txn/txn",
-                                         "broker/shell/sockets", "broker/server/server", "broker/tier/fetch",
-                                         "broker/quorum/quorum")),
-    ("broker/controller/topics", [], "-O1"),
-    ("broker/cli/args", [], "-Og"),
-    ("broker/cli/args", ["EXTRA=-O3"], "-O3"),
-    ("broker/controller/topics", ["CFLAGS_release=-O0"], "-O0"),
-    ("broker/controller/topics", ["MODE=debug"], "-O0"),
+    *((source, [], "-O2") for source in ("common/buf", "storage/plog", "broker/front/api/data/produce", "broker/base/net/conn",
+                                         "broker/core/replication/fetcher", "broker/coordinators/group/classic", "broker/coordinators/txn/txn",
+                                         "broker/shell/sockets", "broker/node/server/server", "broker/services/tier/fetch",
+                                         "broker/core/quorum/quorum")),
+    ("broker/core/controller/topics", [], "-O1"),
+    ("broker/tools/cli/args", [], "-Og"),
+    ("broker/tools/cli/args", ["EXTRA=-O3"], "-O3"),
+    ("broker/core/controller/topics", ["CFLAGS_release=-O0"], "-O0"),
+    ("broker/core/controller/topics", ["MODE=debug"], "-O0"),
 ])
 def test_optimization(source, words, level):
     assert re.findall(r" (-O\w)", command_for(source, *words))[-1] == level
 
 
 def test_a_word_of_the_lists_that_names_no_object_stops_the_build(progress):
-    done = progress("B=build/none", "help", "OUTER=broker/cli/args.c", cwd=ROOT)
+    done = progress("B=build/none", "help", "OUTER=broker/tools/cli/args.c", cwd=ROOT)
     assert done.returncode == 2 and "which matches no file" in done.stderr
 
 
 def test_only_gcc_without_a_cache_reads_the_precompiled_header():
-    assert "-include" in command_for("broker/cli/args")
-    assert "-include" not in command_for("broker/server/server"), "it defines _GNU_SOURCE"
+    assert "-include" in command_for("broker/tools/cli/args")
+    assert "-include" not in command_for("broker/node/server/server"), "it defines _GNU_SOURCE"
     for word in "CC=clang", "CC=ccache gcc", "MODE=asan", "PRECOMPILE=":
-        assert "-include" not in command_for("broker/cli/args", word)
+        assert "-include" not in command_for("broker/tools/cli/args", word)
 
 
 def test_a_header_inside_the_precompiled_one_is_read_again(progress, tmp_path):
     tree = tmp_path / "tree"
     shutil.copytree(ROOT, tree, ignore=shutil.ignore_patterns(".git", "build", "docs", "corpus", "node_modules"))
-    target = "build/release/broker/quota/quota.o", "EXTRA=-Werror=invalid-pch"
+    target = "build/release/broker/base/quota/quota.o", "EXTRA=-Werror=invalid-pch"
     assert progress(*target, cwd=tree).stderr == "Compiled 0 of 1 files\nCompiled 1 of 1 files\n"
     assert progress(*target, cwd=tree).stderr == ""
 
@@ -101,6 +101,6 @@ def test_a_header_inside_the_precompiled_one_is_read_again(progress, tmp_path):
     assert progress(*target, cwd=tree).returncode == 0
     assert b"from the changed header" in (tree / target[0]).read_bytes()
 
-    assert progress("compile_commands.json", "SOURCES=broker/quota/quota.c", cwd=tree).returncode == 0
+    assert progress("compile_commands.json", "SOURCES=broker/base/quota/quota.c", cwd=tree).returncode == 0
     commands = {entry["file"]: entry["command"] for entry in json.loads((tree / "compile_commands.json").read_text())}
-    assert list(commands) == ["broker/quota/quota.c"] and "precompiled" not in commands["broker/quota/quota.c"]
+    assert list(commands) == ["broker/base/quota/quota.c"] and "precompiled" not in commands["broker/base/quota/quota.c"]

@@ -12,7 +12,7 @@ def test_each_flag_is_tried():
     tests = "".join(path.read_text() for folder in ("integration/*", "interop", "support")
                     for path in (ROOT / "tests").glob(f"{folder}/*.py"))
     used = set(re.findall(r"--([\w.-]*\w)", tests))
-    flags = {(path.name, name) for path in (ROOT / "broker/cli/kafka").glob("*.c")
+    flags = {(path.name, name) for path in (ROOT / "broker/tools/cli/kafka").glob("*.c")
              for table in TABLE.findall(path.read_text()) for name in SERVED.findall(table)}
     assert len(flags) > 200
     assert sorted(flag for flag in flags if flag[1] not in used) == []

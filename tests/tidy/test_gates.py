@@ -33,9 +33,12 @@ HEAD = "/* bad.c - planted. */\n"
 
 @pytest.mark.parametrize("path, text, complaint", [
     ("common/bad.c", HEAD + '#include "storage/plog.h"\n', "common/ must not know storage/plog.h"),
-    ("storage/bad.c", HEAD + '#include "broker/net/conn.h"\n', "storage/ must not know"),
+    ("storage/bad.c", HEAD + '#include "broker/base/net/conn.h"\n', "storage/ must not know"),
     ("broker/node/bad.c", HEAD + '#include "broker/shell/shell.h"\n', "broker/node/ must not know"),
-    ("broker/replica/bad.c", HEAD + "#include <sys/socket.h>\n", "only broker/shell/"),
+    ("broker/core/cluster/bad.c", HEAD + '#include "broker/services/tier/tiers.h"\n', "services/ is above core/"),
+    ("broker/front/http/bad.c", HEAD + '#include "broker/shell/shell.h"\n', "only tools/ and node/ include shell/"),
+    ("broker/extra/bad.c", HEAD, "does not say what broker/extra/ may include"),
+    ("broker/core/replica/bad.c", HEAD + "#include <sys/socket.h>\n", "only broker/shell/"),
     ("raft/bad.c", HEAD + '#include "metadata.pb-c.h"\n', "generated protobuf"),
     ("raft/bad.c", "int x;\n", "begins with what it is"),
     ("raft/bad.c", HEAD + "void f(void)\n{\n" + "    f();\n" * 71 + "}\n", "a function of 71 lines"),

@@ -4,9 +4,16 @@ import re
 
 import pytest
 
+from layers import PARTS
 from support.sources import FILES, ROOT
 
 TEST_IMPORT = re.compile(r"^ *(?:from [\w.]*\btest_\w+ import|(?:from [\w.]+ )?import [\w., (]*\btest_\w+)", re.M)
+
+
+def test_broker_has_the_eight_parts():
+    folders = {path.split("/")[1] for path in FILES if path.startswith("broker/") and path.count("/") > 1}
+
+    assert folders == set(PARTS) and len(PARTS) == 8
 
 
 def test_no_module_imports_a_test_module():

@@ -16,7 +16,7 @@ TARGETS = re.findall(r'^    \{"(\w+)", fuzz_', (ROOT / "tests/fuzz/targets.c").r
 READS = re.compile(r"\b(cursor_(u\d+|u?varint|take)|wire_decode(_part)?|coordinator_decode|batch_view|record_iter_init|"
                    r"plog_read_file|base64_read|uuid_parse|sscanf)\(")
 FOLDERS = "common", "protocol", "raft", "storage", "broker"
-NOT = re.compile(r"broker/cli/|broker/client/|protocol/gen/|.*\.h$")
+NOT = re.compile(r"broker/tools/cli/|broker/tools/client/|protocol/gen/|.*\.h$")
 
 
 def test_each_file_that_reads_is_listed():

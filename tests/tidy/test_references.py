@@ -19,8 +19,8 @@ KINDS = [
     ("broker/a.c", 'log("see "\n    "{path}, \\"{first} "\n    "{rest}\\"", "Other");'),
     ("broker/a.c", '#define HINT "see {flag} in " \\\n    "{path}"'),
     ("broker/a.h", '/*\n * SPEC: {path},\n * "{first}\n * {rest}".\n */'),
-    ("broker/console/a.js", 'note("See " +\n    "{path}#{anchor}");'),
-    ("broker/console/a.html", "<p>See {path} (&quot;{section}&quot;)</p>"),
+    ("broker/front/console/a.js", 'note("See " +\n    "{path}#{anchor}");'),
+    ("broker/front/console/a.html", "<p>See {path} (&quot;{section}&quot;)</p>"),
     ("deploy/alerts.yml", "    description: >\n      See '{first}\n      {rest}' in {path}."),
     ("deploy/helm/cairn/values.yaml", '# The steps are in {path},\n# section "{section}".'),
     ("deploy/helm/cairn/templates/NOTES.txt", "Read {path}#{anchor}"),
@@ -44,7 +44,7 @@ def test_no_reference_is_dead():
     contents = {path: (ROOT / path).read_bytes() for path in FILES if path != THIS}
     texts = {path: content.decode(errors="replace") for path, content in contents.items() if b"\0" not in content}
 
-    assert {"deploy/alerts.yml", "deploy/helm/cairn/values.yaml", "broker/lifecycle/lifecycle.c"} <= texts.keys()
+    assert {"deploy/alerts.yml", "deploy/helm/cairn/values.yaml", "broker/core/lifecycle/lifecycle.c"} <= texts.keys()
     assert [dead for path, text in texts.items() for dead in references.dead_in(path, text)] == []
 
 

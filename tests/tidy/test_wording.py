@@ -44,7 +44,7 @@ def test_make_help():
     ('f("stopping in good "\n  "order");', 1),
     ('f("one\\nHe asks");', 1),
     ('/* "his" */ f(\'"\', mend, "the header; this amendment");', 0),
-    ('#include "broker/replication/mend.h"', 0),
+    ('#include "broker/core/replication/mend.h"', 0),
 ])
 def test_the_search_finds_words_in_strings_alone(source, hits):
     assert len(found_in("a.c", strings_of(source))) == hits

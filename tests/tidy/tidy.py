@@ -3,7 +3,7 @@
 
     tests/tidy/tidy.py [ROOT]
 
-Who may include whom (structure.py has more on that), how long files and functions may get, which functions are not used here, and what a
+Who may include whom (layers.py and structure.py), how long files and functions may get, which functions are not used here, and what a
 file begins with. Prints one line for each breach and ends with status 1 when there is one.
 """
 
@@ -14,92 +14,15 @@ import sys
 
 sys.dont_write_bytecode = True
 import structure
+from layers import MAY_SEE, OUTER, breach_of_order
 
 TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "docs", "proto", "protocol", "raft",
        "storage", "tests"}
 
-# A folder sees itself and what stands here; "" is the generated messages.h.
-CORE = {"common", "protocol", ""}
-DATA = CORE | {"storage", "broker/metadata", "broker/acl", "broker/schema"}
-
-
-def broker(*names):
-    return {"broker/" + name for name in names}
-
-
-# Each of these sees the one before it. broker/README.md draws the levels.
-CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
-QUORUM = CLUSTER | {"raft"} | broker("balancer", "controller", "quorum")
-PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "registry", "replication",
-                        "remote", "share", "table", "table/format", "telemetry", "tier", "txn")
-HTTP = PARTS | broker("diagnosis", "http", "operations")
-FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
-# The commands see the formats and the pure algorithms of the broker, and no component of a node.
-CLIENT = DATA | broker("client", "config", "group", "net", "operations", "sasl", "shell")
-CLI = CLIENT | broker("cli", "cluster", "controller", "diagnosis", "server")
-MAY_SEE = {
-    "common": set(),
-    "protocol": {"common"},
-    "raft": {"common"},
-    "storage": {"common", "protocol"},
-    "broker/acl": {"common"},
-    "broker/sasl": {"common"},
-    "broker/schema": {"common"},
-    "broker/metadata": {"common", "broker/acl", "broker/sasl"},
-    "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/config", "broker/quota", "broker/sasl",
-                                 "broker/telemetry"},
-    "broker/balancer": CORE | broker("acl", "controller", "metadata"),
-    "broker/quota": {"common", "broker/metadata"},
-    "broker/telemetry": CORE | {"broker/metadata"},
-    "broker/diagnosis": CORE | broker("metadata", "operations"),
-    "broker/loop": {"common"},
-    "broker/replica": DATA | {"broker/loop"},
-    "broker/net": CORE | {"broker/loop", "broker/sasl"},
-    "broker/coordinator": DATA | {"broker/net", "broker/replica"},
-    "broker/group": DATA | {"broker/coordinator", "broker/net", "broker/replica", "broker/share"},
-    "broker/share": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
-    "broker/txn": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
-    "broker/config": {"common"} | broker("metadata", "net", "sasl"),
-    "broker/shell": DATA,
-    "broker/shell/store": DATA | broker("shell"),
-    "broker/cluster": CLUSTER,
-    "broker/quorum": QUORUM,
-    "broker/replication": QUORUM,
-    "broker/lifecycle": QUORUM,
-    "broker/checkpoint": DATA | broker("registry"),
-    "broker/restore": CLUSTER | broker("checkpoint", "config", "controller", "coordinator", "registry", "share"),
-    "broker/remote": QUORUM | broker("checkpoint"),
-    "broker/tier": CLUSTER | broker("remote"),
-    "broker/backup": QUORUM | broker("checkpoint", "coordinator", "group", "registry", "remote", "restore", "share", "txn"),
-    "broker/registry": QUORUM,
-    "broker/table/format": CORE | broker("schema"),
-    "broker/table": QUORUM | broker("operations", "registry", "table/format"),
-    "broker/mirror": QUORUM | broker("coordinator"),
-    "broker/operations": DATA | broker("group", "sasl", "table/format"),
-    "broker/http": HTTP,
-    "broker/http/metrics": HTTP,
-    "broker/http/registry": HTTP,
-    "broker/http/routes": HTTP,
-    "broker/api/common": PARTS,
-    **{family: PARTS | broker("api/common") for family in FAMILIES},
-    "broker/api": PARTS | broker("api/common") | FAMILIES,
-    "broker/node": PARTS | broker("api", "api/common", "backup", "checkpoint",
-                                  "http", "http/metrics", "http/registry", "http/routes"),
-    "broker/server": CLUSTER | broker("config", "http", "http/registry", "node", "shell", "shell/store"),
-    "broker/client": CLIENT,
-    "broker/cli": CLI,
-    "broker/cli/kafka": CLI,
-    "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share"),
-    "broker/cli/recover": CLI | {"raft"} | broker("cli/migrate", "cli/restore", "quorum"),
-    "broker/cli/restore": CLI | broker("checkpoint", "cli/migrate", "restore", "shell/store"),
-    "broker/main": {"common"} | broker("cli", "cli/kafka", "client", "server"),
-}
 # Tests see everything; the schema compiler and the precompiled header belong to the build.
 FREE = ("tests/", "protocol/gen/", "broker/precompiled.h")
-PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
-CRYPTO = {"common/crypto.c", "common/md5.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
-OUTER = broker("main", "shell", "shell/store", "client", "server", "cli", "cli/kafka", "cli/migrate",
-               "cli/recover", "cli/restore")       # May know the operating system.
+PROTOBUF = {"broker/base/metadata/meta_codec.c", "broker/base/telemetry/figures.c"}
+CRYPTO = {"common/crypto.c", "common/md5.c", "broker/base/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 
@@ -146,7 +69,7 @@ def without_comments(text):
 def check_includes(report, path, lines):
     folder = os.path.dirname(path)
     if folder not in MAY_SEE:
-        report.say(path, 1, f"tests/tidy/tidy.py does not say what {folder}/ may include")
+        report.say(path, 1, f"tests/tidy/layers.py does not say what {folder}/ may include")
         return
     for number, line in enumerate(lines, 1):
         own = re.match(r'\s*#\s*include "([^"]+)"', line)
@@ -156,6 +79,8 @@ def check_includes(report, path, lines):
             if own.group(1).endswith(".pb-c.h"):
                 if path not in PROTOBUF:
                     report.say(path, number, "only %s know the generated protobuf code" % " and ".join(sorted(PROTOBUF)))
+            elif breach := breach_of_order(folder, other):
+                report.say(path, number, f"{folder}/ must not know {own.group(1)}: {breach}")
             elif other != folder and other not in MAY_SEE[folder]:
                 report.say(path, number, f"{folder}/ must not know {own.group(1)}")
         elif system and SYSTEM.match(system.group(1)) and folder not in OUTER and path not in CRYPTO:

@@ -1,4 +1,4 @@
-"""The backup restores correctly after a clock was ahead (broker/replica/cut_clock.h)."""
+"""The backup restores correctly after a clock was ahead (broker/core/replica/cut_clock.h)."""
 import json
 import os
 import re

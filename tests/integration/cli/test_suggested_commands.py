@@ -19,7 +19,7 @@ COMMON = "[--bootstrap-server X] [--command-config X] [-o X] [--help]"
 NAMED = {"server", "restore", "import", "export", "mirror", "acl", "user", "consume", "produce", "backup read", "mirror promote",
          "mirror verify", "set-aside list"}
 SPEAKS_OF_ITSELF = "acts as the Kafka tool"
-NO_MESSAGES = ("broker/checkpoint/encryption.c", "broker/table/format/", "broker/main/man.c")
+NO_MESSAGES = ("broker/services/checkpoint/encryption.c", "broker/services/table/format/", "broker/tools/main/man.c")
 
 
 def usages():

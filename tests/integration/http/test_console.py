@@ -51,7 +51,7 @@ def test_every_node_tells_the_whole_story(clusters):
 def test_the_binary_holds_all_files_of_the_console_in_200_kb(clusters):
     """What they do in a browser is tested by `make test-console`."""
     node = clusters(nodes=1).nodes[1]
-    folder = pathlib.Path(ROOT, "broker/console")
+    folder = pathlib.Path(ROOT, "broker/front/console")
     files = [path for path in folder.rglob("*.*") if path.suffix not in (".sh", ".md")]
     assert folder / "main.js" in files
     size = 0

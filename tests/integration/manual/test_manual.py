@@ -314,7 +314,7 @@ def test_the_commands_of_the_balancer_page(cluster, terminal):
 
 def test_the_balancer_page_names_all_configs_and_stalls():
     page, options, stalls = ((pages.ROOT / path).read_text()
-                             for path in ("docs/operate/balancer.md", "common/options_balancer.c", "broker/balancer/stalls.c"))
+                             for path in ("docs/operate/balancer.md", "common/options_balancer.c", "broker/core/balancer/stalls.c"))
     assert set(re.findall(r"`(balancer\.[a-z.]+)`", page)) == set(re.findall(r'name = "(balancer\.[a-z.]+)"', options))
 
     causes = re.findall(r"^\| `(\w+)` ", page.partition("\n## Stalls")[2], re.M)

@@ -16,7 +16,7 @@ def test_the_commands_print_what_the_page_shows(tmp_path):
 
 
 def test_the_console_has_the_pages_and_labels():
-    console = pages.ROOT / "broker/console"
+    console = pages.ROOT / "broker/front/console"
     source = "".join(path.read_text() for path in console.rglob("*.js"))
     hints = "\n".join(re.findall(r"^\*\*In the console:\*\*.*", (pages.ROOT / PAGE).read_text(), re.M))
 

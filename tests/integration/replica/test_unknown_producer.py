@@ -1,4 +1,4 @@
-"""A partition does not know the producer of a batch whose sequence is not 0 (broker/api/data/refusals.c)."""
+"""A partition does not know the producer of a batch whose sequence is not 0 (broker/front/api/data/refusals.c)."""
 from support.backup_tools import delete_records
 from support.validation_tools import NOT_ENOUGH_REPLICAS, exchange, produce_request, record_batch
 

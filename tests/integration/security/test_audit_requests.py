@@ -31,11 +31,11 @@ INTERNAL = "__consumer_offsets", "__transaction_state", "__share_group_state"
 
 
 def test_each_request_is_audited_or_has_a_reason_not_to_be() -> None:
-    served = re.findall(r"row\(api_(\w+)", Path(ROOT, "broker/api/requests.h").read_text().lower())
+    served = re.findall(r"row\(api_(\w+)", Path(ROOT, "broker/front/api/requests.h").read_text().lower())
     listed = f"{AUDITED} {READING} {KEEPING_ALL_DATA} {OF_APPLICATIONS} {OF_NODES}".split()
     assert sorted(name for name in served if not re.search("describe|^list_|heartbeat$", name)) == sorted(listed)
 
-    held = re.findall(r"case api_(\w+)", Path(ROOT, "broker/api/audit_wait.c").read_text().lower())
+    held = re.findall(r"case api_(\w+)", Path(ROOT, "broker/front/api/audit_wait.c").read_text().lower())
     assert set(AUDITED.split()) - set(held) == {"elect_leaders", "add_raft_voter", "remove_raft_voter", "write_txn_markers"}
 
 

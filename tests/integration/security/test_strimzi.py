@@ -166,7 +166,7 @@ def test_a_listener_that_is_added_is_checked_as_strictly(start, provider):
 
 
 def test_the_docs_list_every_option():
-    table = pathlib.Path(ROOT, "broker/sasl/strimzi_options.c").read_text()
+    table = pathlib.Path(ROOT, "broker/base/sasl/strimzi_options.c").read_text()
     page = pathlib.Path(ROOT, "docs/secure/strimzi-oauth.md").read_text()
     names = re.findall(r'\{"(oauth\.[a-z.]+)"', table)
     assert len(names) > 50 and [name for name in names if f"`{name}" not in page] == []

@@ -250,9 +250,9 @@ static bool is_slow(const struct world *world, int machine)
 }
 
 /*
- * The cluster does not wait for long for a broker with a blocked loop (broker/quorum/quorum_fetch.c), and the
- * controller not at all for a loop of its own node that had stalled before the change
- * (broker/quorum/quorum.c).
+ * The cluster does not wait for long for a broker with a blocked loop (broker/core/quorum/quorum_fetch.c),
+ * and the controller not at all for a loop of its own node that had stalled before the change
+ * (broker/core/quorum/quorum.c).
  */
 static bool is_blocked(const struct node *node)
 {

@@ -1,7 +1,7 @@
 /* node_acks.c - the acknowledgements of partition leaders and coordinators (K6, K7); see node_acks.h. */
 #include "tests/sim/api/node_acks.h"
 
-#include "broker/txn/txn.h"
+#include "broker/coordinators/txn/txn.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/facts.h"

@@ -27,7 +27,7 @@
 #ifndef TESTS_SIM_BACKUP_H
 #define TESTS_SIM_BACKUP_H
 
-#include "broker/restore/plan.h"
+#include "broker/services/restore/plan.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/truth.h"
 

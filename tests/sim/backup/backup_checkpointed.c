@@ -5,7 +5,7 @@
  * aborted transaction. A restore that has to use them takes none that is older than the last checkpoint
  * before the cut, and none that a transaction has committed after the cut
  */
-#include "broker/replica/ownership.h"
+#include "broker/core/replica/ownership.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

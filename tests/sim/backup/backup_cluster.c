@@ -10,9 +10,9 @@
  *   V14 the restored leader epochs and producer ids are above all that the source has used, also after the
  *       cut
  */
-#include "broker/registry/state.h"
-#include "broker/restore/restore_shares.h"
-#include "broker/share/ledger.h"
+#include "broker/coordinators/share/ledger.h"
+#include "broker/services/registry/state.h"
+#include "broker/services/restore/restore_shares.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

@@ -1,5 +1,5 @@
 /* backup_ending.c - what the backup of a healed cluster has to achieve; see backup.h. */
-#include "broker/metadata/store_holds.h"
+#include "broker/base/metadata/store_holds.h"
 #include "broker/node/node_remote.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"

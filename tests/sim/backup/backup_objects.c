@@ -4,7 +4,7 @@
  *   V8  every object that a committed backup state lists is in the store; once the topic is tiered, only
  *       while the state has records that tiered storage lacks
  */
-#include "broker/metadata/remote_deletions.h"
+#include "broker/base/metadata/remote_deletions.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

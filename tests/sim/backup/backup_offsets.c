@@ -4,7 +4,7 @@
  *   V5  a group gets its last offsets from before the cut, and those of a transaction exactly if that stays
  *       committed; the new __consumer_offsets has them, up to each partition's restored end
  */
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "messages.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup/backup.h"

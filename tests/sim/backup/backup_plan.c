@@ -1,7 +1,7 @@
 /* backup_plan.c - see backup_plan.h. */
 #include "tests/sim/backup/backup_plan.h"
 
-#include "broker/restore/cut.h"
+#include "broker/services/restore/cut.h"
 #include "tests/sim/plan.h"
 
 #define PICK(...) \

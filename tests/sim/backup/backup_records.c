@@ -250,7 +250,7 @@ static void compare_with_leader(const struct restored_log *log)
 
 /* ---- what is not restored ---- */
 
-/* Retention goes on in the store while the cut stands still (broker/backup/backup_trim.c). */
+/* Retention goes on in the store while the cut stands still (broker/services/backup/backup_trim.c). */
 static bool may_be_trimmed(const struct comparing *self)
 {
     const struct world *world = self->world;

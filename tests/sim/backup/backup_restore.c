@@ -1,5 +1,5 @@
 /*
- * backup_restore.c - runs the restore of broker/restore/, and checks V2, V9 and V10; see backup.h.
+ * backup_restore.c - runs the restore of broker/services/restore/, and checks V2, V9 and V10; see backup.h.
  *
  *   V1  a restore succeeds; each restored record is the committed one at its offset, and no aborted
  *       transaction is committed; u0 gets records of one history
@@ -11,7 +11,7 @@
  *       claim, unless steady uploads of the smallest segments outlast its timeout, the cut is after it, so
  *       V2 to V5 cover all that is committed, and each transaction whose PrepareCommit record is
  */
-#include "broker/metadata/cut_topics.h"
+#include "broker/base/metadata/cut_topics.h"
 #include "storage/tier_batches.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"

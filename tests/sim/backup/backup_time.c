@@ -7,7 +7,7 @@
  *
  * These restores leave the world's random stream as it was, so a seed runs as it would without them.
  */
-#include "broker/replica/cluster_time.h"
+#include "broker/core/replica/cluster_time.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

@@ -3,11 +3,11 @@
  *
  *   V11 a new base has every batch of the compacted part of its leader's log
  */
-#include "broker/backup/backup_work.h"
-#include "broker/metadata/cut_topics.h"
-#include "broker/metadata/deleted_topics.h"
-#include "broker/replica/backed_up.h"
-#include "broker/replica/ownership.h"
+#include "broker/base/metadata/cut_topics.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/core/replica/backed_up.h"
+#include "broker/core/replica/ownership.h"
+#include "broker/services/backup/backup_work.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

@@ -18,7 +18,7 @@
 #ifndef TESTS_SIM_BALANCER_H
 #define TESTS_SIM_BALANCER_H
 
-#include "broker/metadata/balancing.h"
+#include "broker/base/metadata/balancing.h"
 #include "messages.h"
 #include "tests/sim/truth.h"
 

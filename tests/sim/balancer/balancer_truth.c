@@ -13,7 +13,7 @@
  */
 #include "tests/sim/balancer/balancer.h"
 
-#include "broker/controller/controller.h"
+#include "broker/core/controller/controller.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

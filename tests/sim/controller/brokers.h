@@ -12,7 +12,7 @@
 #ifndef TESTS_SIM_BROKERS_H
 #define TESTS_SIM_BROKERS_H
 
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
 #include "messages.h"
 #include "tests/sim/truth.h"
 

@@ -4,7 +4,7 @@
  *   K8  a successful AlterPartition, AllocateProducerIds, registration, tier or mirror update, or forwarded
  *       change of topics, configs, assignments or leaders is committed; no producer id is given out twice
  */
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
 #include "tests/sim/api/node_acks.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

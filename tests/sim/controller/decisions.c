@@ -12,9 +12,9 @@
  */
 #include "tests/sim/controller/decisions.h"
 
-#include "broker/cluster/replay.h"
-#include "broker/controller/lost_records.h"
-#include "broker/metadata/reach.h"
+#include "broker/base/metadata/reach.h"
+#include "broker/core/cluster/replay.h"
+#include "broker/core/controller/lost_records.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

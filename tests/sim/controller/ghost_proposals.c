@@ -5,7 +5,7 @@
  * and the error is judged only if nothing was decided meanwhile. That none of them changes a partition is
  * seen by decisions.c, to which it is a change that the leader has not asked for.
  */
-#include "broker/controller/controller.h"
+#include "broker/core/controller/controller.h"
 #include "tests/sim/controller/ghost.h"
 
 #include "tests/sim/broker.h"

@@ -7,7 +7,7 @@
  * AN EMPTY DISK belongs to the cluster that cluster.id names. Without that it cannot know a stranger from
  * those whom it is to join, and any answer will do; but a call for another directory still changes nothing.
  */
-#include "broker/controller/controller.h"
+#include "broker/core/controller/controller.h"
 #include "tests/sim/controller/ghost.h"
 
 #include "tests/sim/broker.h"

@@ -1,8 +1,8 @@
 /* new_epochs.c - see new_epochs.h. */
 #include "tests/sim/controller/new_epochs.h"
 
-#include "broker/metadata/backups.h"
-#include "broker/metadata/tiers.h"
+#include "broker/base/metadata/backups.h"
+#include "broker/base/metadata/tiers.h"
 
 struct epochs_before new_epochs_note(const struct image *image)
 {

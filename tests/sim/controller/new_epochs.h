@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_NEW_EPOCHS_H
 #define TESTS_SIM_NEW_EPOCHS_H
 
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
 #include "tests/sim/truth.h"
 
 struct epoch_before {

@@ -5,8 +5,8 @@
  *
  * plan.flush is false from the first request on, until each replica is durable again.
  */
-#include "broker/metadata/levels.h"
-#include "broker/metadata/rules.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/rules.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"

@@ -1,5 +1,5 @@
 /* journal_file.c - reading a journal from the platter, past the node that owns it; see durable.h. */
-#include "broker/replica/journals.h"
+#include "broker/core/replica/journals.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/durable/durable.h"
 

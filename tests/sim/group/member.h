@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_MEMBER_H
 #define TESTS_SIM_MEMBER_H
 
-#include "broker/group/tasks.h"
+#include "broker/coordinators/group/tasks.h"
 #include "tests/sim/api/feed.h"
 #include "tests/sim/group/shares.h"
 

@@ -1,7 +1,7 @@
 /* mixed_commits.c - the checker of mixed_commits.h. */
 #include "tests/sim/group/mixed_commits.h"
 
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "tests/sim/controller/brokers.h"
 
 #define NEVER INT64_MAX

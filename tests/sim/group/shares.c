@@ -1,7 +1,7 @@
 /* shares.c - see shares.h. */
 #include "tests/sim/group/shares.h"
 
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

@@ -7,7 +7,7 @@
  */
 #include "tests/sim/mirror/mirror.h"
 
-#include "broker/metadata/mirror_settings.h"
+#include "broker/base/metadata/mirror_settings.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/tier/tier.h"

@@ -6,7 +6,7 @@
  */
 #include "tests/sim/mirror/mirror_groups.h"
 
-#include "broker/metadata/mirrors.h"
+#include "broker/base/metadata/mirrors.h"
 #include "broker/node/node.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

@@ -2,7 +2,7 @@
  */
 #include "tests/sim/mirror/mirror.h"
 
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "tests/sim/controller/brokers.h"
 
 const struct meta_partition *mirror_partition(const struct world *world,

@@ -1,7 +1,7 @@
 /* mirror_truth.c - see mirror.h. */
 #include "tests/sim/mirror/mirror.h"
 
-#include "broker/replica/mirrored.h"
+#include "broker/core/replica/mirrored.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

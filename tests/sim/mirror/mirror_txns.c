@@ -9,7 +9,7 @@
  */
 #include "tests/sim/mirror/mirror.h"
 
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "tests/sim/excuses.h"
 
 enum { CALL_MS = 8000, TXN_MS = 60000 };

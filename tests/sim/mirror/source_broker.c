@@ -2,7 +2,7 @@
  */
 #include "tests/sim/mirror/source.h"
 
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
 #include "protocol/list_offsets.h"
 #include "tests/sim/mirror/mirror_groups.h"
 

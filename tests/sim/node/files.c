@@ -7,8 +7,8 @@
  *
  *   X2  a line that is missing from one file, or differs in it, lets no client in
  */
-#include "broker/metadata/rules.h"
-#include "broker/net/login.h"
+#include "broker/base/metadata/rules.h"
+#include "broker/base/net/login.h"
 #include "protocol/list_offsets.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"

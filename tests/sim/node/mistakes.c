@@ -1,10 +1,10 @@
 /* mistakes.c - see mistakes.h. */
 #include "tests/sim/node/mistakes.h"
 
-#include "broker/http/node_health.h"
-#include "broker/metadata/clock_record.h"
-#include "broker/metadata/rules.h"
-#include "broker/replica/aside.h"
+#include "broker/base/metadata/clock_record.h"
+#include "broker/base/metadata/rules.h"
+#include "broker/core/replica/aside.h"
+#include "broker/front/http/node_health.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"

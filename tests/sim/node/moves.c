@@ -1,8 +1,8 @@
 /* moves.c - see moves.h. */
 #include "tests/sim/node/moves.h"
 
-#include "broker/controller/places.h"
-#include "broker/replica/cluster_time.h"
+#include "broker/core/controller/places.h"
+#include "broker/core/replica/cluster_time.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/node/mistakes.h"

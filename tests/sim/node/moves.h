@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_NODE_MOVES_H
 #define TESTS_SIM_NODE_MOVES_H
 
-#include "broker/metadata/store_holds.h"
+#include "broker/base/metadata/store_holds.h"
 #include "tests/sim/world.h"
 
 enum { MOVE_DELAY_MS = 16000 }; /* The nodes' remote.move.delete.delay.ms. */

@@ -1,7 +1,7 @@
 /* alarms.c - H2, H3 and H5: what must never be said or done after ordinary events; see ordinary.h. */
-#include "broker/http/admin.h"
-#include "broker/metadata/balancing.h"
-#include "broker/replica/aside.h"
+#include "broker/base/metadata/balancing.h"
+#include "broker/core/replica/aside.h"
+#include "broker/front/http/admin.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/ordinary/ordinary.h"
 

@@ -1,5 +1,5 @@
 /* doctor.c - H4: calls GET /v1/doctor of a broker, as its HTTP server would; see ordinary.h. */
-#include "broker/http/admin.h"
+#include "broker/front/http/admin.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/mirror/source.h"
 #include "tests/sim/node/mistakes.h"

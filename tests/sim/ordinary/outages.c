@@ -8,7 +8,7 @@
  * TIME. A long downtime and a step ahead both add to world->gap_ms, which moves the clients' clocks too. The
  * checkers need that time never to fall, so a step back changes only the skew of all nodes.
  */
-#include "broker/metadata/time_gaps.h"
+#include "broker/base/metadata/time_gaps.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/faults.h"

@@ -1,7 +1,7 @@
 /* large_images.c - see large_images.h. */
 #include "tests/sim/quorum/large_images.h"
 
-#include "broker/metadata/large.h"
+#include "broker/base/metadata/large.h"
 
 static bool is_on; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 

@@ -1,4 +1,5 @@
-/* large_images.h - with the feature large-images, nodes treat all metadata as broker/metadata/large.h says.
+/* large_images.h - with the feature large-images, nodes treat all metadata as broker/base/metadata/large.h
+ * says.
  */
 #ifndef TESTS_SIM_LARGE_IMAGES_H
 #define TESTS_SIM_LARGE_IMAGES_H

@@ -7,8 +7,8 @@
  *       the log is deleted
  *   R10 a former leader keeps no uncommitted state, and no controller starts with any
  */
-#include "broker/cluster/replay.h"
-#include "broker/controller/controller.h"
+#include "broker/core/cluster/replay.h"
+#include "broker/core/controller/controller.h"
 #include "tests/sim/quorum/quorum.h"
 
 #include "common/crc32c.h"

@@ -6,7 +6,7 @@
  */
 #include "tests/sim/registry/schemas.h"
 
-#include "broker/registry/registry.h"
+#include "broker/services/registry/registry.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

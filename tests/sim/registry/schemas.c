@@ -8,8 +8,8 @@
  */
 #include "tests/sim/registry/schemas.h"
 
-#include "broker/registry/registry.h"
-#include "broker/registry/state_ids.h"
+#include "broker/services/registry/registry.h"
+#include "broker/services/registry/state_ids.h"
 #include "tests/sim/broker.h"
 
 #include <jansson.h>

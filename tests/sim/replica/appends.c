@@ -3,7 +3,7 @@
  *
  * WHY. An uncommitted batch may be gone by the end of the iteration, with its process or its leader epoch.
  */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/replica/unclean.h"

@@ -1,7 +1,7 @@
 /* fetch_offsets.c - see fetch_offsets.h. */
 #include "tests/sim/replica/fetch_offsets.h"
 
-#include "broker/replica/ownership.h"
+#include "broker/core/replica/ownership.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/durable/durable.h"
 #include "tests/sim/excuses.h"

@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_REPLICATION_H
 #define TESTS_SIM_REPLICATION_H
 
-#include "broker/replica/partition.h"
+#include "broker/core/replica/partition.h"
 #include "tests/sim/truth.h"
 
 /* After a turn, when what it has committed is history. */

@@ -7,7 +7,7 @@
  *   U3  a log has records of one history, and in the end of the leader's; a record that compaction has
  *       removed may stay removed when its successor is lost
  */
-#include "broker/metadata/tiers.h"
+#include "broker/base/metadata/tiers.h"
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
 #include "tests/sim/backup/backup.h"

@@ -8,8 +8,8 @@
  */
 #include "tests/sim/script/script.h"
 
-#include "broker/metadata/deleted_topics.h"
-#include "broker/net/login.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/net/login.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/faults.h"

@@ -1,7 +1,7 @@
 /* schemas.c - registries that miss or lose records of _schemas; see script.h. */
 #include "tests/sim/script/script.h"
 
-#include "broker/metadata/registry_topic.h"
+#include "broker/base/metadata/registry_topic.h"
 
 #define SETTINGS "schema.registry.listeners=http://0.0.0.0:8081\n"
 

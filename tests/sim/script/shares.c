@@ -1,7 +1,7 @@
 /* shares.c - share-partitions whose state is reset, and dead letters that cannot be written; see script.h. */
 #include "tests/sim/script/script.h"
 
-#include "broker/share/share.h"
+#include "broker/coordinators/share/share.h"
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/share/takings.h"
 #include "tests/sim/tier/store.h"

@@ -12,7 +12,7 @@
  */
 #include "tests/sim/script/script.h"
 
-#include "broker/metadata/deleted_topics.h"
+#include "broker/base/metadata/deleted_topics.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/faults.h"

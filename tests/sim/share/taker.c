@@ -3,8 +3,8 @@
  *
  * takings.h checks what it receives.
  */
-#include "broker/group/partition_set.h"
-#include "broker/share/share.h"
+#include "broker/coordinators/group/partition_set.h"
+#include "broker/coordinators/share/share.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/share/takings.h"

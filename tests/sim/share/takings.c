@@ -12,7 +12,7 @@
  */
 #include "tests/sim/share/takings.h"
 
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "common/config.h"
 #include "common/crc32c.h"
 #include "common/minmax.h"

@@ -7,8 +7,8 @@
  */
 #include "tests/sim/share/waits.h"
 
-#include "broker/metadata/share_waits.h"
-#include "broker/share/wait_reports.h"
+#include "broker/base/metadata/share_waits.h"
+#include "broker/coordinators/share/wait_reports.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"

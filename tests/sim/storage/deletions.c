@@ -9,7 +9,7 @@
  */
 #include "tests/sim/storage/deletions.h"
 
-#include "broker/replica/strays.h"
+#include "broker/core/replica/strays.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

@@ -1,8 +1,8 @@
 /* platter.c - see platter.h. */
 #include "tests/sim/storage/platter.h"
 
-#include "broker/replica/journals.h"
-#include "broker/replica/strays.h"
+#include "broker/core/replica/journals.h"
+#include "broker/core/replica/strays.h"
 #include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
 #include "tests/sim/broker.h"

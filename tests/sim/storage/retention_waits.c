@@ -10,11 +10,11 @@
  */
 #include "tests/sim/storage/retention_waits.h"
 
-#include "broker/metadata/backups.h"
-#include "broker/metadata/deleted_times.h"
-#include "broker/metadata/levels.h"
-#include "broker/metadata/share_waits.h"
-#include "broker/metadata/table_positions.h"
+#include "broker/base/metadata/backups.h"
+#include "broker/base/metadata/deleted_times.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/share_waits.h"
+#include "broker/base/metadata/table_positions.h"
 #include "common/minmax.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

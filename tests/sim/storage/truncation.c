@@ -150,7 +150,7 @@ static void remove_garbage(struct follower_log *self)
 /* ---- truncating and restarting ---- */
 
 /* A new leader has another history. The checkpoint is lowered first, as in
- * broker/replication/fetcher_answer.c. */
+ * broker/core/replication/fetcher_answer.c. */
 static void truncate_log(struct follower_log *self)
 {
     int64_t offset = draw_boundary(self);

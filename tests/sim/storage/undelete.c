@@ -1,7 +1,7 @@
 /* undelete.c - see undelete.h. */
 #include "tests/sim/storage/undelete.h"
 
-#include "broker/metadata/deleted_topics.h"
+#include "broker/base/metadata/deleted_topics.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"

@@ -10,8 +10,8 @@
 #ifndef TESTS_SIM_TABLE_H
 #define TESTS_SIM_TABLE_H
 
-#include "broker/metadata/tables.h"
-#include "broker/table/claim.h"
+#include "broker/base/metadata/tables.h"
+#include "broker/services/table/claim.h"
 #include "common/store.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/node/moves.h"

@@ -1,5 +1,5 @@
 /* table_admin.c - the admin client switches tables on and off, and drops them; see table.h. */
-#include "broker/metadata/settings.h"
+#include "broker/base/metadata/settings.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"

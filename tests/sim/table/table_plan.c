@@ -1,7 +1,7 @@
 /* table_plan.c - see table_plan.h. */
 #include "tests/sim/table/table_plan.h"
 
-#include "broker/metadata/tables.h"
+#include "broker/base/metadata/tables.h"
 #include "common/store_config.h"
 #include "tests/sim/node/moves.h"
 #include "tests/sim/plan.h"

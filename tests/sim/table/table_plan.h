@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_TABLE_PLAN_H
 #define TESTS_SIM_TABLE_PLAN_H
 
-#include "broker/table/format/upkeep.h"
+#include "broker/services/table/format/upkeep.h"
 #include "common/prng.h"
 #include "tests/sim/tier/tier_plan.h"
 

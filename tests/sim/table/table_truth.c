@@ -11,7 +11,7 @@
  *
  * P15 includes that each enabled table catches up and is published, and that a drop ends.
  */
-#include "broker/metadata/deleted_topics.h"
+#include "broker/base/metadata/deleted_topics.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/table/table.h"

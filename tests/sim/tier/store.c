@@ -2,7 +2,7 @@
 #include "tests/sim/tier/store.h"
 
 #include "broker/node/node_remote.h"
-#include "broker/table/tables.h"
+#include "broker/services/table/tables.h"
 #include "common/crc32c.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/table/table.h"

@@ -1,5 +1,5 @@
 /* tier_ending.c - what a seed with tiered storage ends with; see tier.h. */
-#include "broker/replica/tiered.h"
+#include "broker/core/replica/tiered.h"
 #include "tests/sim/api/feed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

@@ -6,8 +6,8 @@
  */
 #include "tests/sim/tier/tier_holds.h"
 
-#include "broker/metadata/balancing.h"
-#include "broker/metadata/store_holds.h"
+#include "broker/base/metadata/balancing.h"
+#include "broker/base/metadata/store_holds.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"

@@ -4,7 +4,7 @@
  *   O6  a checkpoint is deleted only remote.backup.delete.delay.ms after it was replaced and if the store
  *       has as many newer ones as docs/reference/formats.md says, and a claim only if it has a newer one
  */
-#include "broker/metadata/backups.h"
+#include "broker/base/metadata/backups.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/tier/store.h"

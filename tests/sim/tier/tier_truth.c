@@ -10,9 +10,9 @@
  *   O3  consumers get the uploaded batches, their aborted transactions and the right offset for a time; from
  *       the start on they get no error but a retriable one
  */
-#include "broker/metadata/deleted_topics.h"
-#include "broker/metadata/tiers.h"
-#include "broker/replica/tiered.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/tiers.h"
+#include "broker/core/replica/tiered.h"
 #include "storage/tier.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/broker.h"

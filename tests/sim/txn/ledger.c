@@ -1,7 +1,7 @@
 /* ledger.c - see ledger.h. */
 #include "tests/sim/txn/ledger.h"
 
-#include "broker/metadata/settings.h"
+#include "broker/base/metadata/settings.h"
 #include "protocol/record_iter.h"
 #include "storage/producers.h"
 #include "tests/sim/excuses.h"

@@ -1,8 +1,8 @@
 /* markers.c - T5 and T6; see markers.h. */
 #include "tests/sim/txn/markers.h"
 
-#include "broker/metadata/deleted_topics.h"
-#include "broker/txn/deferred_markers.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/coordinators/txn/deferred_markers.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"

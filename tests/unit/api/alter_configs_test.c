@@ -1,6 +1,6 @@
 /* alter_configs_test.c - which configs can be altered through a broker, and which error comes first. */
-#include "broker/controller/config_request.h"
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
+#include "broker/core/controller/config_request.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /* api_test.c - what a broker does with requests and records that it cannot take. */
-#include "broker/metadata/image.h"
-#include "broker/net/header.h"
+#include "broker/base/metadata/image.h"
+#include "broker/base/net/header.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

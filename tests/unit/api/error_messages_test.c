@@ -1,5 +1,5 @@
 /* error_messages_test.c - a success has a null error message, except where Kafka 4.3 sends an empty one. */
-#include "broker/metadata/image.h"
+#include "broker/base/metadata/image.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

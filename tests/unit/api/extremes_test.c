@@ -1,6 +1,6 @@
 /* extremes_test.c - the largest numbers, and one thing named a million times; see also hostile_test.c. */
-#include "broker/coordinator/coordinator.h"
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

@@ -1,5 +1,5 @@
 /* fetch_test.c - fetch sessions, and those who would misuse them. */
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

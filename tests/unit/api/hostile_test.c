@@ -3,8 +3,8 @@
  *
  * What took minutes still would without its cure: the tests' time-outs stand for ever, not for a speed.
  */
-#include "broker/coordinator/coordinator.h"
-#include "broker/quota/quota.h"
+#include "broker/base/quota/quota.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

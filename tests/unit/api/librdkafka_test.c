@@ -1,7 +1,7 @@
 /* librdkafka_test.c - answers that librdkafka does not get over, though what they say passes. */
-#include "broker/api/common/leader_hint.h"
-#include "broker/api/common/txn_guard.h"
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
+#include "broker/front/api/common/leader_hint.h"
+#include "broker/front/api/common/txn_guard.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

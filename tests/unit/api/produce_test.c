@@ -1,7 +1,7 @@
 /* produce_test.c - times, sizes and transactions of what is written; see also api_test.c. */
-#include "broker/api/data/producing.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
+#include "broker/coordinators/coordinator/coordinator.h"
+#include "broker/front/api/data/producing.h"
 #include "protocol/record_iter.h"
 #include "tests/bench/lab.h"
 

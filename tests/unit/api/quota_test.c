@@ -1,5 +1,5 @@
 /* quota_test.c - whose rate a client uses up. */
-#include "broker/quota/quota.h"
+#include "broker/base/quota/quota.h"
 
 #include <criterion/criterion.h>
 

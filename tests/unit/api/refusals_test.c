@@ -1,6 +1,6 @@
 /* refusals_test.c - a gap in a producer's batches that the broker itself has made. */
-#include "broker/api/data/refusals.h"
-#include "broker/replica/partition.h"
+#include "broker/core/replica/partition.h"
+#include "broker/front/api/data/refusals.h"
 
 #include <criterion/criterion.h>
 

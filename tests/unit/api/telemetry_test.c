@@ -1,6 +1,6 @@
 /* telemetry_test.c - who is asked for which of his metrics, when he may send them, and what is kept
  * (KIP-714). */
-#include "broker/telemetry/telemetry.h"
+#include "broker/base/telemetry/telemetry.h"
 #include "otlp.pb-c.h"
 #include "protocol/kafka_error.h"
 

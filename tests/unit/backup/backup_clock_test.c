@@ -1,12 +1,12 @@
 /* backup_clock_test.c - the backup of three real nodes, on the simulated clock of tests/bench/lab.h. */
 #define _GNU_SOURCE
-#include "broker/backup/backup_work.h"
+#include "broker/core/replica/ownership.h"
 #include "broker/node/node.h"
 #include "broker/node/node_remote.h"
-#include "broker/remote/stuck.h"
-#include "broker/remote/task.h"
-#include "broker/replica/ownership.h"
-#include "broker/restore/plan.h"
+#include "broker/services/backup/backup_work.h"
+#include "broker/services/remote/stuck.h"
+#include "broker/services/remote/task.h"
+#include "broker/services/restore/plan.h"
 #include "broker/shell/store/store.h"
 #include "common/crc32c.h"
 #include "tests/bench/lab.h"

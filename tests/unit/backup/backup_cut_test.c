@@ -1,8 +1,8 @@
 /* backup_cut_test.c - how far a restore goes back for a backup that has begun again, or is still behind. */
 #define _GNU_SOURCE
-#include "broker/metadata/registry_topic.h"
-#include "broker/restore/cut.h"
-#include "broker/restore/plan.h"
+#include "broker/base/metadata/registry_topic.h"
+#include "broker/services/restore/cut.h"
+#include "broker/services/restore/plan.h"
 #include "broker/shell/store/store.h"
 #include "tests/unit/memory_disk.h"
 

@@ -1,5 +1,5 @@
 /* backup_status_test.c - the rule of the backup's status. */
-#include "broker/diagnosis/backup_status.h"
+#include "broker/front/diagnosis/backup_status.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,8 +1,8 @@
 /* checkpoint_writer_test.c - a broker keeps the checkpoints from which the restore point was found. */
 #define _GNU_SOURCE
-#include "broker/checkpoint/checkpoint_set.h"
-#include "broker/checkpoint/checkpoint_writer.h"
-#include "broker/checkpoint/key_survey.h"
+#include "broker/services/checkpoint/checkpoint_set.h"
+#include "broker/services/checkpoint/checkpoint_writer.h"
+#include "broker/services/checkpoint/key_survey.h"
 #include "broker/shell/store/store.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* cut_shares_test.c - a share group's restored start offset, against a model of the group. */
-#include "broker/restore/cut_shares.h"
+#include "broker/services/restore/cut_shares.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -185,7 +185,7 @@ static void upload_some(struct world *world, int index)
     tier_access_free(&access);
 }
 
-/* Returns the cut, by the rule of broker/backup/checkpoints.h. */
+/* Returns the cut, by the rule of broker/services/backup/checkpoints.h. */
 static int64_t run_cluster(struct world *world)
 {
     int64_t cut_ms = STEPS;

@@ -1,5 +1,5 @@
 /* shutdown_window_test.c - how far a shutdown extends the window of `--at`. */
-#include "broker/restore/topic_backup.h"
+#include "broker/services/restore/topic_backup.h"
 
 #include <criterion/criterion.h>
 

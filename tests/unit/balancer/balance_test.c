@@ -1,6 +1,6 @@
 /* balance_test.c - plans that let brokers carry about the same. */
-#include "broker/controller/balance.h"
-#include "broker/controller/controller.h"
+#include "broker/core/controller/balance.h"
+#include "broker/core/controller/controller.h"
 #include "common/mem.h"
 #include "common/prng.h"
 

@@ -1,6 +1,6 @@
 /* balancer_commands_test.c - AlterBalancer: removals, maintenance, replication factors and cancelling. */
-#include "broker/metadata/cordons.h"
-#include "broker/metadata/levels.h"
+#include "broker/base/metadata/cordons.h"
+#include "broker/base/metadata/levels.h"
 #include "tests/unit/balancer/balancer_world.h"
 
 #include <criterion/criterion.h>

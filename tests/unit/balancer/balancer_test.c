@@ -1,6 +1,6 @@
 /* balancer_test.c - what the balancer does by itself: repairs, disks, racks and even load. */
-#include "broker/balancer/plan.h"
-#include "broker/metadata/levels.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/core/balancer/plan.h"
 #include "tests/unit/balancer/balancer_world.h"
 
 #include <criterion/criterion.h>

@@ -1,7 +1,7 @@
 /* balancer_world.c - see balancer_world.h. */
 #include "tests/unit/balancer/balancer_world.h"
 
-#include "broker/balancer/plan.h"
+#include "broker/core/balancer/plan.h"
 
 #include <criterion/criterion.h>
 

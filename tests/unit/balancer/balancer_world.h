@@ -6,8 +6,8 @@
 #ifndef TESTS_UNIT_BALANCER_WORLD_H
 #define TESTS_UNIT_BALANCER_WORLD_H
 
-#include "broker/balancer/balancer.h"
-#include "broker/metadata/balancing.h"
+#include "broker/base/metadata/balancing.h"
+#include "broker/core/balancer/balancer.h"
 #include "tests/unit/cluster.h"
 
 enum { WORLD_PARTITIONS_MAX = 200, WORLD_STEP_MS = 100, WORLD_MINUTE_MS = 60000 };

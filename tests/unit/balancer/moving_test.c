@@ -1,5 +1,5 @@
 /* moving_test.c - the throttle of the balancer's moves, and where their fetches end. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "tests/unit/storage/log_world.h"
 
 #include <criterion/criterion.h>

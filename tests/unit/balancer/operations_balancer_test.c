@@ -1,5 +1,5 @@
 /* operations_balancer_test.c - the requests to the balancer, and the reading of its status. */
-#include "broker/operations/balancer.h"
+#include "broker/front/operations/balancer.h"
 #include "protocol/kafka_error.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* encoding_test.c - any text comes back from any Unicode encoding. */
-#include "broker/cli/lines.h"
+#include "broker/tools/cli/lines.h"
 #include "common/encoding.h"
 #include "common/prng.h"
 #include "common/utf8.h"

@@ -1,5 +1,5 @@
 /* operations_offsets_test.c - ListOffsets by leader. */
-#include "broker/operations/offsets.h"
+#include "broker/front/operations/offsets.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"
 

@@ -1,7 +1,7 @@
 /* texts_test.c - what people and certificates write: JSON, times, and names. */
-#include "broker/cli/kafka/json.h"
-#include "broker/cli/text_file.h"
 #include "broker/shell/tls_parts.h"
+#include "broker/tools/cli/kafka/json.h"
+#include "broker/tools/cli/text_file.h"
 #include "common/duration.h"
 
 #include <criterion/criterion.h>

@@ -1,11 +1,11 @@
 /* cluster_rules_test.c - what the controller derives from the nodes' configs and address checks. */
-#include "broker/controller/cluster_rules.h"
-#include "broker/controller/reachability.h"
-#include "broker/metadata/deleted_topics.h"
-#include "broker/metadata/levels.h"
-#include "broker/metadata/min_isr.h"
-#include "broker/metadata/reach.h"
-#include "broker/metadata/rules.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/min_isr.h"
+#include "broker/base/metadata/reach.h"
+#include "broker/base/metadata/rules.h"
+#include "broker/core/controller/cluster_rules.h"
+#include "broker/core/controller/reachability.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

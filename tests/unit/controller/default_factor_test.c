@@ -1,7 +1,7 @@
 /* default_factor_test.c - the replicas of a topic that is created without a factor, and its mark. */
-#include "broker/controller/default_factor.h"
-#include "broker/metadata/levels.h"
-#include "broker/metadata/min_isr.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/min_isr.h"
+#include "broker/core/controller/default_factor.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

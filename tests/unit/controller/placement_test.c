@@ -1,5 +1,5 @@
 /* placement_test.c - a digest of many placements shows whether a change moves any replica. */
-#include "broker/controller/controller.h"
+#include "broker/core/controller/controller.h"
 
 #include <criterion/criterion.h>
 

@@ -1,9 +1,9 @@
 /* recovery_test.c - after a crash of all, the best log leads; and for whom that election waits. */
 #include "tests/unit/cluster.h"
 
-#include "broker/controller/lost_records.h"
-#include "broker/metadata/levels.h"
-#include "broker/metadata/mirrors.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/mirrors.h"
+#include "broker/core/controller/lost_records.h"
 
 #include <criterion/criterion.h>
 

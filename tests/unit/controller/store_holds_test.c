@@ -1,11 +1,11 @@
 /* store_holds_test.c - when all brokers have moved, what the cluster has in its stores stays for a while. */
-#include "broker/controller/places.h"
-#include "broker/controller/store_holds.h"
-#include "broker/controller/tables.h"
-#include "broker/controller/tiers.h"
-#include "broker/metadata/levels.h"
-#include "broker/metadata/store_holds.h"
-#include "broker/metadata/tiers.h"
+#include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/store_holds.h"
+#include "broker/base/metadata/tiers.h"
+#include "broker/core/controller/places.h"
+#include "broker/core/controller/store_holds.h"
+#include "broker/core/controller/tables.h"
+#include "broker/core/controller/tiers.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* assignor_test.c - who reads what: random groups against what must hold for each of them. */
-#include "broker/group/assignor.h"
+#include "broker/coordinators/group/assignor.h"
 #include "common/check.h"
 #include "common/prng.h"
 

@@ -5,7 +5,7 @@
  */
 #include "tests/unit/group/group_client.h"
 
-#include "broker/group/consumer_protocol.h"
+#include "broker/coordinators/group/consumer_protocol.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* coordinator_check_test.c - node_check() stops a node whose controller or coordinators are corrupt. */
-#include "broker/controller/controller.h"
-#include "broker/group/group.h"
+#include "broker/coordinators/group/group.h"
+#include "broker/coordinators/txn/txn.h"
+#include "broker/core/controller/controller.h"
 #include "broker/node/node.h"
-#include "broker/txn/txn.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

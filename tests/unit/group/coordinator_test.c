@@ -1,5 +1,5 @@
 /* coordinator_test.c - who coordinates a key: it has to be whom Kafka's clients and tools expect. */
-#include "broker/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 
 #include <criterion/criterion.h>
 

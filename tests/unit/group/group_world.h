@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_GROUP_WORLD_H
 #define TESTS_UNIT_GROUP_WORLD_H
 
-#include "broker/group/group.h"
+#include "broker/coordinators/group/group.h"
 #include "common/prng.h"
 
 struct group_world {

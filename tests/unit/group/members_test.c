@@ -1,7 +1,7 @@
 /* members_test.c - single steps of members of consumer groups, which the crowds of group_test.c seldom take.
  */
-#include "broker/group/classic_parts.h"
-#include "broker/group/consumer_protocol.h"
+#include "broker/coordinators/group/classic_parts.h"
+#include "broker/coordinators/group/consumer_protocol.h"
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* operations_groups_test.c - the model of a group, from responses that the tests build. */
-#include "broker/operations/groups.h"
+#include "broker/front/operations/groups.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"
 

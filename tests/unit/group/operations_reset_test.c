@@ -1,5 +1,5 @@
 /* operations_reset_test.c - the plan of an offset reset, and its commit. */
-#include "broker/operations/reset.h"
+#include "broker/front/operations/reset.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"
 

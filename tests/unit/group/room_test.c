@@ -1,4 +1,4 @@
-/* room_test.c - nobody fills the memory of a broker with groups; see broker/group/room.h. */
+/* room_test.c - nobody fills the memory of a broker with groups; see broker/coordinators/group/room.h. */
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

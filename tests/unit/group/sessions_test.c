@@ -1,5 +1,5 @@
 /* sessions_test.c - members of all protocols are silent only if somebody listened. */
-#include "broker/group/classic_parts.h"
+#include "broker/coordinators/group/classic_parts.h"
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* task_assignor_test.c - who does which task: random groups against what must hold for each of them. */
-#include "broker/group/task_assignor.h"
+#include "broker/coordinators/group/task_assignor.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /* admin_test.c - what is said to those who watch a node, whatever clients called themselves. */
-#include "broker/http/events.h"
-#include "broker/telemetry/exposition.h"
+#include "broker/base/telemetry/exposition.h"
+#include "broker/front/http/events.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* failover_history_test.c - broker/http/failovers.h against a model, under random failures and returns. */
-#include "broker/http/failovers.h"
+/* failover_history_test.c - broker/front/http/failovers.h against a model, under random failures and returns.
+ */
+#include "broker/front/http/failovers.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

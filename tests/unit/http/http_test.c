@@ -1,5 +1,5 @@
 /* http_test.c - which heads of HTTP requests are understood, and as what. */
-#include "broker/net/http.h"
+#include "broker/base/net/http.h"
 
 #include "common/prng.h"
 #include "tests/bench/lab.h"

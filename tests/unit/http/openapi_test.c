@@ -1,7 +1,7 @@
 /* openapi_test.c - the OpenAPI file is consistent, and describes exactly the routes that there are. */
-#include "broker/http/openapi.h"
+#include "broker/front/http/openapi.h"
 
-#include "broker/http/routes/rest_routes.h"
+#include "broker/front/http/routes/rest_routes.h"
 
 #include <criterion/criterion.h>
 #include <jansson.h>
@@ -112,6 +112,7 @@ Test(openapi, operations_equal_the_route_tables)
         }
     }
     cr_assert_not_null(rest_route_at(rest_route_tables, routed - 1));
-    cr_assert_null(rest_route_at(rest_route_tables, routed), "a route is missing from broker/http/openapi/");
+    cr_assert_null(rest_route_at(rest_route_tables, routed),
+                   "a route is missing from broker/front/http/openapi/");
     json_decref(ids);
 }

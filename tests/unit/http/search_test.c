@@ -1,7 +1,7 @@
 /* search_test.c - SearchRecords against a plain scan of what was produced, and the parameter `from`. */
 #define _GNU_SOURCE
 
-#include "broker/http/routes/records_cursor.h"
+#include "broker/front/http/routes/records_cursor.h"
 #include "broker/node/node.h"
 #include "common/job_lanes.h"
 #include "common/prng.h"

@@ -1,7 +1,7 @@
 /* acl_plan_test.c - random histories of a mirror's ACLs, judged by the authorizer after every single change.
  */
-#include "broker/metadata/mirrors.h"
-#include "broker/mirror/acl_plan.h"
+#include "broker/base/metadata/mirrors.h"
+#include "broker/services/mirror/acl_plan.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,7 +1,7 @@
 /* gap_probe_test.c - a source that is slow at random times shows no gap; see gap_probe.h. */
-#include "broker/mirror/gap_probe.h"
+#include "broker/services/mirror/gap_probe.h"
 
-#include "broker/replica/mirrored.h"
+#include "broker/core/replica/mirrored.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

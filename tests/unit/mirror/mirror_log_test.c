@@ -1,6 +1,6 @@
 /* mirror_log_test.c - a log that takes a source's batches (mirrored.c) and is promoted (plog_promotion.c). */
-#include "broker/replica/mirrored.h"
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/mirrored.h"
+#include "broker/core/replica/replicas.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"
 #include "tests/unit/disk.h"

@@ -1,5 +1,5 @@
 /* mirror_settings_test.c - the values that a mirror's settings take. */
-#include "broker/metadata/mirror_settings.h"
+#include "broker/base/metadata/mirror_settings.h"
 
 #include <criterion/criterion.h>
 

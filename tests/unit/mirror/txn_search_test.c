@@ -1,5 +1,5 @@
 /* txn_search_test.c - the search for missed markers, on random histories that are compacted as Kafka does. */
-#include "broker/mirror/txn_search.h"
+#include "broker/services/mirror/txn_search.h"
 
 #include "common/prng.h"
 

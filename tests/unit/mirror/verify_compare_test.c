@@ -1,6 +1,6 @@
 /* verify_compare_test.c - compare_batches() against a model, on random logs that are read in random chunks.
  */
-#include "broker/mirror/verify_compare.h"
+#include "broker/services/mirror/verify_compare.h"
 
 #include "protocol/record_batch.h"
 

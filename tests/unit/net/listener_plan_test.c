@@ -1,6 +1,6 @@
 /* listener_plan_test.c - which listeners a broker's dynamic configs can give it, and which never. */
-#include "broker/cluster/listener_plan.h"
-#include "broker/metadata/dynamic_configs.h"
+#include "broker/base/metadata/dynamic_configs.h"
+#include "broker/core/cluster/listener_plan.h"
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* listeners_test.c - which doors a node can be told to have, and which quorum. */
-#include "broker/net/listeners.h"
+#include "broker/base/net/listeners.h"
 
 #include <criterion/criterion.h>
 

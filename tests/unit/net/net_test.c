@@ -1,5 +1,5 @@
 /* net_test.c - order, memory and deadlines of connections. */
-#include "broker/net/peer.h"
+#include "broker/base/net/peer.h"
 #include "messages.h"
 #include "tests/unit/net/net_world.h"
 

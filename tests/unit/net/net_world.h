@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_NET_WORLD_H
 #define TESTS_UNIT_NET_WORLD_H
 
-#include "broker/net/conn.h"
+#include "broker/base/net/conn.h"
 
 enum { PEERS_MAX = 8, CROWD = 100, KB = 1024 };
 

@@ -1,8 +1,8 @@
 /* nudges_test.c - what a node says on a line that loses packets, and on one that does not. */
 #include "tests/unit/net/net_world.h"
 
-#include "broker/net/header.h"
-#include "broker/net/peer.h"
+#include "broker/base/net/header.h"
+#include "broker/base/net/peer.h"
 #include "messages.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* config_review_test.c - which keys stop a start, which get a warning, and what is suggested. */
-#include "broker/config/config_review.h"
+#include "broker/base/config/config_review.h"
 
 #include "common/prng.h"
 

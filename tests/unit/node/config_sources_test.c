@@ -1,7 +1,7 @@
 /* config_sources_test.c - variables, secrets, the image's defaults and JAAS files, in a world of a few files.
  */
-#include "broker/config/config_sources.h"
-#include "broker/sasl/jaas.h"
+#include "broker/base/config/config_sources.h"
+#include "broker/base/sasl/jaas.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

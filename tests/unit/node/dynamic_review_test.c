@@ -1,9 +1,9 @@
 /* dynamic_review_test.c - a key that stops the start in the file is rejected at run time. */
-#include "broker/cluster/listener_plan.h"
-#include "broker/config/config_review.h"
-#include "broker/config/dynamic_review.h"
-#include "broker/sasl/jaas.h"
-#include "broker/sasl/oauth.h"
+#include "broker/base/config/config_review.h"
+#include "broker/base/config/dynamic_review.h"
+#include "broker/base/sasl/jaas.h"
+#include "broker/base/sasl/oauth.h"
+#include "broker/core/cluster/listener_plan.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /* halted_test.c - nodes that did nothing for a while decide nothing from their own deafness. */
+#include "broker/core/replica/journals.h"
 #include "broker/node/node.h"
-#include "broker/replica/journals.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

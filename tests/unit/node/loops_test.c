@@ -1,9 +1,9 @@
 /* loops_test.c - how many data loops a node has, and what they share or hand over. */
-#include "broker/api/data/refusals.h"
-#include "broker/cluster/limits.h"
-#include "broker/loop/loops.h"
-#include "broker/replica/partition.h"
-#include "broker/replica/shared_rate.h"
+#include "broker/base/loop/loops.h"
+#include "broker/core/cluster/limits.h"
+#include "broker/core/replica/partition.h"
+#include "broker/core/replica/shared_rate.h"
+#include "broker/front/api/data/refusals.h"
 #include "common/rate.h"
 
 #include <criterion/criterion.h>

@@ -1,8 +1,8 @@
 /* node_check_test.c - node_check() passes a healthy node, and stops one in which any component is corrupt. */
-#include "broker/api/apis.h"
-#include "broker/api/data/fetch_sessions.h"
-#include "broker/api/share/share_sessions.h"
-#include "broker/http/admin.h"
+#include "broker/front/api/apis.h"
+#include "broker/front/api/data/fetch_sessions.h"
+#include "broker/front/api/share/share_sessions.h"
+#include "broker/front/http/admin.h"
 #include "broker/node/node.h"
 #include "tests/bench/lab.h"
 

@@ -1,5 +1,5 @@
 /* pauses_test.c - the control loop gets all data loops paused, also if each of them is always busy. */
-#include "broker/loop/loops.h"
+#include "broker/base/loop/loops.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* cluster_time_test.c - one wrong clock makes nothing look older than it is; see cluster_time.h. */
-#include "broker/replica/cluster_time.h"
+#include "broker/core/replica/cluster_time.h"
 
 #include "common/prng.h"
 

@@ -1,11 +1,11 @@
 /* large_image_test.c - what nodes do differently once the cluster has many partitions. */
-#include "broker/api/data/metadata_buffer.h"
-#include "broker/controller/controller.h"
-#include "broker/controller/replica_changes.h"
-#include "broker/metadata/large.h"
-#include "broker/metadata/rules.h"
+#include "broker/base/metadata/large.h"
+#include "broker/base/metadata/rules.h"
+#include "broker/core/controller/controller.h"
+#include "broker/core/controller/replica_changes.h"
+#include "broker/core/replica/ownership.h"
+#include "broker/front/api/data/metadata_buffer.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
 #include "common/job_lanes.h"
 #include "tests/bench/lab.h"
 

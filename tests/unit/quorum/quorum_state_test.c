@@ -1,5 +1,5 @@
 /* quorum_state_test.c - what a member of the quorum has promised is read as it was written, or not at all. */
-#include "broker/quorum/quorum.h"
+#include "broker/core/quorum/quorum.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>

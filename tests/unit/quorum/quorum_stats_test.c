@@ -1,5 +1,5 @@
 /* quorum_stats_test.c - the windows of the quorum's rates, and which batches count for commit latency. */
-#include "broker/quorum/quorum_stats.h"
+#include "broker/core/quorum/quorum_stats.h"
 
 #include <criterion/criterion.h>
 

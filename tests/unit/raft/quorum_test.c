@@ -2,7 +2,7 @@
  * quorum_test.c - several struct raft in a small world: one leader an epoch, and what is committed stays.
  *
  * Each node has a log, a disk that gets it later, and a network that delays, loses and cuts. The node's part
- * is played as broker/quorum/quorum*.c play it: write down, then send; flush, then fetch. In some worlds
+ * is played as broker/core/quorum/quorum*.c play it: write down, then send; flush, then fetch. In some worlds
  * voters come and go as well, and in the end as many nodes stay away as the quorum can do without.
  */
 #include "common/check.h"
@@ -424,7 +424,7 @@ static bool has_caught_up(const struct world *world, const struct node *leader, 
     return false;
 }
 
-/* One voter comes or goes, as in broker/quorum/voters.c. */
+/* One voter comes or goes, as in broker/core/quorum/voters.c. */
 static void change_voters(struct world *world, struct node *node)
 {
     const struct raft *raft = &node->raft;

@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_AVRO_TOOLS_H
 #define TESTS_UNIT_AVRO_TOOLS_H
 
-#include "broker/schema/schema.h"
+#include "broker/base/schema/schema.h"
 
 /* What a call has produced, or the reason if `err` is set. */
 struct avro_result {

@@ -1,6 +1,6 @@
 /* batch_ids_test.c - the pass over a batch finds exactly the schema ids that its records name. */
-#include "broker/api/data/batch_ids.h"
-#include "broker/schema/schema_id.h"
+#include "broker/base/schema/schema_id.h"
+#include "broker/front/api/data/batch_ids.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"

@@ -1,5 +1,5 @@
 /* json_doc_test.c - JSON texts as trees, with numbers as they were written. */
-#include "broker/schema/json_doc.h"
+#include "broker/base/schema/json_doc.h"
 #include "common/json_limit.h"
 
 #include <criterion/criterion.h>

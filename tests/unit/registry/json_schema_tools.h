@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_JSON_SCHEMA_TOOLS_H
 #define TESTS_UNIT_JSON_SCHEMA_TOOLS_H
 
-#include "broker/schema/json_schema.h"
+#include "broker/base/schema/json_schema.h"
 
 #include <criterion/criterion.h>
 

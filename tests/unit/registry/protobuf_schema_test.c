@@ -1,5 +1,5 @@
 /* protobuf_schema_test.c - parsing and printing .proto files and descriptors, and their limits. */
-#include "broker/schema/proto_wire.h"
+#include "broker/base/schema/proto_wire.h"
 #include "common/crypto.h"
 #include "tests/unit/registry/protobuf_tools.h"
 

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_PROTOBUF_TOOLS_H
 #define TESTS_UNIT_PROTOBUF_TOOLS_H
 
-#include "broker/schema/schema.h"
+#include "broker/base/schema/schema.h"
 
 #define PROTO3 "syntax = \"proto3\";\n"
 

@@ -1,8 +1,8 @@
 /* registry_driver.c - see registry_driver.h. */
 #include "tests/unit/registry/registry_driver.h"
 
-#include "broker/registry/state_parts.h"
-#include "broker/registry/text.h"
+#include "broker/services/registry/state_parts.h"
+#include "broker/services/registry/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #ifndef TESTS_UNIT_REGISTRY_DRIVER_H
 #define TESTS_UNIT_REGISTRY_DRIVER_H
 
-#include "broker/registry/call.h"
+#include "broker/services/registry/call.h"
 #include "common/arena.h"
 
 struct registry_driver {

@@ -1,6 +1,6 @@
 /* registry_follow_test.c - how the leader of _schemas loads its own log. */
 #include "broker/node/node.h"
-#include "broker/registry/parts.h"
+#include "broker/services/registry/parts.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

@@ -1,6 +1,6 @@
 /* registry_ids_test.c - an id keeps its first schema, and gaps separate the copies of a registry. */
-#include "broker/registry/state_ids.h"
-#include "broker/registry/state_parts.h"
+#include "broker/services/registry/state_ids.h"
+#include "broker/services/registry/state_parts.h"
 #include "tests/unit/registry/registry_cases.h"
 
 static struct registry_driver driver;

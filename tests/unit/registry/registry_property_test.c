@@ -1,6 +1,6 @@
 /* registry_property_test.c - random calls and foreign records, and what must hold after each of them. */
-#include "broker/registry/text.h"
-#include "broker/registry/tree.h"
+#include "broker/services/registry/text.h"
+#include "broker/services/registry/tree.h"
 #include "common/prng.h"
 #include "common/sort.h"
 #include "tests/unit/registry/registry_cases.h"

@@ -1,5 +1,5 @@
 /* registry_state_test.c - replaying _schemas as Confluent and Redpanda write it, and large registries. */
-#include "broker/registry/call_parts.h"
+#include "broker/services/registry/call_parts.h"
 #include "tests/unit/registry/registry_cases.h"
 
 static struct registry_driver driver;

@@ -1,5 +1,5 @@
 /* aside_test.c - which records a replica sets aside, and that the copy has all of them. */
-#include "broker/replica/aside_rule.h"
+#include "broker/core/replica/aside_rule.h"
 #include "tests/unit/storage/log_world.h"
 
 #include <criterion/criterion.h>

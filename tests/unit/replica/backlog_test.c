@@ -1,5 +1,5 @@
 /* backlog_test.c - replicas are created and deleted by a background job, in order. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "storage/partition_metadata.h"
 #include "tests/unit/disk.h"
 

@@ -1,6 +1,6 @@
 /* catch_up_test.c - how much a follower that is far behind appends in one loop iteration. */
+#include "broker/core/replica/ownership.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

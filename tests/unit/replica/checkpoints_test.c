@@ -1,6 +1,6 @@
 /* checkpoints_test.c - what is flushed on one disk is noted there, whatever the other disks do. */
-#include "broker/replica/offset_checkpoints.h"
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/offset_checkpoints.h"
+#include "broker/core/replica/replicas.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* compaction_round_test.c - a partition gains a replica while its log is compacted: see compaction.c. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "tests/unit/storage/log_world.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* expiry_test.c - a partition remembers producers for a day, unless there are too many: see expiry.c. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 
 #include <criterion/criterion.h>
 

@@ -1,7 +1,7 @@
 /* failover_test.c - clients are not sent back to a leader that has just died. */
+#include "broker/core/replica/ownership.h"
+#include "broker/core/replica/visits.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
-#include "broker/replica/visits.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

@@ -1,5 +1,5 @@
 /* findings_test.c - a start that cannot see or open everything. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "storage/partition_metadata.h"
 #include "tests/unit/disk.h"
 

@@ -1,7 +1,7 @@
 /* flush_configs_test.c - which configs make a replica flush, and when. */
+#include "broker/core/replica/ownership.h"
+#include "broker/core/replica/partition.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
-#include "broker/replica/partition.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

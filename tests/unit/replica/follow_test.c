@@ -1,5 +1,5 @@
 /* follow_test.c - what a follower takes from whom it takes for the leader; see follow.c. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "tests/bench/lab.h"
 #include "tests/unit/disk.h"
 

@@ -1,5 +1,5 @@
 /* isr_test.c - what a leader counts as committed, and whom it wants to have in sync. */
-#include "broker/replica/isr.h"
+#include "broker/core/replica/isr.h"
 
 #include "common/check.h"
 

@@ -1,5 +1,5 @@
 /* move_test.c - a replica that has moved to another directory knows all that it knew before: see move.c. */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 #include "protocol/record_iter.h"
 #include "tests/unit/disk.h"
 

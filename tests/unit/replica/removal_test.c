@@ -1,6 +1,6 @@
 /* removal_test.c - directories of deleted partitions go, even if there was no descriptor to look into them.
  */
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 
 #include <criterion/criterion.h>
 

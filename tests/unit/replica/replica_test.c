@@ -1,7 +1,7 @@
 /* replica_test.c - what becomes of records when disks, clocks and elections are not what they should be. */
+#include "broker/core/replica/ownership.h"
+#include "broker/core/replica/partition.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
-#include "broker/replica/partition.h"
 #include "common/crc32c.h"
 #include "tests/bench/lab.h"
 

@@ -1,5 +1,5 @@
 /* scrub_test.c - bits flip on disk: all are found, nobody gets to read them, and a twin's bytes mend them. */
-#include "broker/replica/partition.h"
+#include "broker/core/replica/partition.h"
 #include "storage/scrub.h"
 #include "tests/unit/storage/log_world.h"
 

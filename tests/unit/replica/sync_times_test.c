@@ -1,5 +1,5 @@
 /* sync_times_test.c - when a disk counts as slow, and when its replica leaves the ISR. */
-#include "broker/replica/sync_times.h"
+#include "broker/core/replica/sync_times.h"
 
 #include <criterion/criterion.h>
 

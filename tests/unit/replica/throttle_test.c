@@ -1,5 +1,5 @@
-/* throttle_test.c - how fast replicas are copied; see broker/replica/throttle.c. */
-#include "broker/replica/replicas.h"
+/* throttle_test.c - how fast replicas are copied; see broker/core/replica/throttle.c. */
+#include "broker/core/replica/replicas.h"
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* time_gaps_test.c - retention by a clock that steps, compared with the true ages. */
-#include "broker/metadata/time_gaps.h"
+#include "broker/base/metadata/time_gaps.h"
 
 #include "common/prng.h"
 

@@ -1,7 +1,7 @@
 /* upkeep_test.c - what a replica's retention, flushes and new logs must not overlook. */
-#include "broker/replica/backed_up.h"
-#include "broker/replica/replicas.h"
-#include "broker/replica/visits.h"
+#include "broker/core/replica/backed_up.h"
+#include "broker/core/replica/replicas.h"
+#include "broker/core/replica/visits.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>

@@ -1,7 +1,7 @@
 /* wall_clock_test.c - the time by which a node deletes: see wall_clock.h. */
-#include "broker/replica/wall_clock.h"
+#include "broker/core/replica/wall_clock.h"
 
-#include "broker/replica/replicas.h"
+#include "broker/core/replica/replicas.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
  * access_test.c - every request of every listener: refused without the right that Kafka wants for it, and
  * with the error that Kafka has for that; let through with it.
  */
-#include "broker/api/api.h"
-#include "broker/api/common/access.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/metadata/deleted_topics.h"
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/coordinators/coordinator/coordinator.h"
+#include "broker/front/api/api.h"
+#include "broker/front/api/common/access.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* acl_compare_test.c - random pairs of ACLs, judged by the authorizer. */
-#include "broker/acl/compare.h"
+#include "broker/base/acl/compare.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

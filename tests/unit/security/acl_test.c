@@ -1,5 +1,5 @@
 /* acl_test.c - who may do what, by the rules of Kafka's StandardAuthorizer. */
-#include "broker/acl/acl.h"
+#include "broker/base/acl/acl.h"
 
 #include <criterion/criterion.h>
 

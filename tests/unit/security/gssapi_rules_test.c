@@ -1,5 +1,5 @@
 /* gssapi_rules_test.c - Kerberos principals map to the users that Kafka computes. */
-#include "broker/sasl/gssapi_rules.h"
+#include "broker/base/sasl/gssapi_rules.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * jwt_test.c - signatures, times and keys.
  * tests/integration/security/test_oauth.py has the rules for each claim.
  */
-#include "broker/sasl/jwt_keys.h"
+#include "broker/base/sasl/jwt_keys.h"
 
 #include <criterion/criterion.h>
 

@@ -2,11 +2,11 @@
  * oauth_cache_test.c - the cache and the client, in a seeded world with two loops and an identity provider
  * that is slow, fails and recovers.
  */
-#include "broker/sasl/oauth_cache.h"
+#include "broker/base/sasl/oauth_cache.h"
 
-#include "broker/sasl/jwt.h"
-#include "broker/sasl/oauth.h"
-#include "broker/sasl/oauth_message.h"
+#include "broker/base/sasl/jwt.h"
+#include "broker/base/sasl/oauth.h"
+#include "broker/base/sasl/oauth_message.h"
 #include "common/config.h"
 #include "common/prng.h"
 

@@ -1,5 +1,5 @@
 /* operations_users_test.c - the rules for changing a user's SCRAM credentials. */
-#include "broker/operations/users.h"
+#include "broker/front/operations/users.h"
 #include "protocol/kafka_error.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* principal_java_test.c - principals are those that Kafka computes, or the rule or the client is rejected. */
-#include "broker/net/principal.h"
+#include "broker/base/net/principal.h"
 #include "broker/shell/tls_parts.h"
 
 #include <criterion/criterion.h>

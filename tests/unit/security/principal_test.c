@@ -1,5 +1,5 @@
 /* principal_test.c - from the name in a certificate to that of a user. */
-#include "broker/net/principal.h"
+#include "broker/base/net/principal.h"
 
 #include <criterion/criterion.h>
 

@@ -1,6 +1,6 @@
 /* sasl_test.c - proofs by password: the numbers of the RFCs, and what liars try. */
-#include "broker/sasl/jaas.h"
-#include "broker/sasl/sasl.h"
+#include "broker/base/sasl/jaas.h"
+#include "broker/base/sasl/sasl.h"
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* signers_test.c - the nodes' keys, and the lists of them in the metadata. */
-#include "broker/metadata/signers.h"
+#include "broker/base/metadata/signers.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* ledger_test.c - what a share group has read, as the next coordinator finds it, and who may change it. */
-#include "broker/share/ledger.h"
+#include "broker/coordinators/share/ledger.h"
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

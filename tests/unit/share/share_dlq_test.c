@@ -1,5 +1,5 @@
 /* share_dlq_test.c - the state ARCHIVING, and the batches for a dead-letter topic. */
-#include "broker/share/dlq_batch.h"
+#include "broker/coordinators/share/dlq_batch.h"
 #include "common/check.h"
 #include "common/prng.h"
 

@@ -1,6 +1,6 @@
 /* share_fetch_test.c - what a member of a share group may cost the node that it reads from. */
-#include "broker/coordinator/coordinator.h"
-#include "broker/net/header.h"
+#include "broker/base/net/header.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"
 

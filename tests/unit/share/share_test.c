@@ -1,6 +1,6 @@
 /* share_test.c - who holds which record of a share group: examples, and random ones against a simple model.
  */
-#include "broker/share/share.h"
+#include "broker/coordinators/share/share.h"
 #include "common/check.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"

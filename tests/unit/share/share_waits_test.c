@@ -1,6 +1,6 @@
 /* share_waits_test.c - back-off and delays: a share-partition against a model with one entry for each record.
  */
-#include "broker/share/share_waits.h"
+#include "broker/coordinators/share/share_waits.h"
 #include "common/check.h"
 #include "common/prng.h"
 #include "protocol/kafka_error.h"

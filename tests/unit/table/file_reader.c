@@ -1,10 +1,10 @@
 /* file_reader.c - see file_reader.h. */
 #include "tests/unit/table/file_reader.h"
 
-#include "broker/table/format/bounds.h"
-#include "broker/table/format/cells.h"
-#include "broker/table/format/parquet.h"
-#include "broker/table/format/state.h"
+#include "broker/services/table/format/bounds.h"
+#include "broker/services/table/format/cells.h"
+#include "broker/services/table/format/parquet.h"
+#include "broker/services/table/format/state.h"
 #include "common/compress.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"

@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_TABLE_FILE_READER_H
 #define TESTS_UNIT_TABLE_FILE_READER_H
 
-#include "broker/table/format/columns.h"
+#include "broker/services/table/format/columns.h"
 
 /*
  * Aborts unless each column has exactly the entry's rows, the columns agree on the structs, lists and maps

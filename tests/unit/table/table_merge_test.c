@@ -1,5 +1,5 @@
 /* table_merge_test.c - merging, dropping and sweeping real files. */
-#include "broker/table/format/parquet.h"
+#include "broker/services/table/format/parquet.h"
 #include "common/prng.h"
 #include "common/sort.h"
 #include "tests/unit/table/table_world.h"

@@ -1,5 +1,5 @@
 /* table_rows_test.c - each record gives one row, whatever it has. */
-#include "broker/table/format/bounds.h"
+#include "broker/services/table/format/bounds.h"
 #include "tests/unit/table/table_world.h"
 
 #include <criterion/criterion.h>

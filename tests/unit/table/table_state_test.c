@@ -1,5 +1,5 @@
 /* table_state_test.c - which stored states are refused, and the keys of a table's objects. */
-#include "broker/table/objects.h"
+#include "broker/services/table/objects.h"
 
 #include <criterion/criterion.h>
 

@@ -3,8 +3,8 @@
  *
  * The files are only entries. As in a run of a broker, each commit is followed by one step of upkeep.
  */
-#include "broker/table/commit.h"
-#include "broker/table/format/bounds.h"
+#include "broker/services/table/commit.h"
+#include "broker/services/table/format/bounds.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_TABLE_TABLE_WORLD_H
 #define TESTS_UNIT_TABLE_TABLE_WORLD_H
 
-#include "broker/table/commit.h"
+#include "broker/services/table/commit.h"
 #include "protocol/record_batch.h"
 #include "tests/unit/registry/avro_tools.h"
 

@@ -1,7 +1,7 @@
 /* tier_claim_test.c - the chain of claims, with copies of the metadata, crashes, and writes that arrive late.
  */
-#include "broker/metadata/tier_claim.h"
-#include "broker/remote/claims.h"
+#include "broker/base/metadata/tier_claim.h"
+#include "broker/services/remote/claims.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,10 +1,10 @@
 /* tier_clock_test.c - a tiered partition of one real node, on the simulated clock of tests/bench/lab.h. */
 #define _GNU_SOURCE
+#include "broker/core/replica/ownership.h"
 #include "broker/node/node.h"
-#include "broker/replica/ownership.h"
+#include "broker/services/tier/reader.h"
+#include "broker/services/tier/work.h"
 #include "broker/shell/store/store.h"
-#include "broker/tier/reader.h"
-#include "broker/tier/work.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

@@ -1,8 +1,8 @@
 /* tier_controller_test.c - a tiered topic's configs and UpdateTier at the controller, and cairn.version. */
-#include "broker/controller/tiers.h"
-#include "broker/metadata/backups.h"
-#include "broker/metadata/mirrors.h"
-#include "broker/metadata/tiers.h"
+#include "broker/base/metadata/backups.h"
+#include "broker/base/metadata/mirrors.h"
+#include "broker/base/metadata/tiers.h"
+#include "broker/core/controller/tiers.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

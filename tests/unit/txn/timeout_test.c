@@ -1,5 +1,5 @@
 /* timeout_test.c - a transaction's timeout counts from its beginning, and no clock makes it end early. */
-#include "broker/txn/txn.h"
+#include "broker/coordinators/txn/txn.h"
 #include "messages.h"
 #include "tests/unit/group/group_world.h"
 

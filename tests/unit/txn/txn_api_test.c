@@ -1,8 +1,8 @@
 /* txn_api_test.c - what transactional producers hear from a coordinator: see api/txn/txns.c. */
-#include "broker/api/common/seekers.h"
-#include "broker/api/txn/txn_api.h"
+#include "broker/coordinators/txn/txn.h"
+#include "broker/front/api/common/seekers.h"
+#include "broker/front/api/txn/txn_api.h"
 #include "broker/node/node.h"
-#include "broker/txn/txn.h"
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

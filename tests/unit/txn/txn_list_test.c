@@ -1,8 +1,8 @@
 /* txn_list_test.c - ListTransactions, and what a client's pattern costs a turn of the node: see txn_list.c.
  */
-#include "broker/api/txn/txn_api.h"
+#include "broker/coordinators/txn/txn.h"
+#include "broker/front/api/txn/txn_api.h"
 #include "broker/node/node.h"
-#include "broker/txn/txn.h"
 #include "tests/unit/group/group_world.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* txn_test.c - transactional ids that live longer than the epochs of a producer id (T9). */
-#include "broker/txn/txn.h"
+#include "broker/coordinators/txn/txn.h"
 #include "messages.h"
 #include "tests/unit/group/group_world.h"
 

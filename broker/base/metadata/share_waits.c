@@ -1,0 +1,45 @@
+/* share_waits.c - see share_waits.h. */
+#include "broker/base/metadata/share_waits.h"
+
+#include "common/minmax.h"
+
+bool is_share_wait_config(struct str key)
+{
+    return str_is(key, SHARE_BACKOFF) || str_is(key, SHARE_BACKOFF_MAX) || str_is(key, SHARE_DELAY) ||
+           str_is(key, SHARE_WAITING_MAX);
+}
+
+bool group_has_waits(const struct image *image, struct str group)
+{
+    return image_config(image, RESOURCE_GROUP, group, SHARE_BACKOFF) ||
+           image_config(image, RESOURCE_GROUP, group, SHARE_DELAY);
+}
+
+bool image_has_share_waits(const struct image *image)
+{
+    const struct config_set *set;
+    for (size_t at = 0; map_next(&image->configs, &at, &set);)
+        if (set->type == RESOURCE_GROUP && group_has_waits(image, str_of(set->name)))
+            return true;
+    return false;
+}
+
+int64_t group_longest_wait_ms(const struct settings *settings, struct str group)
+{
+    int64_t delay_ms = group_setting_int(settings, group, SHARE_DELAY);
+    int64_t backoff_ms = group_setting_int(settings, group, SHARE_BACKOFF);
+    if (delay_ms < 0 && backoff_ms <= 0)
+        return 0;
+
+    int64_t lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms");
+    int64_t deliveries = group_setting_int(settings, group, "share.delivery.count.limit");
+    int64_t backoff_ms_max = max_i64(group_setting_int(settings, group, SHARE_BACKOFF_MAX), backoff_ms);
+    int64_t wait_ms = max_i64(delay_ms, 0) + lock_ms;
+
+    /* Each back-off is counted twice, which covers its random part. */
+    for (int64_t i = 1; backoff_ms > 0 && i < deliveries; i++) {
+        backoff_ms = min_i64(2 * backoff_ms, backoff_ms_max);
+        wait_ms += backoff_ms + lock_ms;
+    }
+    return wait_ms;
+}

@@ -1,0 +1,27 @@
+/*
+ * share_waits.h - the group configs for back-off and delayed delivery in share groups.
+ *
+ * An older broker would ignore them and deliver records early. So they need CAIRN_NODE_CHECKS, and keep that
+ * level from being lowered.
+ *
+ * PURE.
+ */
+#ifndef BROKER_METADATA_SHARE_WAITS_H
+#define BROKER_METADATA_SHARE_WAITS_H
+
+#include "broker/base/metadata/settings.h"
+
+#define SHARE_BACKOFF "share.retry.backoff.ms"
+#define SHARE_BACKOFF_MAX "share.retry.backoff.max.ms"
+#define SHARE_DELAY "share.delivery.delay.ms"
+#define SHARE_WAITING_MAX "share.partition.max.waiting.records"
+
+bool is_share_wait_config(struct str key);
+
+bool group_has_waits(const struct image *image, struct str group); /* It has set a back-off or a delay. */
+bool image_has_share_waits(const struct image *image);             /* Any group has. */
+
+/* From a record's timestamp to the end of its last delivery, if workers are there. 0: it has no waits. */
+int64_t group_longest_wait_ms(const struct settings *settings, struct str group);
+
+#endif

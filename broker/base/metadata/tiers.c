@@ -1,0 +1,46 @@
+/* tiers.c - see tiers.h. */
+#include "broker/base/metadata/tiers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { HEX = 16 };
+
+bool image_is_tiered(const struct image *image, struct str topic)
+{
+    return str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, topic, "remote.storage.enable")),
+                           "true");
+}
+
+struct tier_generations image_tier_generations(const struct image *image)
+{
+    struct tier_generations all = {0};
+    const char *own = image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_GENERATION);
+    const char *at = image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_INHERITED);
+    if (!own)
+        return all;
+    all.ids[all.count++] = strtoull(own, NULL, HEX);
+    for (; at && *at && all.count < TIER_GENERATIONS_MAX; at = strchr(at, ',') ? strchr(at, ',') + 1 : NULL)
+        all.ids[all.count++] = strtoull(at, NULL, HEX);
+    return all;
+}
+
+void tier_generations_print(const struct tier_generations *generations, struct buf *out)
+{
+    for (int i = 0; i < generations->count && i < TIER_GENERATIONS_MAX - 1; i++)
+        buf_printf(out, "%s%016llx", i ? "," : "", (unsigned long long)generations->ids[i]);
+    buf_put_u8(out, 0);
+}
+
+struct str tier_index_key(int32_t index, char key[TIER_INDEX_KEY])
+{
+    return (struct str){key, snprintf(key, TIER_INDEX_KEY, "%d", index)};
+}
+
+struct tier_state image_tier_state(const struct image *image, struct str topic, int32_t index)
+{
+    char key[TIER_INDEX_KEY];
+    struct tier_state state;
+    const char *text = image_config(image, RESOURCE_TIER, topic, tier_index_key(index, key).data);
+    return text && tier_state_parse(str_of(text), &state) ? state : (struct tier_state){0};
+}

@@ -1,0 +1,45 @@
+/* streams_offsets.c - see streams_offsets.h. */
+#include "broker/coordinators/group/streams_offsets.h"
+
+#include "broker/coordinators/group/group.h"
+
+void task_offsets_store(struct streams_member *member, const struct streams_group_heartbeat_request *beat)
+{
+    if (beat->task_offsets.count < 0 && beat->task_end_offsets.count < 0)
+        return;
+
+    struct streams_group_heartbeat_request report = {0};
+    if (member->offsets.value)
+        report = *(const struct streams_group_heartbeat_request *)member->offsets.value;
+    if (beat->task_offsets.count >= 0)
+        report.task_offsets = beat->task_offsets;
+    if (beat->task_end_offsets.count >= 0)
+        report.task_end_offsets = beat->task_end_offsets;
+
+    struct kept next = {0};
+    bool is_empty = report.task_offsets.count == 0 && report.task_end_offsets.count == 0;
+    if (!is_empty && report.task_offsets.count <= TASKS_MAX && report.task_end_offsets.count <= TASKS_MAX)
+        kept_set(&next, &streams_group_heartbeat_request_message, &report);
+    if (room_lacks(member->group->groups, kept_room(&member->offsets), kept_room(&next)))
+        kept_free(&next);
+
+    kept_free(&member->offsets);
+    member->offsets = next;
+    streams_count(member);
+}
+
+void task_offsets_show(const struct streams_member *member,
+                       struct streams_group_describe_response_member *out)
+{
+    const struct streams_group_heartbeat_request *report = member->offsets.value;
+    _Static_assert(sizeof *out->task_offsets.items == sizeof *report->task_offsets.items &&
+                       sizeof *out->task_end_offsets.items == sizeof *report->task_end_offsets.items,
+                   "another layout");
+    if (!report)
+        return;
+
+    out->task_offsets.items = (void *)report->task_offsets.items;
+    out->task_offsets.count = report->task_offsets.count;
+    out->task_end_offsets.items = (void *)report->task_end_offsets.items;
+    out->task_end_offsets.count = report->task_end_offsets.count;
+}

@@ -1,0 +1,263 @@
+/* needed.c - the second goal: lost replicas, brokers that are being removed, replication factors. */
+#include "broker/core/balancer/planner.h"
+
+#include <stdlib.h>
+
+struct need {
+    int32_t index;
+    enum move_reason reason;
+    int32_t broker_id; /* Of a replica that has to go; -1: only the factor changes. */
+    int32_t isr_count;
+    int64_t size;
+};
+
+static const struct plan_broker *broker_in(const struct planner *planner, int32_t index, int32_t slot)
+{
+    return &planner->plan->brokers.items[planner->balance.partitions[index].after.ids[slot]];
+}
+
+static bool is_failed(const struct planner *planner, int32_t index, const struct plan_broker *broker)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    return broker->is_down || (ids_has(&state->offline, broker->id) && state->leader != broker->id);
+}
+
+/* MOVE_MANUAL: it stays. An adding replica is withdrawn, not replaced. */
+static enum move_reason reason_to_leave(const struct planner *planner, int32_t index, int32_t slot)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    const struct plan_broker *broker = broker_in(planner, index, slot);
+
+    if (ids_has(&state->adding, broker->id) && state->move_reason != MOVE_MANUAL)
+        return MOVE_MANUAL;
+    if (broker->is_removing)
+        return MOVE_REMOVE;
+    if (is_failed(planner, index, broker) && broker->repair == REPAIR_DUE && !planner->are_too_many_down)
+        return MOVE_REPAIR;
+    return MOVE_MANUAL;
+}
+
+static void note_waiting_repair(struct planner *planner, int32_t index, const struct plan_broker *broker)
+{
+    static const enum stall_cause causes[] = {[REPAIR_AFTER_THRESHOLD] = STALL_WAITING_FOR_THRESHOLD,
+                                              [REPAIR_AFTER_MAINTENANCE] = STALL_MAINTENANCE,
+                                              [REPAIR_DUE] = STALL_TOO_MANY_DOWN};
+    bool is_adding = ids_has(&planner->partitions[index].state->adding, broker->id);
+
+    if (broker->repair != REPAIR_NEVER && is_failed(planner, index, broker) && !is_adding)
+        planner_stall(
+            planner, index,
+            (struct stall){.cause = causes[broker->repair], .reason = MOVE_REPAIR, .broker_id = broker->id});
+}
+
+static bool may_have_need(const struct planner *planner, int32_t index)
+{
+    const struct planner_partition *partition = &planner->partitions[index];
+    for (int32_t slot = 0; slot < partition->places.count; slot++) {
+        const struct plan_broker *broker = &planner->plan->brokers.items[partition->places.ids[slot]];
+        if (broker->is_down || broker->is_removing)
+            return true;
+    }
+    return partition->offline || planner_topic(planner, index)->wanted_factor;
+}
+
+static struct need need_of(struct planner *planner, int32_t index)
+{
+    const struct balance_partition *placed = &planner->balance.partitions[index];
+    int32_t factor = planner_topic(planner, index)->wanted_factor;
+    struct need need = {index, MOVE_REASONS, -1, planner->partitions[index].state->isr.count, placed->size};
+
+    if (factor && factor != placed->after.count)
+        need.reason = MOVE_REPLICATION;
+
+    for (int32_t slot = 0; slot < placed->after.count; slot++) {
+        enum move_reason reason = reason_to_leave(planner, index, slot);
+        if (reason == MOVE_MANUAL) {
+            note_waiting_repair(planner, index, broker_in(planner, index, slot));
+        } else if (reason < need.reason) {
+            need.reason = reason;
+            need.broker_id = broker_in(planner, index, slot)->id;
+        }
+    }
+    return need;
+}
+
+/* Those with the fewest replicas in sync come first. Then the largest do, since small ones fill the gaps. */
+static int most_urgent_first(const void *a, const void *b)
+{
+    const struct need *first = a, *second = b;
+    if (first->reason != second->reason)
+        return (int)first->reason - (int)second->reason;
+    if (first->isr_count != second->isr_count)
+        return first->isr_count - second->isr_count;
+    if (first->size != second->size)
+        return first->size < second->size ? 1 : -1;
+    return first->index - second->index;
+}
+
+/* ---- fewer replicas ---- */
+
+/* Each of these outweighs all that follow it. */
+static int drop_rank(const struct planner *planner, int32_t index, int32_t slot)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    const struct plan_broker *broker = broker_in(planner, index, slot);
+    const bool flaws[] = {!ids_has(&state->isr, broker->id),
+                          broker->is_removing,
+                          broker->is_stopping,
+                          balance_crowd(planner->work, index, slot) > 0,
+                          broker->id != state->leader,
+                          slot != 0};
+    int rank = 0;
+
+    for (size_t i = 0; i < countof(flaws); i++)
+        rank = 2 * rank + flaws[i];
+    return rank;
+}
+
+static int32_t slot_to_drop(const struct planner *planner, int32_t index)
+{
+    const struct id_list *after = &planner->balance.partitions[index].after;
+    const struct balance_broker *brokers = planner->balance.brokers;
+    int32_t best = 0;
+
+    for (int32_t slot = 1; slot < after->count; slot++) {
+        int ahead = drop_rank(planner, index, slot) - drop_rank(planner, index, best);
+        if (ahead > 0 || (ahead == 0 && brokers[after->ids[slot]].after.replicas >=
+                                            brokers[after->ids[best]].after.replicas))
+            best = slot;
+    }
+    return best;
+}
+
+/* All replicas that stay must be in sync. Then the move ends as it starts. */
+static bool drop_replicas(struct planner *planner, int32_t index, int32_t factor)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    if (meta_is_moving(state) || state->isr.count < factor)
+        return false;
+
+    while (planner->balance.partitions[index].after.count > factor)
+        balance_drop(planner->work, index, slot_to_drop(planner, index));
+    planner_add_move(planner, index, MOVE_REPLICATION);
+    return true;
+}
+
+/* ---- other and more replicas ---- */
+
+static bool put_replica(struct planner *planner, int32_t index, int32_t slot, struct stall stall)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    const struct balance_partition *placed = &planner->balance.partitions[index];
+    struct id_list avoided = {0};
+    int32_t count = state->replicas.count;
+
+    for (int32_t i = 0; i < state->replicas.count; i++)
+        ids_add(&avoided, planner_place(planner, state->replicas.ids[i]));
+    for (int32_t i = 0; i < placed->after.count; i++)
+        count += !ids_has(&avoided, placed->after.ids[i]);
+
+    int32_t home = count < REPLICAS_MAX ? balance_find_home(planner->work, index, slot, &avoided) : -1;
+    if (home >= 0) {
+        balance_put(planner->work, index, slot, home);
+        return true;
+    }
+
+    stall.cause = count < REPLICAS_MAX ? planner_why_homeless(planner, index) : STALL_TOO_MANY_REPLICAS;
+    planner_stall(planner, index, stall);
+    return false;
+}
+
+static void add_replicas(struct planner *planner, int32_t index)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    const struct balance_partition *placed = &planner->balance.partitions[index];
+    enum move_reason done = state->move_reason == MOVE_MANUAL ? MOVE_REASONS : state->move_reason;
+
+    for (int32_t slot = 0; slot < placed->after.count; slot++) {
+        enum move_reason reason = reason_to_leave(planner, index, slot);
+        struct stall stall = {.reason = reason, .broker_id = broker_in(planner, index, slot)->id};
+        if (reason != MOVE_MANUAL && put_replica(planner, index, slot, stall) && reason < done)
+            done = reason;
+    }
+
+    struct stall stall = {.reason = MOVE_REPLICATION, .broker_id = -1};
+    while (!meta_is_moving(state) && placed->after.count < planner_topic(planner, index)->wanted_factor &&
+           put_replica(planner, index, placed->after.count, stall))
+        done = done < MOVE_REPLICATION ? done : MOVE_REPLICATION;
+
+    if (!ids_eq(&placed->before, &placed->after))
+        planner_add_move(planner, index, done);
+}
+
+/* ---- all of it ---- */
+
+/* STALL_CAUSES: there is none. */
+static enum stall_cause obstacle_of(const struct planner *planner, int32_t index)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    if (meta_is_moving(state) && state->move_reason == MOVE_MANUAL)
+        return STALL_MANUAL_REASSIGNMENT;
+    if (state->leader < 0)
+        return STALL_NO_LEADER;
+    return planner->partitions[index].has_size ? STALL_CAUSES : STALL_WAITING_FOR_SIZES;
+}
+
+static void meet_need(struct planner *planner, const struct need *need)
+{
+    const struct meta_partition *state = planner->partitions[need->index].state;
+    int32_t factor = planner_topic(planner, need->index)->wanted_factor;
+    bool shrinks = factor && factor < planner->balance.partitions[need->index].after.count;
+    struct stall stall = {
+        .cause = obstacle_of(planner, need->index), .reason = need->reason, .broker_id = need->broker_id};
+
+    if (stall.cause != STALL_CAUSES) {
+        planner_stall(planner, need->index, stall);
+        return;
+    }
+    if (shrinks && drop_replicas(planner, need->index, factor))
+        return;
+
+    if (shrinks && !meta_is_moving(state))
+        planner_stall(
+            planner, need->index,
+            (struct stall){.cause = STALL_OUT_OF_SYNC, .reason = MOVE_REPLICATION, .broker_id = -1});
+    add_replicas(planner, need->index);
+}
+
+static void note_finished_topics(struct balancer_plan *plan)
+{
+    for (size_t t = 0; t < plan->topics.count; t++) {
+        const struct plan_topic *topic = &plan->topics.items[t];
+        bool is_finished = topic->wanted_factor > 0;
+
+        for (int32_t i = 0; is_finished && i < topic->topic->partition_count; i++) {
+            const struct meta_partition *state = &topic->topic->partitions[i];
+            is_finished = state->replicas.count == topic->wanted_factor && !meta_is_moving(state);
+        }
+        if (is_finished)
+            vec_push(&plan->finished_topics, topic->topic->id);
+        plan->has_factor_changes |= topic->wanted_factor > 0;
+    }
+}
+
+void plan_needed(struct planner *planner)
+{
+    VEC(struct need) needs = {0};
+    for (int32_t index = 0; index < planner->balance.partition_count; index++) {
+        if (!may_have_need(planner, index))
+            continue;
+
+        struct need need = need_of(planner, index);
+        if (need.reason != MOVE_REASONS && !planner->partitions[index].is_planned)
+            vec_push(&needs, need);
+    }
+
+    if (needs.count)
+        qsort(needs.items, needs.count, sizeof *needs.items, most_urgent_first);
+    for (size_t i = 0; i < needs.count; i++)
+        meet_need(planner, &needs.items[i]);
+
+    vec_free(&needs);
+    note_finished_topics(planner->plan);
+}

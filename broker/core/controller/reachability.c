@@ -1,0 +1,55 @@
+/* reachability.c - see reachability.h. */
+#include "broker/core/controller/reachability.h"
+
+#include "broker/base/metadata/reach.h"
+#include "broker/base/metadata/rules.h"
+
+#include <stdio.h>
+
+static void record(struct controller *controller, const struct meta_broker *broker, enum reach result)
+{
+    char text[2 * NUMBER_TEXT];
+    snprintf(text, sizeof text, "%lld %d", (long long)broker->epoch, (int)result);
+
+    if (result != REACH_YES)
+        log_event(controller->logger, LOG_WARN, "controller",
+                  result == REACH_NO ? "other brokers cannot reach a broker at its advertised address; the "
+                                       "balancer gives it nothing. Check its advertised.listeners"
+                                     : "a broker advertises the same address as another one; the balancer "
+                                       "gives it nothing. Check advertised.listeners",
+                  "broker=%d", broker->id);
+    controller_set_config(controller, RESOURCE_NODE_CONFIGS, STR(REACH_SET),
+                          str_of(id_as_text(broker->id).text), str_of(text));
+}
+
+static void take_result(struct controller *controller, const struct meta_broker *broker, enum reach result,
+                        int64_t now_ms)
+{
+    struct live_broker *live = map_get_int(&controller->live, broker->id);
+    enum reach known = broker_reach(controller->image, broker->id);
+    bool was_reached = known == REACH_YES || known == REACH_SHARED;
+
+    /* A new controller has yet to hear from the brokers that reach it. */
+    if (result != REACH_NO || (was_reached && !live->reached_ms))
+        live->reached_ms = now_ms;
+
+    bool is_outvoted =
+        result == REACH_NO && was_reached && now_ms - live->reached_ms < controller->session_ms;
+    if (result != known && !is_outvoted)
+        record(controller, broker, result);
+}
+
+void reachability_on_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request,
+                               int64_t now_ms)
+{
+    for (int32_t i = 0; i < request->reached_brokers.count && i < REACH_CHECKS_MAX; i++) {
+        const struct broker_heartbeat_request_reached_broker *item = &request->reached_brokers.items[i];
+        if (item->broker_id == request->broker_id || !broker_is_checked(controller->image, item->broker_id) ||
+            item->result < REACH_YES || item->result > REACH_SHARED)
+            continue;
+
+        const struct meta_broker *broker = image_broker(controller->image, item->broker_id);
+        if (broker->epoch == item->broker_epoch && !broker->in_shutdown)
+            take_result(controller, broker, (enum reach)item->result, now_ms);
+    }
+}

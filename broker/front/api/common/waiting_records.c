@@ -1,0 +1,41 @@
+/* waiting_records.c - see waiting_records.h. */
+#include "broker/front/api/common/waiting_records.h"
+
+#include "broker/base/metadata/share_waits.h"
+#include "broker/coordinators/share/wait_reports.h"
+#include "broker/front/api/common/access.h"
+
+static void describe_topic(const struct api_common *common, struct str group,
+                           struct list_offsets_response_topic *out)
+{
+    const struct topic *topic = image_topic(common->view->image, out->name);
+
+    for (int32_t p = 0; topic && p < out->partitions.count; p++) {
+        struct list_offsets_response_partition *partition = &out->partitions.items[p];
+        if (partition->error_code || !topic_partition(topic, partition->partition_index))
+            continue;
+
+        struct share_id id = {.group = group, .topic_id = topic->id, .partition = partition->partition_index};
+        const struct wait_report *report = wait_report_find(common->coordinators, id);
+        if (!report)
+            continue;
+
+        struct share_figures figures = wait_report_figures(report);
+        partition->waiting = figures.waiting;
+        partition->next_due_ms = figures.next_due_ms;
+        partition->lag_offset = figures.lag_offset;
+    }
+}
+
+void waiting_records_describe(const struct request *request, struct list_offsets_response *response)
+{
+    const struct list_offsets_request *body = request->body;
+    if (!group_has_waits(api_common_of(request)->view->image, body->share_group))
+        return;
+    if (!may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) &&
+        !may_quietly(request, ACL_DESCRIBE, ACL_GROUP, body->share_group))
+        return;
+
+    for (int32_t t = 0; t < response->topics.count; t++)
+        describe_topic(api_common_of(request), body->share_group, &response->topics.items[t]);
+}

@@ -1,0 +1,191 @@
+/* queue_health.c - see queue_health.h. */
+#include "broker/front/http/queue_health.h"
+
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/share_waits.h"
+#include "broker/base/telemetry/exposition.h"
+#include "broker/coordinators/share/wait_reports.h"
+
+enum { LISTED_MAX = 10 }; /* Findings of each kind that name a partition. */
+
+static const struct wait_reports *reports_of(const struct admin *admin)
+{
+    static const struct wait_reports none;
+    return admin->coordinators && admin->coordinators->wait_reports ? admin->coordinators->wait_reports
+                                                                    : &none;
+}
+
+/* ---- findings ---- */
+
+struct finder {
+    const struct admin *admin;
+    struct arena *arena;
+    struct describe_node_response *response;
+};
+
+static void add_more(const struct finder *finder, int64_t count, const char *what)
+{
+    if (count <= LISTED_MAX)
+        return;
+
+    struct str text = arena_printf(finder->arena, "broker %d leads %lld more share-partitions %s",
+                                   finder->admin->runtime->id, (long long)count - LISTED_MAX, what);
+    node_health_add_finding(finder->arena, finder->response, text, STR("Only the first ones are listed."),
+                            STR("look at each share group with: cairn group describe GROUP"));
+}
+
+static void find_limits(const struct finder *finder)
+{
+    const struct wait_report *report;
+    int64_t count = 0;
+
+    for (size_t at = 0; map_next(&reports_of(finder->admin)->by_key, &at, &report);) {
+        const struct topic *topic = image_visible_topic(finder->admin->view->image, report->id.topic_id);
+        struct share_figures figures = wait_report_figures(report);
+        if (!topic || !figures.is_at_limit || ++count > LISTED_MAX)
+            continue;
+
+        node_health_add_finding(
+            finder->arena, finder->response,
+            arena_printf(
+                finder->arena, "share group %.*s is at its limit of waiting records in %s-%d: %lld wait",
+                STR_ARG(report->id.group), topic->name, report->id.partition, (long long)figures.waiting),
+            STR("The group gets no new records of this partition until waiting ones are due. None is lost."),
+            STR("if the consumers release records, fix what makes them fail; otherwise raise the "
+                "group's " SHARE_WAITING_MAX ", or add partitions"));
+    }
+    add_more(finder, count, "at their limit of waiting records");
+}
+
+static void find_losses(const struct finder *finder)
+{
+    const struct wait_reports *reports = reports_of(finder->admin);
+    int64_t now_ms = env_now(finder->admin->runtime->env), count = 0;
+
+    for (size_t i = reports->losses.count; i-- > 0;) {
+        const struct wait_loss *loss = &reports->losses.items[i];
+        const struct topic *topic = image_visible_topic(finder->admin->view->image, loss->id.topic_id);
+        if (!topic || now_ms - loss->at_ms >= WAIT_LOSS_KEPT_MS || ++count > LISTED_MAX)
+            continue;
+
+        node_health_add_finding(
+            finder->arena, finder->response,
+            arena_printf(finder->arena, "share group %.*s has lost %lld waiting record%s of %s-%d",
+                         STR_ARG(loss->id.group), (long long)loss->records, loss->records == 1 ? "" : "s",
+                         topic->name, loss->id.partition),
+            STR("Retention or DeleteRecords deleted records while they waited for a back-off or a delay. "
+                "This "
+                "is reported for an hour."),
+            STR("raise the topic's retention.ms and retention.bytes, so that records outlast their wait"));
+    }
+    add_more(finder, count, "that have lost waiting records");
+}
+
+void queue_health_describe(const struct admin *admin, struct arena *arena,
+                           struct describe_node_response *response)
+{
+    const struct finder finder = {admin, arena, response};
+    find_limits(&finder);
+    find_losses(&finder);
+}
+
+/* ---- metrics ---- */
+
+struct queue { /* The partitions of one topic in one group. */
+    int64_t waiting;
+    int64_t next_due_ms, due_since_ms; /* INT64_MAX: there is none. */
+};
+
+struct queues {
+    struct map by_labels;
+    struct arena arena;
+    size_t label_bytes;
+    int64_t at_limit;
+};
+
+static int64_t earlier(int64_t known_ms, int64_t other_ms)
+{
+    return other_ms >= 0 && other_ms < known_ms ? other_ms : known_ms;
+}
+
+/* NULL: the series have reached their size limit. */
+static struct queue *queue_of(struct queues *queues, const struct buf *labels)
+{
+    struct queue *queue = map_get(&queues->by_labels, labels->data, labels->size);
+    if (queue || queues->label_bytes > EXPOSITION_MAX / 8)
+        return queue;
+
+    queue = arena_alloc(&queues->arena, sizeof *queue);
+    *queue = (struct queue){0, INT64_MAX, INT64_MAX};
+    map_put(&queues->by_labels, labels->data, labels->size, queue);
+    queues->label_bytes += labels->size;
+    return queue;
+}
+
+static void sum_up(const struct admin *admin, struct queues *queues)
+{
+    const struct wait_report *report;
+    struct buf labels = {0};
+
+    for (size_t at = 0; map_next(&reports_of(admin)->by_key, &at, &report);) {
+        const struct topic *topic = image_visible_topic(admin->view->image, report->id.topic_id);
+        struct share_figures figures = wait_report_figures(report);
+        if (!topic)
+            continue;
+
+        labels.size = 0;
+        label_put(&labels, "group", report->id.group);
+        label_put(&labels, "topic", str_of(topic->name));
+        queues->at_limit += figures.is_at_limit;
+
+        struct queue *queue = queue_of(queues, &labels);
+        if (queue)
+            *queue = (struct queue){queue->waiting + figures.waiting,
+                                    earlier(queue->next_due_ms, figures.next_due_ms),
+                                    earlier(queue->due_since_ms, figures.due_since_ms)};
+    }
+    buf_free(&labels);
+}
+
+static void put_queues(const struct queues *queues, int64_t wall_ms, struct buf *out)
+{
+    static const char *const metrics[][2] = {
+        {"cairn_share_waiting_records", "Records that wait for a share group's back-off or delay"},
+        {"cairn_share_next_due_timestamp_seconds", "When the first waiting record is due"},
+        {"cairn_share_overdue_seconds", "How long a record that has waited has been due without a delivery"}};
+    struct buf labels = {0};
+    const struct queue *queue;
+    struct str key;
+
+    for (size_t m = 0; m < countof(metrics) && queues->by_labels.count > 0; m++) {
+        metric_begin(out, metrics[m][0], "gauge", metrics[m][1]);
+        for (size_t at = 0; map_next_key(&queues->by_labels, &at, &key, &queue);) {
+            const double values[] = {
+                (double)queue->waiting,
+                queue->next_due_ms == INT64_MAX ? -1 : (double)queue->next_due_ms / 1000,
+                queue->due_since_ms < wall_ms ? (double)(wall_ms - queue->due_since_ms) / 1000 : 0};
+            labels.size = 0;
+            buf_put(&labels, key.data, (size_t)key.size);
+            if (values[m] >= 0)
+                metric_put_real(out, metrics[m][0], &labels, values[m]);
+        }
+    }
+    buf_free(&labels);
+}
+
+void queue_health_put_metrics(const struct admin *admin, struct buf *out)
+{
+    struct queues queues = {0};
+    sum_up(admin, &queues);
+
+    put_queues(&queues, env_wall(admin->runtime->env), out);
+    metric_gauge(out, "cairn_share_partitions_at_waiting_limit",
+                 "Share-partitions that take in no new records because of " SHARE_WAITING_MAX,
+                 queues.at_limit);
+    metric_counter(out, "cairn_share_waiting_records_deleted_total",
+                   "Records that were deleted while they waited for a share group's back-off or delay",
+                   (uint64_t)reports_of(admin)->deleted_total);
+
+    map_free(&queues.by_labels);
+    arena_free(&queues.arena);
+}

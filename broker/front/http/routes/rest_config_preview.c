@@ -1,0 +1,61 @@
+/* rest_config_preview.c - see rest_config_preview.h. */
+#include "broker/front/http/routes/rest_config_preview.h"
+
+#include "broker/front/http/admin.h"
+#include "broker/front/http/routes/rest_topics.h"
+#include "broker/front/operations/deletion_preview.h"
+
+struct previewing {
+    config_changes changes;
+    struct deletion_preview preview;
+    struct preview_request *pending;
+};
+
+static struct str or_null(struct str text)
+{
+    return str_empty(text) ? STR_NULL : text;
+}
+
+static void reply_preview(struct rest_call *call, const struct deletion_preview *preview)
+{
+    json_out_object(&call->out, NULL);
+    json_out_int(&call->out, "records", preview->records);
+    json_out_text(&call->out, "accuracy", count_accuracy_name(preview->accuracy));
+    json_out_int(&call->out, "topicCount", preview->topic_count);
+    json_out_str(&call->out, "problem", or_null(preview->problem));
+    json_out_str(&call->out, "warning", or_null(preview->warning));
+    json_out_end(&call->out);
+    rest_reply(call, 200);
+}
+
+static void go_on(struct rest_call *call)
+{
+    struct previewing *self = call->state;
+    for (struct preview_request *request = self->pending; request; request = request->next) {
+        const struct rest_answer *answer = request->context;
+        request->response = answer->response;
+    }
+
+    self->pending = deletion_preview_next(&self->preview);
+    if (!self->pending) {
+        reply_preview(call, &self->preview);
+        return;
+    }
+
+    call->timeout_ms = REST_USAGE_MS;
+    for (struct preview_request *request = self->pending; request; request = request->next) {
+        int32_t broker = request->broker == PREVIEW_ANY_BROKER ? REST_ANY_BROKER : request->broker;
+        request->context = rest_ask(call, broker, request->key, request->version, request->request);
+    }
+    rest_then(call, go_on);
+}
+
+void rest_preview_deletion(struct rest_call *call, config_changes changes)
+{
+    struct previewing *self = call->state = arena_zalloc(&call->arena, sizeof *self);
+
+    self->changes = changes;
+    self->preview = (struct deletion_preview){
+        .arena = &call->arena, .changes = &self->changes, .now_ms = env_wall(call->admin->runtime->env)};
+    go_on(call);
+}

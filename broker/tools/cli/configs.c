@@ -1,0 +1,346 @@
+/*
+ * configs.c - `cairn config list|get|set|unset|explain`: settings of topics, groups, brokers and all brokers.
+ *
+ * Names are checked by our own table first, since it can say what may have been meant; whether a value is
+ * right is for the cluster to say.
+ */
+#include "broker/base/metadata/dynamic_configs.h"
+#include "broker/base/metadata/image.h"
+#include "broker/tools/cli/cli.h"
+#include "broker/tools/cli/confirm_deletion.h"
+#include "broker/tools/cli/connect.h"
+#include "broker/tools/cli/table.h"
+#include "broker/tools/client/cluster.h"
+#include "common/config.h"
+
+#include <stdio.h>
+
+struct owner { /* Whose settings they are. */
+    int8_t type;
+    const char *name;
+    int32_t broker; /* Who knows them; ANY_BROKER: everybody. */
+};
+
+static int times_given(const struct args *args, const char *option)
+{
+    int count = 0;
+    for (int at = 0; arg_next(args, option, &at);)
+        count++;
+    return count;
+}
+
+static bool find_owner(const struct args *args, struct owner *owner)
+{
+    const char *topic = arg_text(args, "--topic", NULL), *group = arg_text(args, "--group", NULL),
+               *broker = arg_text(args, "--broker", NULL);
+    bool all = arg_flag(args, "--all-brokers");
+    if (times_given(args, "--topic") + times_given(args, "--group") + times_given(args, "--broker") + all !=
+        1) {
+        fprintf(stderr, "cairn: specify exactly one of --topic, --group, --broker and --all-brokers\n");
+        return false;
+    }
+    if (broker)
+        *owner =
+            (struct owner){RESOURCE_BROKER, broker, (int32_t)arg_number("--broker", broker, 0, INT32_MAX)};
+    else
+        *owner = (struct owner){topic   ? RESOURCE_TOPIC
+                                : group ? RESOURCE_GROUP
+                                        : RESOURCE_BROKER,
+                                topic   ? topic
+                                : group ? group
+                                        : "",
+                                ANY_BROKER};
+    return true;
+}
+
+/* ---- names ---- */
+
+/* The option number `i` of this type; false: there are no more. */
+static bool option_at(int8_t type, size_t i, const struct topic_option **owned, const struct option **option)
+{
+    *owned = NULL;
+    if (type == RESOURCE_BROKER) {
+        *option = broker_option_at(i);
+        return *option;
+    }
+    if (i < (type == RESOURCE_TOPIC ? topic_option_count : group_option_count))
+        *owned = type == RESOURCE_TOPIC ? &topic_options[i] : &group_options[i];
+    *option = *owned ? &(*owned)->option : NULL;
+    return *option;
+}
+
+static const struct option *find_option(int8_t type, const char *name, struct guess *guess)
+{
+    const struct topic_option *owned;
+    const struct option *option;
+    for (size_t i = 0; option_at(type, i, &owned, &option); i++) {
+        if (strcmp(option->name, name) == 0)
+            return option;
+        if (option->scope != OPTION_STATIC) /* A static one could not be set. */
+            guess_try_option(guess, name, option);
+    }
+    return type == RESOURCE_BROKER ? broker_option(str_of(name)) : NULL; /* One listener's. */
+}
+
+static bool complain_unknown(const char *of, const char *name, const struct guess *guess)
+{
+    const char *hint = guess_hint(guess, name);
+    fprintf(stderr, "cairn: unknown config %s%s%s%s%s\n", name, of, hint ? "; did you mean " : "",
+            hint ? hint : "", hint ? "?" : "");
+    return false;
+}
+
+static const char *static_effect(const char *name)
+{
+    if (dynamic_needs_mark(str_of(name)))
+        return "applies to listeners that are added, and to the others when the broker restarts";
+    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0)
+        return "applies only to a listener that is added dynamically, when it is opened; for any other, set "
+               "it "
+               "in server.properties and restart";
+    return "has no effect as a dynamic config; set it in server.properties and restart";
+}
+
+void cli_config_note_effect(const char *name)
+{
+    if (!dynamic_defines_listeners(str_of(name)) &&
+        dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY)
+        fprintf(stderr, "cairn: %s %s\n", name, static_effect(name));
+}
+
+/* Checks the operands up to an equals sign, which must be there if `with_value`. */
+static bool check_names(const struct args *args, int8_t type, bool with_value)
+{
+    const char *word;
+    bool good = true;
+    for (int at = 0; (word = arg_operand(args, &at));) {
+        size_t size = strcspn(word, "=");
+        char *name = mem_copy_text(word, size);
+        struct guess guess = {0};
+        const struct option *option = find_option(type, name, &guess);
+        if (with_value != (word[size] == '=')) {
+            fprintf(stderr,
+                    with_value ? "cairn: expected NAME=VALUE, not %s\n"
+                               : "cairn: expected a config name without a value, not %s=...\n",
+                    name);
+            good = false;
+        } else if (!option) {
+            good = complain_unknown(type == RESOURCE_TOPIC   ? " for topics"
+                                    : type == RESOURCE_GROUP ? " for groups"
+                                                             : " for brokers",
+                                    name, &guess);
+        } else if (with_value && option_is_inert(option)) {
+            fprintf(stderr, "cairn: %s is accepted, but has no effect in Cairn\n", name);
+        } else if (with_value && type == RESOURCE_BROKER) {
+            cli_config_note_effect(name);
+        }
+        mem_free(name);
+    }
+    return good;
+}
+
+/* ---- list and get ---- */
+
+static struct str source_name(int8_t source)
+{
+    static const char *const names[] = {"unknown", "topic",  "broker", "all brokers", "server.properties",
+                                        "default", "logger", "client", "group"};
+    return str_of(names[source > 0 && source < (int8_t)countof(names) ? source : 0]);
+}
+
+enum { SOURCE_DEFAULT = 5 };
+
+static int show(const struct args *args, bool all)
+{
+    struct owner owner;
+    struct arena arena = {0};
+    struct table table = table_of(args, "name value source");
+    if (!find_owner(args, &owner) || !check_names(args, owner.type, false))
+        return 2;
+    struct client *client = client_open(args);
+    struct describe_configs_request *request = wire_new(&arena, describe_configs_request);
+    wire_array(&arena, &request->resources, describe_configs_request_resource, 1);
+    struct describe_configs_request_resource *resource = &request->resources.items[0];
+    resource->resource_type = owner.type;
+    resource->resource_name = str_of(owner.name);
+    resource->configuration_keys.count = 0;
+    resource->configuration_keys.items = arena_alloc(&arena, ((size_t)args->argc + 1) * sizeof(struct str));
+    const char *name;
+    for (int at = 0; (name = arg_operand(args, &at));)
+        resource->configuration_keys.items[resource->configuration_keys.count++] = str_of(name);
+    if (resource->configuration_keys.count == 0)
+        resource->configuration_keys.count = -1;
+    cluster_brokers(client, true, &arena);
+    if (owner.broker != ANY_BROKER && !client_peer(client, owner.broker)) {
+        fprintf(stderr, "cairn: broker %d is not registered; `cairn cluster describe` lists the brokers\n",
+                owner.broker);
+        return 1;
+    }
+    const struct describe_configs_response *response =
+        client_must_ask(client, owner.broker, API_DESCRIBE_CONFIGS, 4, request, &arena);
+    const struct describe_configs_response_result *result = client_first(response->results);
+    int status = client_complain("cannot describe the configs of", resource->resource_name,
+                                 result->error_code, result->error_message);
+    for (int32_t i = 0; i < result->configs.count; i++) {
+        const struct describe_configs_response_config *config = &result->configs.items[i];
+        if (!all && config->config_source == SOURCE_DEFAULT)
+            continue;
+        table_text(&table, config->name);
+        table_text(&table, config->is_sensitive ? STR("(hidden)") : config->value);
+        table_text(&table, source_name(config->config_source));
+    }
+    if (!status)
+        table_print(&table);
+    client_close(client);
+    arena_free(&arena);
+    return status;
+}
+
+int cli_config_list(const struct args *args)
+{
+    return show(args, arg_flag(args, "--defaults"));
+}
+
+int cli_config_get(const struct args *args)
+{
+    return show(args, true);
+}
+
+/* ---- set and unset ---- */
+
+/* What goes has no value. Passwords do not get into the logs of scripts. */
+static void put_change(struct table *table, int8_t type, const struct config_change *change)
+{
+    const struct option *option = type == RESOURCE_BROKER ? broker_option(change->name) : NULL;
+    bool hidden = option && option->type == OPTION_PASSWORD && change->value.size >= 0;
+    table_text(table, change->name);
+    table_text(table, hidden ? STR("(hidden)") : change->value);
+}
+
+static int change(const struct args *args, bool set)
+{
+    struct owner owner;
+    struct arena arena = {0};
+    if (!find_owner(args, &owner) || !check_names(args, owner.type, set))
+        return 2;
+    struct config_change *changes = arena_alloc(&arena, ((size_t)args->argc + 1) * sizeof *changes);
+    int32_t count = 0;
+    const char *word;
+    for (int at = 0; (word = arg_operand(args, &at));) {
+        int32_t size = (int32_t)strcspn(word, "=");
+        changes[count++] = (struct config_change){{word, size}, set ? str_of(word + size + 1) : STR_NULL};
+    }
+    struct client *client = client_open(args);
+    if (!confirm_deletion(
+            args, client,
+            config_request(&arena, owner.type, str_of(owner.name), changes, count)->resources.items)) {
+        client_close(client);
+        arena_free(&arena);
+        return 1;
+    }
+
+    /* Only the broker itself can check its listeners and stores, so its address is needed. */
+    bool is_local = false;
+    for (int32_t i = 0; owner.broker != ANY_BROKER && i < count; i++)
+        is_local |= dynamic_config_of(changes[i].name).per_broker;
+    if (is_local)
+        cluster_brokers(client, false, &arena);
+
+    const struct incremental_alter_configs_response_response *result =
+        cluster_alter(client, &arena, owner.type, str_of(owner.name), changes, count);
+    int status = client_complain("cannot alter the configs of",
+                                 *owner.name || owner.type != RESOURCE_BROKER ? str_of(owner.name)
+                                                                              : STR("all brokers"),
+                                 result->error_code, result->error_message);
+    struct table table = table_of(args, "name value");
+    for (int32_t i = 0; i < count && !status; i++)
+        put_change(&table, owner.type, &changes[i]);
+    table_print_if_json(&table);
+    client_close(client);
+    arena_free(&arena);
+    return status;
+}
+
+int cli_config_set(const struct args *args)
+{
+    return change(args, true);
+}
+
+int cli_config_unset(const struct args *args)
+{
+    return change(args, false);
+}
+
+/* ---- explain ---- */
+
+static void put_range(struct table *table, const struct option *option)
+{
+    struct buf text = {0};
+    if (option->choices)
+        buf_printf(&text, "%s", option->choices);
+    else if (option->max == INT32_MAX || option->max == INT64_MAX)
+        buf_printf(&text, "%lld or more", (long long)option->min);
+    else if (option->min || option->max)
+        buf_printf(&text, "%lld to %lld", (long long)option->min, (long long)option->max);
+    table_text(table, text.size ? (struct str){(char *)text.data, (int32_t)text.size} : STR("any"));
+    buf_free(&text);
+}
+
+static void explain(struct table *table, int8_t type, const struct topic_option *owned,
+                    const struct option *option)
+{
+    static const char *const types[] = {"",     "boolean", "string", "int",   "short",
+                                        "long", "double",  "list",   "class", "password"};
+    const struct config nothing = {0};
+    char number[NUMBER_TEXT];
+    table_text(table, str_of(option->name));
+    table_text(table, type == RESOURCE_TOPIC   ? STR("topics")
+                      : type == RESOURCE_GROUP ? STR("groups")
+                                               : STR("brokers"));
+    table_text(table, str_of(option->doc));
+    table_text(table, str_of(types[option->type]));
+    table_text(table, str_of(owned ? config_topic_default(&nothing, owned, number) : option->value));
+    table_text(table, owned ? str_of(owned->broker_name) : STR_NULL);
+    put_range(table, option);
+    table_text(table, option_is_inert(option) ? STR("accepted, but without effect here")
+                      : type == RESOURCE_BROKER && dynamic_needs_mark(str_of(option->name))
+                          ? STR("per broker, when a listener is opened")
+                      : option->scope == OPTION_STATIC
+                          ? STR("read-only: in server.properties, with a restart")
+                      : type == RESOURCE_TOPIC ? STR("per topic")
+                      : type == RESOURCE_GROUP ? STR("per group")
+                                               : STR("per broker or cluster-wide"));
+}
+
+/* All settings of this name; a null one: all that there are. */
+static bool explain_named(struct table *table, const char *name)
+{
+    static const int8_t types[] = {RESOURCE_TOPIC, RESOURCE_GROUP, RESOURCE_BROKER};
+    struct guess guess = {0};
+    size_t before = table->cells.count;
+    for (size_t t = 0; t < countof(types); t++) {
+        const struct topic_option *owned;
+        const struct option *option;
+        for (size_t i = 0; option_at(types[t], i, &owned, &option); i++) {
+            if (!name || strcmp(option->name, name) == 0)
+                explain(table, types[t], owned, option);
+            else
+                guess_try_option(&guess, name, option);
+        }
+    }
+    return table->cells.count > before || complain_unknown("", name, &guess);
+}
+
+/* Asks nobody: the table is part of the program. */
+int cli_config_explain(const struct args *args)
+{
+    struct table table = table_of(args, "name of meaning type default default_from range scope");
+    int at = 0;
+    const char *name = arg_operand(args, &at);
+    table.tall = true;
+    bool good = explain_named(&table, name);
+    while (name && (name = arg_operand(args, &at)))
+        good &= explain_named(&table, name);
+    table_print(&table);
+    return !good;
+}
