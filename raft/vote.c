@@ -1,6 +1,7 @@
 /* vote.c - asking for votes and giving them; see raft.h. */
 #include "raft/raft.h"
 
+#include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/check.h"
 
@@ -115,9 +116,8 @@ static void lead(struct raft *raft, int64_t now_ms)
 static void stand_back(struct raft *raft, int64_t now_ms)
 {
     enum { FIRST_MS = 50 };
-    int64_t limit = (int64_t)FIRST_MS << (raft->failed_elections < 10 ? raft->failed_elections : 10);
-    if (limit > raft->config.backoff_ms)
-        limit = raft->config.backoff_ms;
+    int64_t limit =
+        backoff_doubled_ms(min_i64(raft->failed_elections, 10), FIRST_MS, raft->config.backoff_ms);
     raft->failed_elections++;
     raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
     raft->deadline_ms = now_ms + 1 + (int64_t)prng_below(&raft->prng, (uint64_t)limit + 1);

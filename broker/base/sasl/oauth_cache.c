@@ -2,6 +2,7 @@
 #include "broker/base/sasl/oauth_cache.h"
 
 #include "broker/base/sasl/oauth_message.h"
+#include "common/backoff.h"
 #include "common/logger.h"
 #include "common/minmax.h"
 
@@ -132,8 +133,8 @@ static int64_t note_failure(struct oauth_cache *cache, int64_t now_ms)
     buf_printf(&cache->problem, "%s (%s): %.*s", cache->url, settings->kind->url_config, (int)why->size,
                why->data ? (const char *)why->data : "");
     cache->backoff_ms =
-        max_i64(DELAY_MS_MIN, min_i64(span_of(settings->backoff_max_ms),
-                                      max_i64(span_of(settings->backoff_ms), 2 * cache->backoff_ms)));
+        max_i64(DELAY_MS_MIN, backoff_next_ms(cache->backoff_ms, span_of(settings->backoff_ms),
+                                              span_of(settings->backoff_max_ms)));
     if (!cache->value && settings->first_backoff_max_ms > 0)
         cache->backoff_ms = min_i64(cache->backoff_ms,
                                     max_i64(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));

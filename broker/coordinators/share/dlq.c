@@ -6,6 +6,7 @@
 #include "broker/coordinators/share/leader.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
+#include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 #include "messages.h"
@@ -117,11 +118,10 @@ static void retry(struct share_leader *leader)
 {
     const struct coordinators *coordinators = coordinators_of(leader);
     struct dlq *dlq = &leader->dlq;
-    int64_t wait_ms = (int64_t)BACKOFF_MS_MIN << (dlq->failures < 16 ? dlq->failures : 16);
+    int64_t wait_ms = backoff_doubled_ms(dlq->failures, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     dlq->failures += dlq->failures < INT32_MAX;
     dlq->backoff.fire = on_backoff;
-    timer_set(coordinators->timers, &dlq->backoff,
-              env_now(coordinators->env) + (wait_ms < BACKOFF_MS_MAX ? wait_ms : BACKOFF_MS_MAX));
+    timer_set(coordinators->timers, &dlq->backoff, env_now(coordinators->env) + wait_ms);
 }
 
 static void on_source(struct partition_watch *watch, bool urgent)

@@ -1,6 +1,7 @@
 /* waiting.c - see waiting.h. */
 #include "broker/coordinators/share/waiting.h"
 
+#include "common/backoff.h"
 #include "common/check.h"
 
 /* The two clocks are read one after the other, so their difference varies a little without a jump. */
@@ -96,10 +97,7 @@ int64_t wait_backoff_ms(const struct wait_rules *rules, int32_t deliveries, uint
     if (deliveries < 1 || rules->backoff_ms == 0)
         return 0;
 
-    int64_t wait_ms = rules->backoff_ms;
-    for (int32_t i = 1; i < deliveries && wait_ms < rules->backoff_ms_max; i++)
-        wait_ms *= 2;
-
+    int64_t wait_ms = backoff_doubled_ms(deliveries - 1, rules->backoff_ms, rules->backoff_ms_max);
     wait_ms += wait_ms * jitter / UINT8_MAX / 5;
     return wait_ms < rules->backoff_ms_max ? wait_ms : rules->backoff_ms_max;
 }

@@ -18,6 +18,7 @@
  * PURE. The question itself is in broker/core/quorum/watchman.c.
  */
 #include "broker/core/controller/controller.h"
+#include "common/backoff.h"
 
 #include <stdio.h>
 
@@ -27,10 +28,7 @@ enum { ABSENT_PROBE_MS = 600, ABSENT_WAIT_MS = 2000 };
 
 static int64_t patience_of(const struct controller *controller, const struct live_broker *live)
 {
-    int64_t patience = controller->hang_ms;
-    for (int i = 0; i < live->alarms && patience < controller->session_ms; i++)
-        patience *= 2;
-    return patience < controller->session_ms ? patience : controller->session_ms;
+    return backoff_doubled_ms(live->alarms, controller->hang_ms, controller->session_ms);
 }
 
 /* When there is something to do about it, if it stays silent: first to ask it, then to fence it. */

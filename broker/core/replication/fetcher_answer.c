@@ -4,6 +4,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
 #include "broker/core/replication/fetcher.h"
+#include "common/backoff.h"
 #include "common/bugs.h"
 #include "storage/plog_changes.h"
 
@@ -13,9 +14,7 @@ static void try_again(struct fetched *fetched)
     /* The leader of a new partition may have thousands to create before it: see replica/backlog.h. */
     const struct partition *partition = fetched->partition;
     int retry_ms_max = partition->created && partition->log->end_offset == 0 ? 8 * RETRY_MS : RETRY_MS;
-    fetched->retry_ms = fetched->retry_ms ? fetched->retry_ms * 2 : RETRY_FIRST_MS;
-    if (fetched->retry_ms > retry_ms_max)
-        fetched->retry_ms = retry_ms_max;
+    fetched->retry_ms = backoff_next_ms(fetched->retry_ms, RETRY_FIRST_MS, retry_ms_max);
     fetched_pause(fetched, fetched->retry_ms);
 }
 

@@ -7,6 +7,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
 #include "broker/services/mirror/txn_search.h"
+#include "common/backoff.h"
 #include "protocol/kafka_error.h"
 
 enum { LANES_PER_BROKER = 2, BACKOFF_FIRST_MS = 50, BACKOFF_MAX_MS = 2000 };
@@ -265,8 +266,7 @@ void copy_retry(struct mirror_copy *copy, const char *format, ...)
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     bool lasted = copy->backoff_ms == BACKOFF_MAX_MS;
-    copy->backoff_ms = copy->backoff_ms ? 2 * copy->backoff_ms : BACKOFF_FIRST_MS;
-    copy->backoff_ms = copy->backoff_ms < BACKOFF_MAX_MS ? copy->backoff_ms : BACKOFF_MAX_MS;
+    copy->backoff_ms = backoff_next_ms(copy->backoff_ms, BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
     struct server *server = copy->copier->loop->server;
     if (!lasted && copy->backoff_ms == BACKOFF_MAX_MS && server_may_complain(server))
         log_event(server->logger, LOG_WARN, "mirror", "cannot copy a partition from the source; retrying",

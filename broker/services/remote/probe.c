@@ -11,6 +11,7 @@
 #include "broker/services/remote/task.h"
 
 #include "broker/base/metadata/drill.h"
+#include "common/backoff.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
@@ -126,8 +127,7 @@ static void on_probed(struct job *job)
     probe->problem = problem;
     probe->has_run = true;
     probe->ended_ms = env_now(remote->runtime->env);
-    probe->backoff_ms = problem ? probe->backoff_ms * 2 + TICK_MS : 0;
-    probe->backoff_ms = probe->backoff_ms < BACKOFF_MS_MAX ? probe->backoff_ms : BACKOFF_MS_MAX;
+    probe->backoff_ms = problem ? backoff_next_steep_ms(probe->backoff_ms, TICK_MS, BACKOFF_MS_MAX) : 0;
     timer_set(&remote->runtime->timers, &probe->timer, probe->ended_ms + TICK_MS);
 }
 

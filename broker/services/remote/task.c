@@ -4,6 +4,7 @@
 #include "broker/core/replica/backed_up.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
+#include "common/backoff.h"
 #include "common/marks.h"
 
 enum { UNFINISHED_MS = 300000 };
@@ -164,11 +165,8 @@ static int64_t next_backoff_ms(const struct remote_store *remote, int64_t last_m
 {
     const struct config *config = remote->runtime->config;
     int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
-    int64_t ms =
-        last_ms ? 2 * last_ms : span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
-
-    ms = ms < most ? ms : most;
-    return ms > 1 ? ms : 1;
+    int64_t first = span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
+    return max_i64(backoff_next_ms(last_ms, first, most), 1);
 }
 
 void task_note_failure(struct remote_work *work, int purpose, struct str why)

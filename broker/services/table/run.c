@@ -6,6 +6,7 @@
 #include "broker/core/quorum/channel.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/wall_clock.h"
+#include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/job_lanes.h"
 #include "common/marks.h"
@@ -85,8 +86,7 @@ static void note_trouble(struct table_run *run, struct table_trouble *trouble, c
     mem_free(trouble->why);
     trouble->why = mem_copy_text((const char *)why->data, why->size);
 
-    int64_t doubled_ms = trouble->backoff_ms ? 2 * trouble->backoff_ms : BACKOFF_MS_MIN;
-    trouble->backoff_ms = doubled_ms < BACKOFF_MS_MAX ? doubled_ms : BACKOFF_MS_MAX;
+    trouble->backoff_ms = backoff_next_ms(trouble->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     trouble->retry_ms = now_of(run) + trouble->backoff_ms;
     trouble->is_lasting = now_of(run) - trouble->since_ms >= TABLE_FAILING_MS;
     if (trouble->is_lasting && !was_lasting)

@@ -1,6 +1,7 @@
 /* readback.c - see readback.h. */
 #include "broker/core/replica/ownership.h"
 #include "broker/services/tier/work.h"
+#include "common/backoff.h"
 
 enum { SEGMENTS_IN_JOB = 64, BACKOFF_MS = 250 };
 
@@ -63,7 +64,7 @@ static void note_failure(struct tier_work *work, const struct reading *self)
                   (const char *)readback->problem.data);
 
     int64_t most_ms = span_of(config_int(runtime->config, "remote.log.manager.task.retry.backoff.max.ms"));
-    int64_t ms = 2 * readback->backoff_ms + BACKOFF_MS;
+    int64_t ms = backoff_next_steep_ms(readback->backoff_ms, BACKOFF_MS, most_ms);
     readback->backoff_ms = ms < most_ms ? ms : most_ms + 1;
     readback->due_ms = env_now(runtime->env) + readback->backoff_ms;
 }

@@ -6,11 +6,12 @@
  * repeats the whole task, so it gives up after a few tries, which frees the thread and reports the error.
  */
 #include "broker/shell/store/s3.h"
+#include "common/backoff.h"
 
 #include <sys/random.h>
 #include <time.h>
 
-enum { NODE_TRIES = 6, BACKOFF_MS = 50, DOUBLINGS_MAX = 6 };
+enum { NODE_TRIES = 6, BACKOFF_MS = 50, BACKOFF_MS_MAX = 3200 };
 
 bool s3_status_may_pass(int status)
 {
@@ -21,8 +22,7 @@ bool s3_status_may_pass(int status)
 static int64_t backoff_ms(int failures)
 {
     uint16_t random = 0;
-    int doublings = failures <= DOUBLINGS_MAX ? failures - 1 : DOUBLINGS_MAX;
-    int64_t half = (BACKOFF_MS << doublings) / 2;
+    int64_t half = backoff_doubled_ms(failures - 1, BACKOFF_MS, BACKOFF_MS_MAX) / 2;
     return half + (getrandom(&random, sizeof random, 0) > 0 ? random % half : 0);
 }
 

@@ -10,6 +10,7 @@
  * Only the moves that it was given count. The balancer's, and those that others start meanwhile, do not.
  */
 #include "broker/tools/cli/rebalance.h"
+#include "common/backoff.h"
 
 #include <stdio.h>
 
@@ -369,8 +370,8 @@ static enum follow_result follow(struct follower *follower)
         }
 
         /* Small partitions move in an instant, and the next ones should not wait long for their turn. */
-        pause_ms = follower->counts[MOVE_OVER] > over_count ? PAUSE_MS_MIN : 2 * pause_ms;
-        pause_ms = pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX;
+        bool has_moved = follower->counts[MOVE_OVER] > over_count;
+        pause_ms = backoff_next_ms(has_moved ? 0 : pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
         over_count = follower->counts[MOVE_OVER];
         cluster_pause(client, pause_ms);
     }

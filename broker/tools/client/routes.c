@@ -2,6 +2,7 @@
 #include "broker/tools/client/routes.h"
 
 #include "broker/front/operations/reset.h"
+#include "common/backoff.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -142,9 +143,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     if (news || now - routes->answered_ms > 1000)
         routes->pause_ms = 0;
     else
-        routes->pause_ms = routes->pause_ms == 0                 ? 2
-                           : routes->pause_ms * 2 < PAUSE_MAX_MS ? routes->pause_ms * 2
-                                                                 : PAUSE_MAX_MS;
+        routes->pause_ms = backoff_next_ms(routes->pause_ms, 2, PAUSE_MAX_MS);
     routes->answered_ms = now;
     routes->answers++;
     list_each_safe(&routes->watches, link)
