@@ -18,6 +18,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/api.h"
 #include "broker/front/api/common/first_topics.h"
+#include "broker/front/health/node_report.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/metrics/metrics.h"
 #include "broker/front/http/routes/rest_routes.h"
@@ -145,13 +146,13 @@ static void on_leader(void *owner, int32_t id, int32_t epoch)
 static void on_contact(void *owner, int32_t id)
 {
     struct node *node = owner;
-    node_report_on_contact(node->admin, id);
+    node_report_on_contact(&node->admin->health, id);
 }
 
 static void on_resigned(void *owner, int32_t id)
 {
     struct node *node = owner;
-    node_report_on_resigned(node->admin, id);
+    node_report_on_resigned(&node->admin->health, id);
 }
 
 static void on_running(void *owner)
@@ -304,11 +305,23 @@ static struct apis *new_apis(struct node *node)
                                        .mirrors = &node->mirrors,
                                        .registry = node->registry,
                                        .tables = node->tables,
-                                       .describer = {node->admin, node_report_describe}});
+                                       .describer = {node->admin, admin_describe}});
 }
 
 static struct admin *new_admin(struct node *node)
 {
+    const struct health health = {.runtime = &node->runtime,
+                                  .view = &node->view,
+                                  .server = &node->server,
+                                  .log_dirs = &node->log_dirs,
+                                  .auth = &node->auth,
+                                  .quorum = &node->quorum,
+                                  .replicas = &node->replicas,
+                                  .coordinators = &node->coordinators,
+                                  .remote = &node->remote->remote,
+                                  .registry = node->registry,
+                                  .tables = node->tables};
+
     return admin_new(&(struct admin){.runtime = &node->runtime,
                                      .view = &node->view,
                                      .server = &node->server,
@@ -323,6 +336,7 @@ static struct admin *new_admin(struct node *node)
                                      .mirrors = &node->mirrors,
                                      .registry = node->registry,
                                      .tables = node->tables,
+                                     .health = health,
                                      .routes = rest_route_tables,
                                      .answer_metrics = metrics_answer});
 }

@@ -4,7 +4,7 @@
 PARTS = {
     "tools": ["main", "cli", "client"],
     "node": ["node", "server"],
-    "front": ["api", "http", "console", "operations", "diagnosis"],
+    "front": ["api", "http", "health", "console", "operations", "diagnosis"],
     "services": ["registry", "mirror", "table", "tier", "backup", "restore", "remote", "checkpoint"],
     "coordinators": ["group", "share", "txn", "coordinator"],
     "core": ["lifecycle", "replication", "quorum", "balancer", "controller", "cluster", "replica"],
@@ -55,7 +55,8 @@ CLUSTER = DATA | folders("cluster loop net replica sasl")
 QUORUM = CLUSTER | folders("raft balancer controller quorum")
 COMPONENTS = QUORUM | folders("config coordinator group lifecycle mirror quota registry replication remote share "
                               "table table/format telemetry tier txn")
-HTTP = COMPONENTS | folders("diagnosis http operations")
+HEALTH = COMPONENTS | folders("diagnosis health operations")
+HTTP = HEALTH | folders("http")
 FAMILIES = "api/admin api/data api/group api/security api/share api/txn"
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
 CLIENT = DATA | folders("client config group net operations sasl shell")
@@ -106,6 +107,7 @@ SEEN_BY = {
 
     "operations": DATA | folders("group sasl table/format"),
     "diagnosis": WIRE | folders("metadata operations"),
+    "health": HEALTH,
     "http": HTTP,
     "http/metrics": HTTP,
     "http/registry": HTTP,
@@ -114,7 +116,7 @@ SEEN_BY = {
     **dict.fromkeys(FAMILIES.split(), COMPONENTS | folders("api/common")),
     "api": COMPONENTS | folders("api/common") | folders(FAMILIES),
 
-    "node": COMPONENTS | folders("api api/common backup checkpoint http http/metrics http/registry http/routes"),
+    "node": COMPONENTS | folders("api api/common backup checkpoint health http http/metrics http/registry http/routes"),
     "server": CLUSTER | folders("config http http/registry node shell shell/store"),
 
     "client": CLIENT,

@@ -3,23 +3,16 @@
 
 #include "broker/front/http/origin.h"
 
-bool access_has_metadata(const struct admin *admin)
-{
-    const struct runtime *runtime = admin->runtime;
-    return runtime->roles.broker ? runtime->published && !admin->awaits_listeners
-                                 : admin->view->acl_rules.known;
-}
-
 static bool has_logins(const struct admin *admin)
 {
-    return admin->full || admin->has_admin_listener || admin->has_registry_listener;
+    return admin->full || admin->has_admin_listener || admin->health.has_registry_listener;
 }
 
 void access_init(struct admin *admin)
 {
     admin->configured_offset = -1;
     admin->has_admin_listener = *config_text(admin->runtime->config, "admin.listeners");
-    admin->has_registry_listener =
+    admin->health.has_registry_listener =
         admin->runtime->roles.broker && *config_text(admin->runtime->config, "schema.registry.listeners");
     if (has_logins(admin))
         admin->configured = configured_auth_read(admin->view);
@@ -29,7 +22,7 @@ void access_refresh(struct admin *admin)
 {
     struct configured_auth *kept = &admin->configured;
     int64_t offset = admin->view->image->next_offset;
-    if (!has_logins(admin) || !access_has_metadata(admin) || admin->configured_offset == offset)
+    if (!has_logins(admin) || !health_has_metadata(&admin->health) || admin->configured_offset == offset)
         return;
 
     struct configured_auth current = configured_auth_read(admin->view);
@@ -61,7 +54,7 @@ bool access_requires_login(const struct admin *admin)
 {
     if (access_has_authentication(admin, ADMIN_LISTENER))
         return true;
-    if (access_has_metadata(admin))
+    if (health_has_metadata(&admin->health))
         return false;
 
     /* The status shows only the metadata so far, and is needed most while a node cannot catch up. */

@@ -46,7 +46,6 @@ void access_init(struct admin *admin);
  * on counting, so that removing a listener admits nobody new.
  */
 void access_refresh(struct admin *admin);
-bool access_has_metadata(const struct admin *admin); /* Has the node caught up with the dynamic configs? */
 bool access_has_authentication(const struct admin *admin, enum http_listener http); /* As far as it knows. */
 /* Does the cluster have authentication? With admin.access=full, also true while that is not known yet. */
 bool access_requires_login(const struct admin *admin);

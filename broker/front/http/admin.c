@@ -1,6 +1,7 @@
 /* admin.c - who answers which path; see admin.h. */
 #include "broker/front/http/admin.h"
 
+#include "broker/front/health/node_report.h"
 #include "broker/front/http/access.h"
 #include "broker/front/http/call_limits.h"
 #include "broker/front/http/consoles.h"
@@ -26,7 +27,7 @@ static void on_ready(struct http_conn *conn, const struct http_request *request)
     struct buf body = {0};
     bool verbose = http_value(request, "verbose").size >= 0;
     bool isr = http_value(request, "isr").size >= 0;
-    bool ready = health_report(admin, (struct health_query){.json = verbose, .isr = isr}, &body);
+    bool ready = health_report(&admin->health, (struct health_query){.json = verbose, .isr = isr}, &body);
 
     /* A probe may send any Host, but the reasons name directories and partitions. */
     if (origin_is_loopback(conn->peer) && !guards_has_own_host(conn)) {
@@ -283,7 +284,8 @@ struct admin *admin_new(const struct admin *wired)
     survey_init(&admin->all_groups, admin->peers, true);
     http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
     rest_init(&admin->rest, admin);
-    admin->report = node_report_new(admin);
+    admin->health.started_ms = env_now(admin->runtime->env);
+    admin->health.report = node_report_new(&admin->health, admin->full);
     admin->logins = logins_new();
     admin->consoles = consoles_new(admin);
     admin->http.owner = admin;
@@ -297,7 +299,7 @@ void admin_free(struct admin *admin)
 {
     http_close_all(&admin->http);
     rest_free(&admin->rest);
-    node_report_free(admin->report);
+    node_report_free(admin->health.report);
     logins_free(admin->logins);
     consoles_free(admin->consoles);
     survey_free(&admin->own_groups);
@@ -310,17 +312,25 @@ void admin_free(struct admin *admin)
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
     events_on_record(&admin->events, admin->view->image, admin->runtime->id, record, admin->view->decided_ms);
-    node_report_on_record(admin, record);
+    node_report_on_record(&admin->health, record);
 }
 
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 {
-    node_report_on_leader(admin, id, epoch);
+    node_report_on_leader(&admin->health, id, epoch);
     events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->runtime->env),
                                                     .type = EVENT_CONTROLLER,
                                                     .from = -1,
                                                     .to = id,
                                                     .number = epoch});
+}
+
+void admin_describe(struct admin *admin, const struct describe_node_request *request, struct arena *arena,
+                    struct describe_node_response *response)
+{
+    response->console_url = consoles_describe(admin->consoles, arena);
+    response->requires_login = access_requires_login(admin);
+    node_report_describe(&admin->health, request, arena, response);
 }
 
 void admin_settle(struct admin *admin)

@@ -21,21 +21,12 @@
 
 #include "broker/base/net/http.h"
 #include "broker/base/telemetry/telemetry.h"
-#include "broker/coordinators/coordinator/coordinator.h"
-#include "broker/core/cluster/dirs.h"
-#include "broker/core/cluster/security.h"
-#include "broker/core/quorum/quorum.h"
-#include "broker/core/replica/partition.h"
+#include "broker/front/health/health.h"
 #include "broker/front/http/client_certificates.h"
 #include "broker/front/http/configured_auth.h"
 #include "broker/front/http/events.h"
-#include "broker/front/http/node_report.h"
 #include "broker/front/http/rest.h"
 #include "broker/front/http/survey.h"
-#include "broker/services/tier/tiers.h"
-
-struct registry;
-struct tables;
 
 struct admin {
     struct runtime *runtime;
@@ -52,13 +43,12 @@ struct admin {
     struct mirrors *mirrors;
     const struct registry *registry;
     const struct tables *tables;
+    struct health health;
     const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
     bool full; /* admin.access */
     bool has_admin_listener;
-    bool has_registry_listener;        /* It uses the same logins, whatever admin.access says. */
-    bool awaits_listeners;             /* The OS layer has not yet applied the listeners' dynamic configs. */
     struct configured_auth configured; /* See access_refresh(). */
     int64_t configured_offset;         /* The end of the metadata that it was read from. */
     struct client_certificates certificates;
@@ -67,7 +57,6 @@ struct admin {
     struct http http;
     struct rest rest;
     struct events events;
-    struct node_report *report;
     struct survey own_groups; /* That this broker coordinates... */
     struct survey all_groups; /* ...and those of all brokers. */
     int64_t seen_cpu_ns;      /* When the metrics were asked for a while ago... */
@@ -79,7 +68,6 @@ struct admin {
     int64_t summary_offset; /* ...as of so much metadata. */
     struct buf openapi;     /* Empty until it is first asked for. */
     int table_loads;        /* The catalog's jobs that wait for the store. */
-    bool rejoined_isr;      /* /readyz?isr has succeeded once in this process. */
 };
 
 /* `wired` has the pointers to components and handlers, and no more. */
@@ -90,6 +78,10 @@ void admin_settle(struct admin *admin); /* At the end of each turn. */
 void admin_on_record(struct admin *admin, const struct meta_record *record); /* It is about to be applied. */
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch);        /* Of the quorum. */
 
+/* Answers DescribeNode. */
+void admin_describe(struct admin *admin, const struct describe_node_request *request, struct arena *arena,
+                    struct describe_node_response *response);
+
 /* min.insync.replicas counts for no more than the replicas there are, as in Kafka's
  * Partition.effectiveMinIsr. */
 static inline int32_t effective_min_isr(const struct partition *partition)
@@ -97,15 +89,6 @@ static inline int32_t effective_min_isr(const struct partition *partition)
     int32_t replicas = partition->state.replicas.count;
     return partition->isr.min < replicas ? partition->isr.min : replicas;
 }
-
-/* ---- health.c ---- */
-/* Can clients be sent to this node? Appends a line for each thing that is missing or not as it should be, or
- * all of it as JSON. */
-struct health_query {
-    bool json;
-    bool isr;
-};
-bool health_report(struct admin *admin, struct health_query query, struct buf *out);
 
 /* ---- status.c: JSON, with what the connection's principal may describe ---- */
 void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out);

@@ -1,4 +1,5 @@
 /* admin_check.c - the invariants of struct admin. */
+#include "broker/front/health/node_report.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/call_limits.h"
 
@@ -18,5 +19,5 @@ void admin_check(const struct admin *admin)
     check_survey(&admin->own_groups);
     check_survey(&admin->all_groups);
     rest_check(&admin->rest);
-    node_report_check(admin->report);
+    node_report_check(admin->health.report);
 }

@@ -146,7 +146,7 @@ static void fail(struct http_login *login, const char *mechanism, const char *re
 
 static bool can_check(const struct admin *admin)
 {
-    return access_has_metadata(admin) && session_can_sign(admin);
+    return health_has_metadata(&admin->health) && session_can_sign(admin);
 }
 
 static bool may_guess(const struct admin *admin, enum http_listener http, const char *peer)
@@ -506,7 +506,7 @@ static void reject_unavailable(struct http_conn *conn)
     struct arena arena = {0};
     struct str voters = voter_checks_describe(admin->quorum, false, &arena);
     struct str why = STR("it is starting, or the identity provider is slow; try again");
-    if (voters.size > 0 && !access_has_metadata(admin))
+    if (voters.size > 0 && !health_has_metadata(&admin->health))
         why = arena_printf(&arena, "it cannot start, as the metadata quorum has no leader: %.*s",
                            STR_ARG(voters));
 
@@ -528,7 +528,7 @@ void login_reject(struct http_conn *conn, enum login_result result)
         http_add_header(conn, "Retry-After", STR("1"));
 
     const struct admin *admin = conn->http->owner;
-    if ((result == LOGIN_NONE || result == LOGIN_FAILED) && access_has_metadata(admin) &&
+    if ((result == LOGIN_NONE || result == LOGIN_FAILED) && health_has_metadata(&admin->health) &&
         !access_takes_passwords(admin))
         reject_without_passwords(conn, result);
     else if (result == LOGIN_NONE)

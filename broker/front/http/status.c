@@ -7,9 +7,9 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
+#include "broker/front/health/metrics_loops.h"
+#include "broker/front/health/replica_health.h"
 #include "broker/front/http/access.h"
-#include "broker/front/http/metrics_loops.h"
-#include "broker/front/http/replica_health.h"
 #include "common/printable.h"
 #include "common/version.h"
 #include "messages.h"
@@ -154,11 +154,11 @@ static void print_node(struct admin *admin, struct buf *out)
     struct usage usage = {0};
     uint64_t requests = 0;
     struct quantiles times;
-    size_t connections = (size_t)loops_connections(admin, -1);
+    size_t connections = (size_t)loops_connections(&admin->health, -1);
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
         traffic_add(&sum, traffic);
     for (int i = 0; i < REQUEST_KINDS; i++)
-        requests += loops_request_times(admin, i, &times) ? times.count : 0;
+        requests += loops_request_times(&admin->health, i, &times) ? times.count : 0;
     if (admin->runtime->env->ops->usage)
         admin->runtime->env->ops->usage(admin->runtime->env, &usage);
     buf_printf(out,
@@ -174,7 +174,7 @@ static void print_node(struct admin *admin, struct buf *out)
                (long long)(usage.cpu_ns / 1000000));
     static const int16_t kinds[] = {API_PRODUCE, API_FETCH, API_METADATA};
     for (size_t i = 0; i < countof(kinds); i++) {
-        bool any = loops_request_times(admin, kinds[i], &times);
+        bool any = loops_request_times(&admin->health, kinds[i], &times);
         buf_printf(out, "%s\"%s\":%.3f", i ? "," : "", wire_apis[kinds[i]].name,
                    any ? (double)quantiles_at(&times, 0.99, env_now(admin->runtime->env)) / 1000 : 0.0);
     }

@@ -375,7 +375,7 @@ static void run(struct process *process)
         look_after_doors(process);
         if (!process->open && node_serves_clients(node) && live_listeners_are_ready(process->live)) {
             process->open = true;
-            node->admin->awaits_listeners = false;
+            node->admin->health.awaits_listeners = false;
             if (!open_doors(process, false)) {
                 process->status = 1;
                 return;
@@ -476,7 +476,7 @@ int cli_server(int argc, char **argv)
     process.live = live_listeners_new(&process.shell, process.node, process.keys,
                                       (struct listener_sockets){&process, get_socket, set_socket});
     process.node->admin->certificates = http_certificates_of(process.keys);
-    process.node->admin->awaits_listeners = process.node->runtime.roles.broker;
+    process.node->admin->health.awaits_listeners = process.node->runtime.roles.broker;
     private_files_restrict(&process.node->log_dirs);
     private_files_log_warnings(&process.node->runtime, argc > 0 && *argv[0] != '-' ? argv[0] : NULL);
     settings_log_warnings(&process.node->runtime.logger);

@@ -4,7 +4,8 @@
 #include "broker/base/metadata/clock_record.h"
 #include "broker/base/metadata/rules.h"
 #include "broker/core/replica/aside.h"
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
+#include "broker/front/http/admin.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/controller/ghost.h"
@@ -272,7 +273,7 @@ static void check_doctor(const struct world *world, const struct node *node, con
 {
     struct arena arena = {0};
     struct describe_node_response *response = wire_new(&arena, describe_node_response);
-    directory_health_describe(node->admin, &arena, response);
+    directory_health_describe(&node->admin->health, &arena, response);
 
     if (response->findings.count == 0)
         world_fail(world, "X1",

@@ -1,6 +1,7 @@
-/* failover_history_test.c - broker/front/http/failovers.h against a model, under random failures and returns.
+/* failover_history_test.c - broker/front/health/failovers.h against a model, under random failures and
+ * returns.
  */
-#include "broker/front/http/failovers.h"
+#include "broker/front/health/failovers.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -9,7 +9,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/telemetry/exposition.h"
 #include "broker/core/replica/ownership.h"
-#include "broker/front/http/replica_health.h"
+#include "broker/front/health/replica_health.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #include "broker/base/telemetry/exposition.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/front/diagnosis/backup_status.h"
+#include "broker/front/health/node_report.h"
 #include "broker/front/http/metrics/metrics.h"
-#include "broker/front/http/node_report.h"
 #include "broker/services/remote/remote.h"
 
 static void put_state(const struct backup_status *status, struct buf *out)
@@ -68,7 +68,7 @@ void metrics_of_backup(const struct admin *admin, struct buf *out)
 
     backup_facts_collect(&admin->view->settings, &arena, &node.backup);
     node.backup.ahead_ms = replicas_cut_time(admin->replicas) - node.now_ms;
-    node.started_ms = node.now_ms - node_report_uptime_ms(admin);
+    node.started_ms = node.now_ms - health_uptime_ms(&admin->health);
 
     const char *problem = remote_problem(admin->remote);
     if (problem)

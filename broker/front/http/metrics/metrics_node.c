@@ -2,10 +2,10 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/telemetry/exposition.h"
 #include "broker/core/replica/wall_clock.h"
+#include "broker/front/health/metrics_loops.h"
+#include "broker/front/health/node_health.h"
+#include "broker/front/health/replica_health.h"
 #include "broker/front/http/metrics/metrics.h"
-#include "broker/front/http/metrics_loops.h"
-#include "broker/front/http/node_health.h"
-#include "broker/front/http/replica_health.h"
 #include "common/version.h"
 #include "messages.h"
 
@@ -32,7 +32,7 @@ static void tell_process(struct admin *admin, struct buf *out)
         return;
     env->ops->usage(env, &usage);
     int threads;
-    int64_t loops_ns = loops_cpu_ns(admin, &threads);
+    int64_t loops_ns = loops_cpu_ns(&admin->health, &threads);
     if (!admin->seen_ns) /* It began with the process. */
         admin->seen_ns = now_ns - (env_wall(env) - usage.start_ms) * NS_PER_MS - 1;
     if (now_ns - admin->seen_ns >= (int64_t)IDLE_MS * NS_PER_MS || admin->idle < 0) {
@@ -111,7 +111,7 @@ static void tell_requests(const struct admin *admin, struct buf *out)
         "Total request time in milliseconds, including waits; quantiles cover the last 1 to 2 minutes");
     for (int kind = 0; kind < REQUEST_KINDS; kind++) {
         struct quantiles sum, *taken = &sum;
-        if (!loops_request_times(admin, kind, &sum))
+        if (!loops_request_times(&admin->health, kind, &sum))
             continue;
         labels.size = 0;
         label_kind(&labels, kind);
@@ -142,7 +142,7 @@ static void tell_connections(const struct admin *admin, struct buf *out)
             continue;
         label_put(&labels, "listener", str_of(admin->view->listeners.list[i].name));
         label_put(&labels, "networkProcessor", STR("0"));
-        metric_put(out, name, &labels, loops_connections(admin, i));
+        metric_put(out, name, &labels, loops_connections(&admin->health, i));
         buf_free(&labels);
     }
 }
@@ -156,7 +156,7 @@ static void tell_dropped(const struct admin *admin, struct buf *out)
     for (int i = 0; i < DROPPED_KINDS; i++) {
         struct buf labels = {0};
         label_put(&labels, "reason", str_of(reasons[i]));
-        metric_put(out, name, &labels, (int64_t)loops_dropped(admin, (enum dropped)i));
+        metric_put(out, name, &labels, (int64_t)loops_dropped(&admin->health, (enum dropped)i));
         buf_free(&labels);
     }
 }
@@ -327,11 +327,11 @@ static void tell_for_all(const struct admin *admin, struct buf *out)
 void metrics_of_node(struct admin *admin, struct buf *out)
 {
     tell_process(admin, out);
-    metrics_of_loops(admin, out);
+    metrics_of_loops(&admin->health, out);
     tell_raft(admin, out);
     metrics_of_quorum(admin, out);
     metrics_of_dirs(admin, out);
-    node_health_put_metrics(admin, out);
+    node_health_put_metrics(&admin->health, out);
     tell_requests(admin, out);
     tell_connections(admin, out);
     tell_dropped(admin, out);

@@ -57,7 +57,7 @@ static void put_calls(struct buf *out, const struct registry_status *status)
 void metrics_of_registry(const struct admin *admin, struct buf *out)
 {
     struct registry_status status = registry_status_of(admin->registry);
-    if (!admin->has_registry_listener && !status.is_following)
+    if (!admin->health.has_registry_listener && !status.is_following)
         return;
 
     put_contents(out, registry_state_of(admin->registry));

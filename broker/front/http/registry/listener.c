@@ -72,7 +72,7 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
         return;
 
     /* Only the metadata tells whether the cluster has authentication. */
-    if (!access_has_metadata(admin)) {
+    if (!health_has_metadata(&admin->health)) {
         http_add_header(conn, "Retry-After", STR("1"));
         reject(conn, 503,
                "This broker is starting and has no metadata yet; try again, or ask another broker");
@@ -106,7 +106,7 @@ struct registry_listener *registry_listener_new(struct admin *admin, struct regi
 {
     struct runtime *runtime = admin->runtime;
     struct registry_listener *listener = mem_zalloc(sizeof *listener);
-    verify(admin->has_registry_listener);
+    verify(admin->health.has_registry_listener);
     verify(registry);
 
     listener->registry = registry;

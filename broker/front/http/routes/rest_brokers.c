@@ -1,9 +1,9 @@
 /* rest_brokers.c - GET /v1/overview, /v1/brokers and /v1/brokers/{id}; see rest_cluster.h. */
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/min_isr.h"
-#include "broker/front/http/replica_health.h"
+#include "broker/front/health/replica_health.h"
+#include "broker/front/health/samples.h"
 #include "broker/front/http/routes/rest_cluster.h"
-#include "broker/front/http/samples.h"
 
 #include <math.h>
 

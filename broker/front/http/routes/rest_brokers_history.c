@@ -1,6 +1,6 @@
 /* rest_brokers_history.c - the samples of several brokers as one series; see rest_cluster.h and samples.h. */
+#include "broker/front/health/samples.h"
 #include "broker/front/http/routes/rest_cluster.h"
-#include "broker/front/http/samples.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
  * after the record's timestamp. So the timestamp minus any such silence is not later than that sign, and
  * the shortest silence gives the closest bound. No two machines' clocks are compared for it.
  */
-#include "broker/front/http/failovers.h"
+#include "broker/front/health/failovers.h"
 #include "broker/front/http/routes/rest_cluster.h"
 
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include "broker/front/http/routes/rest_topics.h"
 
 #include "broker/base/metadata/deleted_topics.h"
+#include "broker/front/health/replica_health.h"
 #include "broker/front/http/admin.h"
-#include "broker/front/http/replica_health.h"
 #include "broker/front/http/routes/rest_routes.h"
 
 #include <stdlib.h>

@@ -1,16 +1,13 @@
 /* node_report.c - see node_report.h. */
-#include "broker/front/http/node_report.h"
+#include "broker/front/health/node_report.h"
 
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replication/fetcher.h"
-#include "broker/front/http/access.h"
-#include "broker/front/http/admin.h"
-#include "broker/front/http/consoles.h"
-#include "broker/front/http/failovers.h"
-#include "broker/front/http/metrics_loops.h"
-#include "broker/front/http/node_backup.h"
-#include "broker/front/http/node_health.h"
-#include "broker/front/http/samples.h"
+#include "broker/front/diagnosis/backup_status.h"
+#include "broker/front/health/failovers.h"
+#include "broker/front/health/metrics_loops.h"
+#include "broker/front/health/node_health.h"
+#include "broker/front/health/samples.h"
 #include "common/version.h"
 
 enum { ROUNDING_MS = 2 }; /* Between the wall clock and the monotonic one. */
@@ -24,16 +21,14 @@ struct node_report {
         contacts;   /* Id of a broker or quorum leader -> int64_t: its last sign of life in the quorum. */
     int32_t leader; /* The last one known; -1: none. */
     bool leader_resigned;
-    int64_t started_ms;
 };
 
-struct node_report *node_report_new(struct admin *admin)
+struct node_report *node_report_new(struct health *health, bool keeps_samples)
 {
     struct node_report *report = mem_zalloc(sizeof *report);
     report->leader = -1;
-    report->started_ms = env_now(admin->runtime->env);
-    if (admin->runtime->roles.broker && admin->full)
-        report->samples = samples_start(admin);
+    if (health->runtime->roles.broker && keeps_samples)
+        report->samples = samples_start(health);
     return report;
 }
 
@@ -54,37 +49,32 @@ void node_report_check(const struct node_report *report)
     failovers_check(&report->failovers);
 }
 
-int64_t node_report_uptime_ms(const struct admin *admin)
-{
-    return env_now(admin->runtime->env) - admin->report->started_ms;
-}
-
 /* ---- signs of life ---- */
 
-void node_report_on_contact(struct admin *admin, int32_t id)
+void node_report_on_contact(struct health *health, int32_t id)
 {
-    struct node_report *report = admin->report;
+    struct node_report *report = health->report;
     int64_t *contact_ms = map_get_int(&report->contacts, id);
     if (!contact_ms) {
-        if (id != report->leader && !image_broker(admin->view->image, id))
+        if (id != report->leader && !image_broker(health->view->image, id))
             return;
         contact_ms = mem_alloc(sizeof *contact_ms);
         map_put_int(&report->contacts, id, contact_ms);
     }
-    *contact_ms = env_now(admin->runtime->env);
+    *contact_ms = env_now(health->runtime->env);
 }
 
 /* -1: this process has never heard from it. */
-static int64_t silence_in_quorum(const struct admin *admin, int32_t id)
+static int64_t silence_in_quorum(const struct health *health, int32_t id)
 {
-    const int64_t *contact_ms = map_get_int(&admin->report->contacts, id);
-    return contact_ms && id != admin->runtime->id ? env_now(admin->runtime->env) - *contact_ms : -1;
+    const int64_t *contact_ms = map_get_int(&health->report->contacts, id);
+    return contact_ms && id != health->runtime->id ? env_now(health->runtime->env) - *contact_ms : -1;
 }
 
-static int64_t silence_of_broker(const struct admin *admin, int32_t id)
+static int64_t silence_of_broker(const struct health *health, int32_t id)
 {
-    const struct loops *loops = admin->server->loop->loops;
-    int64_t now_ms = env_now(admin->runtime->env), silent_ms = silence_in_quorum(admin, id);
+    const struct loops *loops = health->server->loop->loops;
+    int64_t now_ms = env_now(health->runtime->env), silent_ms = silence_in_quorum(health, id);
     for (int number = 0; number <= loops->started; number++) {
         const struct fetcher *fetcher;
         for (size_t at = 0; map_next(&loops->at[number]->replication->fetchers, &at, &fetcher);)
@@ -95,33 +85,33 @@ static int64_t silence_of_broker(const struct admin *admin, int32_t id)
     return silent_ms;
 }
 
-void node_report_on_record(struct admin *admin, const struct meta_record *record)
+void node_report_on_record(struct health *health, const struct meta_record *record)
 {
-    struct node_report *report = admin->report;
+    struct node_report *report = health->report;
     struct failover *failed =
-        failovers_on_record(&report->failovers, admin->view->image, record, admin->view->decided_ms);
+        failovers_on_record(&report->failovers, health->view->image, record, health->view->decided_ms);
     if (record->type == META_BROKER_GONE)
         mem_free(map_remove_int(&report->contacts, record->broker.id));
-    if (!failed || !admin->runtime->published)
+    if (!failed || !health->runtime->published)
         return;
     /* A node that applies the record late may have heard from the broker after its return. */
-    int64_t silent_ms = silence_of_broker(admin, failed->broker);
-    if (silent_ms >= 0 && env_wall(admin->runtime->env) - silent_ms <= failed->fenced_ms + ROUNDING_MS)
+    int64_t silent_ms = silence_of_broker(health, failed->broker);
+    if (silent_ms >= 0 && env_wall(health->runtime->env) - silent_ms <= failed->fenced_ms + ROUNDING_MS)
         failed->silent_ms = silent_ms;
 }
 
 /* After a longer silence it is more likely a process that has restarted. */
-void node_report_on_resigned(struct admin *admin, int32_t id)
+void node_report_on_resigned(struct health *health, int32_t id)
 {
-    int64_t silent_ms = silence_in_quorum(admin, id);
-    if (id == admin->report->leader && silent_ms >= 0 && silent_ms < admin->quorum->raft.config.fetch_ms)
-        admin->report->leader_resigned = true;
+    int64_t silent_ms = silence_in_quorum(health, id);
+    if (id == health->report->leader && silent_ms >= 0 && silent_ms < health->quorum->raft.config.fetch_ms)
+        health->report->leader_resigned = true;
 }
 
-void node_report_on_leader(struct admin *admin, int32_t id, int32_t epoch)
+void node_report_on_leader(struct health *health, int32_t id, int32_t epoch)
 {
-    struct node_report *report = admin->report;
-    int64_t silent_ms = silence_in_quorum(admin, report->leader);
+    struct node_report *report = health->report;
+    int64_t silent_ms = silence_in_quorum(health, report->leader);
     if (id < 0)
         return;
     if (id != report->leader && silent_ms >= 0)
@@ -130,9 +120,9 @@ void node_report_on_leader(struct admin *admin, int32_t id, int32_t epoch)
                                                      .leader_id = id,
                                                      .previous_id = report->leader,
                                                      .controlled = report->leader_resigned,
-                                                     .at_ms = env_wall(admin->runtime->env),
+                                                     .at_ms = env_wall(health->runtime->env),
                                                      .silent_ms = silent_ms};
-    if (id != report->leader && !image_broker(admin->view->image, report->leader))
+    if (id != report->leader && !image_broker(health->view->image, report->leader))
         mem_free(map_remove_int(&report->contacts, report->leader));
     report->leader = id;
     report->leader_resigned = false;
@@ -171,15 +161,15 @@ static void describe_failovers(const struct node_report *report, struct arena *a
         response->elections.items[i] = report->elections[i];
 }
 
-static void describe_requests(const struct admin *admin, struct arena *arena,
+static void describe_requests(const struct health *health, struct arena *arena,
                               struct describe_node_response *response)
 {
-    int64_t now_ms = env_now(admin->runtime->env);
+    int64_t now_ms = env_now(health->runtime->env);
     wire_array(arena, &response->requests, describe_node_response_request, REQUEST_KINDS);
     response->requests.count = 0;
     for (int kind = 0; kind < REQUEST_KINDS; kind++) {
         struct quantiles times;
-        if (!loops_request_times(admin, kind, &times))
+        if (!loops_request_times(health, kind, &times))
             continue;
         bool is_recent = false;
         for (unsigned i = 0; i < QUANTILES_BUCKETS; i++)
@@ -192,11 +182,11 @@ static void describe_requests(const struct admin *admin, struct arena *arena,
     }
 }
 
-static void describe_usage(const struct admin *admin, struct arena *arena,
+static void describe_usage(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    struct env *env = admin->runtime->env;
-    struct topic_traffic traffic = traffic_total(&admin->replicas->traffics);
+    struct env *env = health->runtime->env;
+    struct topic_traffic traffic = traffic_total(&health->replicas->traffics);
     struct usage usage;
     if (env->ops->usage) {
         env->ops->usage(env, &usage);
@@ -209,16 +199,16 @@ static void describe_usage(const struct admin *admin, struct arena *arena,
     response->bytes_out = (int64_t)traffic.bytes_out;
     response->replica_bytes_in = (int64_t)traffic.replica_bytes_in;
     response->replica_bytes_out = (int64_t)traffic.replica_bytes_out;
-    response->connections = loops_connections(admin, -1);
-    describe_requests(admin, arena, response);
+    response->connections = loops_connections(health, -1);
+    describe_requests(health, arena, response);
 }
 
 /* The first to expire of those that are due, or else of all. */
-static void describe_certificate(const struct admin *admin, struct describe_node_response *response)
+static void describe_certificate(const struct health *health, struct describe_node_response *response)
 {
-    for (int i = 0; i < admin->auth->certificate_count; i++) {
-        const struct certificate *certificate = &admin->auth->certificates[i];
-        bool is_due = certificate_is_due(certificate, admin->runtime->env);
+    for (int i = 0; i < health->auth->certificate_count; i++) {
+        const struct certificate *certificate = &health->auth->certificates[i];
+        bool is_due = certificate_is_due(certificate, health->runtime->env);
         if (i == 0 || is_due > response->certificate_is_due ||
             (is_due == response->certificate_is_due && certificate->end_ms < response->certificate_end_ms)) {
             response->certificate_end_ms = certificate->end_ms;
@@ -242,7 +232,7 @@ static void add_tiered_partition(struct describe_node_response_tiered_topic *top
     topic->delete_lag_segments += figures.delete_lag_segments;
 }
 
-static void describe_tiers(const struct admin *admin, struct arena *arena,
+static void describe_tiers(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
     static const char *const names[TIER_OPERATIONS] = {[TIER_COPY] = "upload",
@@ -252,14 +242,14 @@ static void describe_tiers(const struct admin *admin, struct arena *arena,
     struct describe_node_response_tiered_topic *topic;
     const struct partition *partition;
     struct map topics = {0};
-    response->store_problem = arena_str(arena, str_of(remote_problem(admin->remote)));
+    response->store_problem = arena_str(arena, str_of(remote_problem(health->remote)));
     wire_array(arena, &response->store_operations, describe_node_response_store_operation, TIER_OPERATIONS);
     for (int i = 0; i < TIER_OPERATIONS; i++) {
-        struct tier_counts counts = tier_counts_read(&admin->remote->counts[i]);
+        struct tier_counts counts = tier_counts_read(&health->remote->counts[i]);
         response->store_operations.items[i] = (struct describe_node_response_store_operation){
             str_of(names[i]), (int64_t)counts.requests, (int64_t)counts.errors, (int64_t)counts.bytes};
     }
-    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
+    for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);) {
         if (!partition->tier || !partition->log || partition->role != PARTITION_LEADER)
             continue;
         if (!(topic = map_get_str(&topics, str_of(partition->topic)))) {
@@ -275,29 +265,27 @@ static void describe_tiers(const struct admin *admin, struct arena *arena,
     map_free(&topics);
 }
 
-void node_report_describe(struct admin *admin, const struct describe_node_request *request,
+void node_report_describe(struct health *health, const struct describe_node_request *request,
                           struct arena *arena, struct describe_node_response *response)
 {
-    response->node_id = admin->runtime->id;
+    response->node_id = health->runtime->id;
     response->version = STR(CAIRN_VERSION);
-    response->console_url = consoles_describe(admin->consoles, arena);
-    response->requires_login = access_requires_login(admin);
-    response->now_ms = env_wall(admin->runtime->env);
-    response->has_store = admin->remote->store != NULL;
-    describe_certificate(admin, response);
+    response->now_ms = env_wall(health->runtime->env);
+    response->has_store = health->remote->store != NULL;
+    describe_certificate(health, response);
     if (request->include_health)
-        node_health_describe(admin, arena, response);
+        node_health_describe(health, arena, response);
     if (request->include_usage)
-        describe_usage(admin, arena, response);
-    if (request->include_history && admin->report->samples)
-        samples_describe(admin->report->samples, arena, response);
+        describe_usage(health, arena, response);
+    if (request->include_history && health->report->samples)
+        samples_describe(health->report->samples, arena, response);
     if (request->include_failovers)
-        describe_failovers(admin->report, arena, response);
-    if (request->include_tiers && (response->has_store || remote_lacks_store(admin->remote)))
-        describe_tiers(admin, arena, response);
+        describe_failovers(health->report, arena, response);
+    if (request->include_tiers && (response->has_store || remote_lacks_store(health->remote)))
+        describe_tiers(health, arena, response);
     if (request->include_backup) {
-        response->started_ms = response->now_ms - node_report_uptime_ms(admin);
-        node_backup_describe(admin, arena, &response->backup);
-        backup_facts_list_excluded(&admin->view->settings, arena, &response->backup);
+        response->started_ms = response->now_ms - health_uptime_ms(health);
+        node_backup_describe(health, arena, &response->backup);
+        backup_facts_list_excluded(&health->view->settings, arena, &response->backup);
     }
 }

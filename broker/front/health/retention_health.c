@@ -1,6 +1,6 @@
 /* retention_health.c - what retention took from the cluster's own readers; see replica/retention_wait.h. */
 #include "broker/core/replica/replicas.h"
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
 
 enum { LISTED_MAX = 10 };
 
@@ -26,14 +26,15 @@ static void add_loss(const struct partition *partition, struct arena *arena,
     buf_free(&readers);
 }
 
-void retention_health_describe(const struct admin *admin, struct arena *arena,
+void retention_health_describe(const struct health *health, struct arena *arena,
                                struct describe_node_response *response)
 {
     const struct partition *partition;
-    int64_t now_ms = env_now(admin->runtime->env);
+    int64_t now_ms = env_now(health->runtime->env);
     int64_t count = 0;
 
-    for (size_t at = 0; admin->replicas && map_next(&admin->replicas->partitions, &at, (void *)&partition);) {
+    for (size_t at = 0;
+         health->replicas && map_next(&health->replicas->partitions, &at, (void *)&partition);) {
         const struct retention_wait *wait = &partition->retention_wait;
         bool is_recent = wait->lost_readers && now_ms - wait->lost_ms < RETENTION_LOSS_KEPT_MS;
         if (is_recent && !partition->is_deleted && ++count <= LISTED_MAX)
@@ -44,6 +45,6 @@ void retention_health_describe(const struct admin *admin, struct arena *arena,
         node_health_add_finding(arena, response,
                                 arena_printf(arena,
                                              "broker %d has removed such records of %lld more partitions",
-                                             admin->runtime->id, (long long)count - LISTED_MAX),
+                                             health->runtime->id, (long long)count - LISTED_MAX),
                                 STR("Only the first ones are listed."), STR("read that broker's log"));
 }

@@ -5,8 +5,8 @@
  *
  * PURE. SPEC: KIP-352.
  */
-#ifndef BROKER_HTTP_REPLICA_HEALTH_H
-#define BROKER_HTTP_REPLICA_HEALTH_H
+#ifndef BROKER_HEALTH_REPLICA_HEALTH_H
+#define BROKER_HEALTH_REPLICA_HEALTH_H
 
 #include "broker/base/metadata/meta_record.h"
 

@@ -4,13 +4,13 @@
  * Only what another node would do better makes a node unready: taking one out of service since a disk of its
  * own has failed, or while it loads the groups of a neighbour that has just died, would make things worse.
  */
+#include "broker/front/health/health.h"
 #include "broker/base/sasl/provider.h"
 #include "broker/base/sasl/sasl.h"
 #include "broker/coordinators/coordinator/owners.h"
 #include "broker/core/quorum/voter_checks.h"
-#include "broker/front/http/admin.h"
-#include "broker/front/http/node_health.h"
-#include "broker/front/http/replica_health.h"
+#include "broker/front/health/node_health.h"
+#include "broker/front/health/replica_health.h"
 #include "common/printable.h"
 
 #include <stdarg.h>
@@ -42,18 +42,19 @@ static void check(struct report *report, const char *name, bool needed, const ch
     }
 }
 
-static const char *service_problem(const struct admin *admin)
+static const char *service_problem(const struct health *health)
 {
-    if (admin->runtime->state == NODE_LEAVING || admin->runtime->state == NODE_STOPPED)
+    if (health->runtime->state == NODE_LEAVING || health->runtime->state == NODE_STOPPED)
         return "this node is shutting down";
-    if (!admin->runtime->roles.broker)
+    if (!health->runtime->roles.broker)
         return "";
-    if (admin->runtime->state == NODE_STARTING)
+    if (health->runtime->state == NODE_STARTING)
         return "the broker has not registered with the controller yet";
-    if (admin->replicas->loops->is_stuck)
+    if (health->replicas->loops->is_stuck)
         return "a data loop has been stalled for broker.session.timeout.ms, so the broker sends no "
                "heartbeats";
-    if (admin->runtime->state == NODE_FENCED || !image_broker_alive(admin->view->image, admin->runtime->id))
+    if (health->runtime->state == NODE_FENCED ||
+        !image_broker_alive(health->view->image, health->runtime->id))
         return "the controller has fenced this broker";
     return "";
 }
@@ -96,34 +97,34 @@ static const char *controller_problem(const struct quorum *quorum)
 }
 
 /* Until then a broker does not know its partitions, so the checks of them have nothing to examine. */
-static bool awaits_metadata(const struct admin *admin)
+static bool awaits_metadata(const struct health *health)
 {
-    return admin->runtime->roles.broker && !admin->runtime->published;
+    return health->runtime->roles.broker && !health->runtime->published;
 }
 
-bool health_awaits_store(const struct admin *admin)
+bool health_awaits_store(const struct health *health)
 {
-    return admin->remote->store && admin->runtime->roles.broker && !admin->remote->probe.has_run &&
-           !remote_problem(admin->remote);
+    return health->remote->store && health->runtime->roles.broker && !health->remote->probe.has_run &&
+           !remote_problem(health->remote);
 }
 
-int64_t health_stalled_loop_ms(const struct admin *admin)
+int64_t health_stalled_loop_ms(const struct health *health)
 {
-    const struct loop *loop = loops_most_stalled(admin->replicas->loops);
+    const struct loop *loop = loops_most_stalled(health->replicas->loops);
     return loop && loop->stalled_ms >= LOOP_STALL_REPORTED_MS ? loop->stalled_ms : 0;
 }
 
-static void check_dirs(struct report *report, const struct admin *admin)
+static void check_dirs(struct report *report, const struct health *health)
 {
     struct buf problem = {0};
-    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++)
-        if (admin->log_dirs->dirs.items[i]->failed)
+    for (size_t i = 0; i < health->log_dirs->dirs.count; i++)
+        if (health->log_dirs->dirs.items[i]->failed)
             buf_printf(&problem, "%s%s", problem.size ? ", " : "log directories offline: ",
-                       admin->log_dirs->dirs.items[i]->path);
-    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++)
-        if (admin->log_dirs->dirs.items[i]->full)
+                       health->log_dirs->dirs.items[i]->path);
+    for (size_t i = 0; i < health->log_dirs->dirs.count; i++)
+        if (health->log_dirs->dirs.items[i]->full)
             buf_printf(&problem, "%s%s is full", problem.size ? "; " : "",
-                       admin->log_dirs->dirs.items[i]->path);
+                       health->log_dirs->dirs.items[i]->path);
     buf_put_u8(&problem, 0);
     check(report, "directories", false, (char *)problem.data);
     buf_free(&problem);
@@ -134,14 +135,14 @@ bool health_is_corrupt(const struct partition *partition)
     return partition->log ? partition_figures(partition).corrupt_ranges > 0 : partition->damaged;
 }
 
-static void check_records(struct report *report, const struct admin *admin)
+static void check_records(struct report *report, const struct health *health)
 {
     struct buf problem = {0};
     const struct partition *partition;
-    int64_t count = admin->quorum->scrubber.damaged > 0;
+    int64_t count = health->quorum->scrubber.damaged > 0;
     if (count)
         buf_printf(&problem, "corrupt records on disk: %s-0", METADATA_TOPIC);
-    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
+    for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);)
         if (health_is_corrupt(partition) && count++ < NAMED_MOST)
             buf_printf(&problem, "%s%s-%d",
                        problem.size ? ", " : "corrupt records on disk: ", partition->topic, partition->index);
@@ -152,26 +153,26 @@ static void check_records(struct report *report, const struct admin *admin)
     buf_free(&problem);
 }
 
-static void check_coordinators(struct report *report, const struct admin *admin)
+static void check_coordinators(struct report *report, const struct health *health)
 {
     char problem[96] = "";
-    int loading = coordinators_loading(admin->coordinators);
+    int loading = coordinators_loading(health->coordinators);
     if (loading)
         snprintf(problem, sizeof problem, "coordinator partitions still loading groups or transactions: %d",
                  loading);
-    check(report, "coordinators", false, awaits_metadata(admin) ? not_checked : problem);
+    check(report, "coordinators", false, awaits_metadata(health) ? not_checked : problem);
 }
 
-static void check_certificates(struct report *report, const struct admin *admin)
+static void check_certificates(struct report *report, const struct health *health)
 {
     struct buf problem = {0};
-    for (int i = 0; i < admin->auth->certificate_count; i++) {
-        const struct certificate *one = &admin->auth->certificates[i];
-        double days = certificate_days(one, admin->runtime->env);
+    for (int i = 0; i < health->auth->certificate_count; i++) {
+        const struct certificate *one = &health->auth->certificates[i];
+        double days = certificate_days(one, health->runtime->env);
         if (days <= 0)
             buf_printf(&problem, "%sTLS certificate of listener %s has expired", problem.size ? ", " : "",
                        one->listener);
-        else if (certificate_is_due(one, admin->runtime->env))
+        else if (certificate_is_due(one, health->runtime->env))
             buf_printf(&problem, "%sTLS certificate of listener %s expires in %.1f days",
                        problem.size ? ", " : "", one->listener, days);
     }
@@ -180,27 +181,27 @@ static void check_certificates(struct report *report, const struct admin *admin)
     buf_free(&problem);
 }
 
-static void check_listeners(struct report *report, const struct admin *admin)
+static void check_listeners(struct report *report, const struct health *health)
 {
     struct buf problems = {0};
-    listener_health_put_problems(admin, &problems);
+    listener_health_put_problems(health, &problems);
     if (!problems.size)
         return;
 
     buf_put_u8(&problems, 0);
-    check(report, "listeners", listener_health_rejects_brokers(admin), (char *)problems.data);
+    check(report, "listeners", listener_health_rejects_brokers(health), (char *)problems.data);
     buf_free(&problems);
 }
 
 /* A listener that is added to all running brokers must not take them all out of a load balancer. */
-static void check_oauth(struct report *report, const struct admin *admin)
+static void check_oauth(struct report *report, const struct health *health)
 {
     struct buf problems = {0};
     bool is_used = false, needed = false;
 
-    for (int i = 0; i < admin->view->listeners.count; i++) {
-        const struct listener *listener = &admin->view->listeners.list[i];
-        const struct sasl_door *door = admin->auth->doors[i];
+    for (int i = 0; i < health->view->listeners.count; i++) {
+        const struct listener *listener = &health->view->listeners.list[i];
+        const struct sasl_door *door = health->auth->doors[i];
         if (listener->removed || !door || !door->has[SASL_OAUTHBEARER])
             continue;
 
@@ -220,67 +221,67 @@ static void check_oauth(struct report *report, const struct admin *admin)
     buf_free(&problems);
 }
 
-static void list_certificates(const struct admin *admin, struct buf *out)
+static void list_certificates(const struct health *health, struct buf *out)
 {
-    for (int i = 0; i < admin->auth->certificate_count; i++)
+    for (int i = 0; i < health->auth->certificate_count; i++)
         buf_printf(out, "%s{\"listener\":\"%s\",\"days\":%.1f}", i ? "," : "",
-                   admin->auth->certificates[i].listener,
-                   certificate_days(&admin->auth->certificates[i], admin->runtime->env));
+                   health->auth->certificates[i].listener,
+                   certificate_days(&health->auth->certificates[i], health->runtime->env));
 }
 
 /*
  * Paces a rolling restart: the next broker may stop once this one is back in its ISRs. After that the check
  * always passes, or followers that lag under load could take all brokers out of a load balancer at once.
  */
-static void check_isr(struct report *report, struct admin *admin)
+static void check_isr(struct report *report, struct health *health)
 {
     enum { PROBLEM_SIZE = 96 };
     char problem[PROBLEM_SIZE] = "";
     const struct partition *partition;
-    int32_t id = admin->runtime->id;
+    int32_t id = health->runtime->id;
     int behind = 0;
-    for (size_t at = 0; !admin->rejoined_isr && map_next(&admin->replicas->partitions, &at, &partition);) {
+    for (size_t at = 0; !health->rejoined_isr && map_next(&health->replicas->partitions, &at, &partition);) {
         const struct meta_partition *state = &partition->state;
         behind += state->leader >= 0 && is_out_of_sync(state, id);
     }
     if (behind)
         snprintf(problem, sizeof problem, "replicas that have not rejoined the ISR since the start: %d",
                  behind);
-    check(report, "isr", true, awaits_metadata(admin) ? not_checked : problem);
-    admin->rejoined_isr |= report->ready;
+    check(report, "isr", true, awaits_metadata(health) ? not_checked : problem);
+    health->rejoined_isr |= report->ready;
 }
 
-bool health_report(struct admin *admin, struct health_query query, struct buf *out)
+bool health_report(struct health *health, struct health_query query, struct buf *out)
 {
     bool json = query.json;
     static const char *const states[] = {"starting", "fenced", "running", "leaving", "stopped"};
     struct report report = {.out = out, .json = json, .ready = true};
     if (json)
-        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", admin->runtime->id,
-                   states[admin->runtime->state]);
-    check_quorum(&report, admin->quorum);
+        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", health->runtime->id,
+                   states[health->runtime->state]);
+    check_quorum(&report, health->quorum);
     check(&report, "metadata", true,
-          awaits_metadata(admin) ? "the broker is still catching up with the cluster metadata" : "");
-    check(&report, "service", true, service_problem(admin));
-    if (admin->runtime->roles.controller)
-        check(&report, "controller", false, controller_problem(admin->quorum));
+          awaits_metadata(health) ? "the broker is still catching up with the cluster metadata" : "");
+    check(&report, "service", true, service_problem(health));
+    if (health->runtime->roles.controller)
+        check(&report, "controller", false, controller_problem(health->quorum));
     check(&report, "loops", false,
-          health_stalled_loop_ms(admin) ? "a data loop is stalled; check the disks" : "");
-    check_dirs(&report, admin);
-    check_records(&report, admin);
-    check_coordinators(&report, admin);
-    check_certificates(&report, admin);
-    check_listeners(&report, admin);
-    check_oauth(&report, admin);
-    if (health_awaits_store(admin))
+          health_stalled_loop_ms(health) ? "a data loop is stalled; check the disks" : "");
+    check_dirs(&report, health);
+    check_records(&report, health);
+    check_coordinators(&report, health);
+    check_certificates(&report, health);
+    check_listeners(&report, health);
+    check_oauth(&report, health);
+    if (health_awaits_store(health))
         check(&report, "store", false, not_checked);
-    else if (admin->remote->store || remote_lacks_store(admin->remote))
-        check(&report, "store", false, remote_problem(admin->remote) ? remote_problem(admin->remote) : "");
+    else if (health->remote->store || remote_lacks_store(health->remote))
+        check(&report, "store", false, remote_problem(health->remote) ? remote_problem(health->remote) : "");
     if (query.isr)
-        check_isr(&report, admin);
+        check_isr(&report, health);
     if (json) {
         buf_printf(out, "],\"certificates\":[");
-        list_certificates(admin, out);
+        list_certificates(health, out);
         buf_printf(out, "],\"ready\":%s}\n", report.ready ? "true" : "false");
     } else if (report.ready) {
         buf_printf(out, "ok\n");

@@ -1,5 +1,10 @@
-/* registry_health.c - see registry_health.h. */
-#include "broker/front/http/registry_health.h"
+/*
+ * registry_health.c - findings of `doctor` about a _schemas that could lose schemas.
+ *
+ * Where no broker serves it, _schemas is an ordinary topic and has no findings. All brokers give the same
+ * texts, so each is printed once.
+ */
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/cordons.h"
 #include "broker/services/registry/registry.h"
@@ -11,7 +16,7 @@
 enum { SAFE_REPLICAS = 3 };
 
 struct report {
-    const struct admin *admin;
+    const struct health *health;
     const struct topic *topic;
     struct arena *arena;
     struct describe_node_response *response;
@@ -38,10 +43,10 @@ static int32_t count_usable_brokers(const struct image *image)
 /* Two replicas pass where the operator has chosen that number for the internal topics. */
 static void check_replicas(const struct report *report)
 {
-    const struct cluster_view *view = report->admin->view;
+    const struct cluster_view *view = report->health->view;
     const struct meta_partition *partition = &report->topic->partitions[0];
     int32_t replicas = partition->replicas.count - partition->removing.count;
-    int64_t configured = config_int(report->admin->runtime->config, REGISTRY_REPLICAS_CONFIG);
+    int64_t configured = config_int(report->health->runtime->config, REGISTRY_REPLICAS_CONFIG);
 
     bool has_too_few = replicas == 1 || (replicas < SAFE_REPLICAS && replicas < configured);
     if (has_too_few && count_usable_brokers(view->image) >= SAFE_REPLICAS)
@@ -59,7 +64,7 @@ static void check_replicas(const struct report *report)
 /* A managed topic never has an unclean election by its config. */
 static void check_configs(const struct report *report)
 {
-    const struct cluster_view *view = report->admin->view;
+    const struct cluster_view *view = report->health->view;
     struct str name = STR(REGISTRY_TOPIC);
     bool is_managed = topic_is_registry_managed(view->image, name);
 
@@ -73,12 +78,12 @@ static void check_configs(const struct report *report)
             SET_CONFIG "unclean.leader.election.enable=false");
 }
 
-void registry_health_describe(const struct admin *admin, struct arena *arena,
+void registry_health_describe(const struct health *health, struct arena *arena,
                               struct describe_node_response *response)
 {
-    const struct report report = {admin, image_topic(admin->view->image, STR(REGISTRY_TOPIC)), arena,
+    const struct report report = {health, image_topic(health->view->image, STR(REGISTRY_TOPIC)), arena,
                                   response};
-    bool is_served = admin->has_registry_listener || registry_status_of(admin->registry).is_following;
+    bool is_served = health->has_registry_listener || registry_status_of(health->registry).is_following;
     if (!is_served || !report.topic || report.topic->partition_count == 0)
         return;
 

@@ -7,8 +7,8 @@
  *
  * OWNER: struct node_report. THREAD: the control loop.
  */
-#ifndef BROKER_HTTP_SAMPLES_H
-#define BROKER_HTTP_SAMPLES_H
+#ifndef BROKER_HEALTH_SAMPLES_H
+#define BROKER_HEALTH_SAMPLES_H
 
 #include "broker/core/replica/traffic.h"
 #include "common/quantiles.h"
@@ -16,12 +16,12 @@
 #include "common/vec.h"
 #include "messages.h"
 
-struct admin;
+struct health;
 
 enum { SAMPLE_MS = 2000, SAMPLES_KEPT = 300 };
 
 struct samples {
-    struct admin *admin;
+    struct health *health;
     struct timer timer;
     struct describe_node_response_sample list[SAMPLES_KEPT]; /* A ring. */
     uint64_t count;                                          /* In all. */
@@ -33,7 +33,7 @@ struct samples {
     bool had_produce;                    /* In it. Such a request may be completed in the next one. */
 };
 
-struct samples *samples_start(struct admin *admin);
+struct samples *samples_start(struct health *health);
 void samples_free(struct samples *samples); /* May be NULL. */
 void samples_describe(const struct samples *samples, struct arena *arena,
                       struct describe_node_response *response);

@@ -1,8 +1,8 @@
 /* samples.c - see samples.h. */
-#include "broker/front/http/samples.h"
+#include "broker/front/health/samples.h"
 
-#include "broker/front/http/admin.h"
-#include "broker/front/http/metrics_loops.h"
+#include "broker/front/health/health.h"
+#include "broker/front/health/metrics_loops.h"
 
 #define LOAD(counter) __atomic_load_n(&(counter), __ATOMIC_RELAXED)
 
@@ -37,7 +37,7 @@ static void add_since(struct quantiles *sum, const struct quantiles *later, cons
 static void sample_latency(struct samples *samples, int64_t now_ms,
                            struct describe_node_response_sample *sample)
 {
-    struct loops *loops = samples->admin->server->loop->loops;
+    struct loops *loops = samples->health->server->loop->loops;
     struct quantiles added = {.next_ms = INT64_MAX};
     while (samples->produce_times.count <= (size_t)loops->started)
         vec_push(&samples->produce_times, (struct quantiles){0});
@@ -57,7 +57,7 @@ static void sample_latency(struct samples *samples, int64_t now_ms,
 /* An interval is at least half as long as it should be, so no two end at the same multiple. */
 static void schedule(struct samples *samples)
 {
-    struct runtime *runtime = samples->admin->runtime;
+    struct runtime *runtime = samples->health->runtime;
     int64_t left_ms = SAMPLE_MS - env_wall(runtime->env) % SAMPLE_MS;
     samples->taken_ms = env_now(runtime->env);
     timer_set(&runtime->timers, &samples->timer,
@@ -67,8 +67,8 @@ static void schedule(struct samples *samples)
 static void on_interval_end(struct timer *timer)
 {
     struct samples *samples = container_of(timer, struct samples, timer);
-    struct env *env = samples->admin->runtime->env;
-    struct topic_traffic total = traffic_total(&samples->admin->replicas->traffics);
+    struct env *env = samples->health->runtime->env;
+    struct topic_traffic total = traffic_total(&samples->health->replicas->traffics);
     struct describe_node_response_sample *sample = &samples->list[samples->count++ % SAMPLES_KEPT];
     int64_t now_ms = env_now(env), duration_ms = now_ms - samples->taken_ms;
     bool has_produce = total.produces != samples->traffic.produces;
@@ -87,10 +87,10 @@ static void on_interval_end(struct timer *timer)
     schedule(samples);
 }
 
-struct samples *samples_start(struct admin *admin)
+struct samples *samples_start(struct health *health)
 {
     struct samples *samples = mem_zalloc(sizeof *samples);
-    samples->admin = admin;
+    samples->health = health;
     samples->timer.fire = on_interval_end;
     schedule(samples);
     return samples;
@@ -100,7 +100,7 @@ void samples_free(struct samples *samples)
 {
     if (!samples)
         return;
-    timer_cancel(&samples->admin->runtime->timers, &samples->timer);
+    timer_cancel(&samples->health->runtime->timers, &samples->timer);
     vec_free(&samples->produce_times);
     mem_free(samples);
 }

@@ -6,8 +6,8 @@
  *
  * PURE. OWNER: struct node_report. INVARIANTS: failovers_check().
  */
-#ifndef BROKER_HTTP_FAILOVERS_H
-#define BROKER_HTTP_FAILOVERS_H
+#ifndef BROKER_HEALTH_FAILOVERS_H
+#define BROKER_HEALTH_FAILOVERS_H
 
 #include "broker/base/metadata/image.h"
 #include "common/vec.h"

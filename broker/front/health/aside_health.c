@@ -1,5 +1,5 @@
-/* aside_health.c - see aside_health.h. */
-#include "broker/front/http/aside_health.h"
+/* aside_health.c - records that this broker has set aside (replica/aside.h), for `doctor` and the metrics. */
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/telemetry/exposition.h"
 #include "broker/core/replica/aside.h"
@@ -61,20 +61,20 @@ static void describe_blocked(const struct report *report, const struct aside_tas
                      (long long)task->copy.copied_size));
 }
 
-static struct str list_command(const struct admin *admin, struct arena *arena)
+static struct str list_command(const struct health *health, struct arena *arena)
 {
     struct str text = STR("List them on that broker: cairn set-aside list");
-    for (size_t i = 0; i < admin->replicas->dirs.count; i++)
+    for (size_t i = 0; i < health->replicas->dirs.count; i++)
         text = arena_printf(arena, "%.*s %s", STR_ARG(text),
-                            shell_word(arena, str_of(admin->replicas->dirs.items[i]->path)));
+                            shell_word(arena, str_of(health->replicas->dirs.items[i]->path)));
     return text;
 }
 
-void aside_health_describe(const struct admin *admin, struct arena *arena,
+void aside_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    const struct asides *asides = &admin->replicas->asides;
-    struct report report = {arena, response, admin->replicas->node_id};
+    const struct asides *asides = &health->replicas->asides;
+    struct report report = {arena, response, health->replicas->node_id};
     int lost = 0, blocked = 0;
 
     for (size_t i = 0; i < asides->list.count; i++)
@@ -85,7 +85,7 @@ void aside_health_describe(const struct admin *admin, struct arena *arena,
             arena, response,
             arena_printf(arena, "broker %d has set aside lost records in %d more directories", report.broker,
                          lost - LISTED_MAX),
-            STR("Their partitions have continued without them as well."), list_command(admin, arena));
+            STR("Their partitions have continued without them as well."), list_command(health, arena));
 
     const struct aside_task *task;
     for (size_t at = 0; map_next(&asides->tasks, &at, &task);)
@@ -93,10 +93,10 @@ void aside_health_describe(const struct admin *admin, struct arena *arena,
             describe_blocked(&report, task);
 }
 
-void aside_health_put_metrics(const struct admin *admin, struct buf *out)
+void aside_health_put_metrics(const struct health *health, struct buf *out)
 {
     static const char name[] = "cairn_log_set_aside_directories";
-    const struct asides *asides = &admin->replicas->asides;
+    const struct asides *asides = &health->replicas->asides;
     int64_t counts[ASIDE_STATES] = {0}, blocked = 0;
     for (size_t i = 0; i < asides->list.count; i++)
         counts[asides->list.items[i]->manifest.state]++;

@@ -1,24 +1,23 @@
-/* owner_health.c - see owner_health.h. */
-#include "broker/front/http/owner_health.h"
+/* owner_health.c - the findings of `cairn doctor` about node ids: see controller/owners.h. */
+#include "broker/front/health/node_health.h"
 
 #include "broker/core/controller/owners.h"
 #include "broker/core/quorum/committed_batch.h"
 #include "broker/core/quorum/formation_marker.h"
 #include "broker/core/quorum/second_cluster.h"
-#include "broker/front/http/node_health.h"
 #include "common/printable.h"
 #include "common/shell_word.h"
 
 /* The other findings of a node must still fit into its response. */
 enum { REFUSALS_NAMED_MAX = 20 };
 
-static void describe_refused(const struct admin *admin, struct arena *arena,
+static void describe_refused(const struct health *health, struct arena *arena,
                              struct describe_node_response *response)
 {
     struct refused_process process;
     int named = 0;
 
-    for (size_t at = 0; named < REFUSALS_NAMED_MAX && owners_next_refused(admin->view->image, &at, &process);
+    for (size_t at = 0; named < REFUSALS_NAMED_MAX && owners_next_refused(health->view->image, &at, &process);
          named++) {
         struct buf address = {0};
         printable_put(&address, process.address);
@@ -38,20 +37,20 @@ static void describe_refused(const struct admin *admin, struct arena *arena,
     }
 }
 
-static const char *address_of(const struct admin *admin, int32_t id, struct arena *arena)
+static const char *address_of(const struct health *health, int32_t id, struct arena *arena)
 {
-    const struct quorum_server *server = quorum_server_of(admin->quorum, id);
+    const struct quorum_server *server = quorum_server_of(health->quorum, id);
     if (!server || !server->port)
         return "HOST:PORT";
     return shell_word(arena, arena_printf(arena, "%s:%d", server->host, server->port));
 }
 
-static void describe_replaced(const struct admin *admin, struct arena *arena,
+static void describe_replaced(const struct health *health, struct arena *arena,
                               struct describe_node_response *response)
 {
     int32_t id;
-    for (size_t at = 0; owners_next_replaced(admin->view->image, &at, &id);)
-        if (!voters_have(admin->quorum, id))
+    for (size_t at = 0; owners_next_replaced(health->view->image, &at, &id);)
+        if (!voters_have(health->quorum, id))
             node_health_add_finding(
                 arena, response,
                 arena_printf(arena, "the replacement of controller %d is unfinished: it is not a voter again",
@@ -61,18 +60,18 @@ static void describe_replaced(const struct admin *admin, struct arena *arena,
                     "changes."),
                 arena_printf(arena,
                              "`cairn quorum add %d@%s`; if it is not meant to vote: cairn broker release %d",
-                             id, address_of(admin, id, arena), id));
+                             id, address_of(health, id, arena), id));
 }
 
 /* The list in the file counts only when the cluster forms, and then only that of the node which forms it. */
-static void describe_missing_vote(const struct admin *admin, struct arena *arena,
+static void describe_missing_vote(const struct health *health, struct arena *arena,
                                   struct describe_node_response *response)
 {
-    const struct quorum *quorum = admin->quorum;
-    int32_t id = admin->runtime->id;
-    const char *list = config_given(admin->runtime->config, "controller.quorum.voters");
-    if (!admin->runtime->roles.controller || !list || !image_checks_nodes(admin->view->image) ||
-        voters_have(quorum, id) || owners_was_voter(admin->view->image, id))
+    const struct quorum *quorum = health->quorum;
+    int32_t id = health->runtime->id;
+    const char *list = config_given(health->runtime->config, "controller.quorum.voters");
+    if (!health->runtime->roles.controller || !list || !image_checks_nodes(health->view->image) ||
+        voters_have(quorum, id) || owners_was_voter(health->view->image, id))
         return;
 
     size_t listed = 0;
@@ -87,13 +86,13 @@ static void describe_missing_vote(const struct admin *admin, struct arena *arena
             arena_printf(arena,
                          "give all controllers the same list; then run `cairn quorum add %d@%s`. If it is "
                          "not meant to vote, use controller.quorum.bootstrap.servers instead",
-                         id, address_of(admin, id, arena)));
+                         id, address_of(health, id, arena)));
 }
 
-static void describe_rollback(const struct admin *admin, struct arena *arena,
+static void describe_rollback(const struct health *health, struct arena *arena,
                               struct describe_node_response *response)
 {
-    int32_t id = committed_batch_refused_id(admin->quorum);
+    int32_t id = committed_batch_refused_id(health->quorum);
     if (id >= 0)
         node_health_add_finding(
             arena, response,
@@ -106,27 +105,27 @@ static void describe_rollback(const struct admin *admin, struct arena *arena,
                          id));
 }
 
-void owner_health_describe(const struct admin *admin, struct arena *arena,
+void owner_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    describe_rollback(admin, arena, response);
-    describe_refused(admin, arena, response);
-    describe_replaced(admin, arena, response);
-    describe_missing_vote(admin, arena, response);
+    describe_rollback(health, arena, response);
+    describe_refused(health, arena, response);
+    describe_replaced(health, arena, response);
+    describe_missing_vote(health, arena, response);
 
-    if (second_cluster_has_stopped_other(admin->quorum))
+    if (second_cluster_has_stopped_other(health->quorum))
         node_health_add_finding(
             arena, response,
             STR("other controllers formed a second cluster with this cluster.id, and were stopped"),
             STR("Records that it has acknowledged are only on its own disks."),
             STR("see \"A second cluster\" in docs/operate/operations.md"));
 
-    const char *marker = formation_marker_unwritten(admin->quorum);
+    const char *marker = formation_marker_unwritten(health->quorum);
     if (marker)
         node_health_add_finding(
             arena, response,
             arena_printf(arena, "controller %d cannot write controller.quorum.formation.marker.file",
-                         admin->runtime->id),
+                         health->runtime->id),
             STR("If all nodes are down and it starts with an empty volume, it may form a second cluster."),
             arena_printf(arena, "create the directory of %s, and let the node write to it", marker));
 }

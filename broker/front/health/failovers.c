@@ -1,5 +1,5 @@
 /* failovers.c - see failovers.h. */
-#include "broker/front/http/failovers.h"
+#include "broker/front/health/failovers.h"
 
 struct partition_key {
     struct uuid topic_id;

@@ -6,8 +6,7 @@
 #include "broker/base/sasl/provider.h"
 #include "broker/base/sasl/sasl.h"
 #include "broker/core/cluster/listener_plan.h"
-#include "broker/front/http/access.h"
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
 
 struct problems {
     struct arena *arena;
@@ -23,26 +22,26 @@ static void add(struct problems *problems, const char *listener, const char *pro
     vec_push(&problems->list, entry);
 }
 
-static void find_closed(const struct admin *admin, struct problems *problems)
+static void find_closed(const struct health *health, struct problems *problems)
 {
-    const struct cluster_view *view = admin->view;
-    if (!admin->runtime->roles.broker || !access_has_metadata(admin))
+    const struct cluster_view *view = health->view;
+    if (!health->runtime->roles.broker || !health_has_metadata(health))
         return;
 
     const char *dynamic = listener_marked_value(node_own_settings(view, view->image), "listeners");
-    const char *at = dynamic ? dynamic : config_text(admin->runtime->config, "listeners");
+    const char *at = dynamic ? dynamic : config_text(health->runtime->config, "listeners");
     struct listener listener;
-    while (listeners_next(admin->runtime->config, NULL, &at, &listener))
+    while (listeners_next(health->runtime->config, NULL, &at, &listener))
         if (!listener.controller && listeners_find(&view->listeners, listener.name) < 0)
             add(problems, listener.name, "is configured but closed",
                 "correct the cause that the broker's log names, and restart the broker; or remove the "
                 "listener from the config listeners");
 }
 
-static void find_store_failures(const struct admin *admin, struct problems *problems)
+static void find_store_failures(const struct health *health, struct problems *problems)
 {
-    for (int i = 0; i < admin->auth->store_failure_count; i++) {
-        const struct store_failure *failure = &admin->auth->store_failures[i];
+    for (int i = 0; i < health->auth->store_failure_count; i++) {
+        const struct store_failure *failure = &health->auth->store_failures[i];
         add(problems, failure->listener,
             failure->rejects_all
                 ? "rejects all certificates, because its dynamic keystore or truststore cannot be loaded"
@@ -56,31 +55,31 @@ static bool lacks_keys(const struct sasl_door *door, enum sasl_mechanism mechani
     return door && door->has[mechanism] && !door->providers[mechanism]->has_keys(door->providers[mechanism]);
 }
 
-static void find_missing_keys(const struct admin *admin, struct problems *problems)
+static void find_missing_keys(const struct health *health, struct problems *problems)
 {
-    for (int i = 0; i < admin->view->listeners.count; i++) {
-        const struct listener *listener = &admin->view->listeners.list[i];
+    for (int i = 0; i < health->view->listeners.count; i++) {
+        const struct listener *listener = &health->view->listeners.list[i];
         if (listener->removed)
             continue;
 
-        if (lacks_keys(admin->auth->doors[i], SASL_OAUTHBEARER))
+        if (lacks_keys(health->auth->doors[i], SASL_OAUTHBEARER))
             add(problems, listener->name,
                 "cannot check OAUTHBEARER logins: its JWKS is missing, has expired or has no usable key",
                 "check the identity provider, and the broker's log for a failed fetch");
-        if (lacks_keys(admin->auth->doors[i], SASL_GSSAPI))
+        if (lacks_keys(health->auth->doors[i], SASL_GSSAPI))
             add(problems, listener->name,
                 "cannot check GSSAPI logins: its keytab cannot be read or lacks the principal's key",
                 "restore the keytab of the listener's JAAS config; no restart is needed");
     }
 }
 
-void listener_health_describe(const struct admin *admin, struct arena *arena,
+void listener_health_describe(const struct health *health, struct arena *arena,
                               struct describe_node_response *response)
 {
     struct problems problems = {.arena = arena};
-    find_closed(admin, &problems);
-    find_store_failures(admin, &problems);
-    find_missing_keys(admin, &problems);
+    find_closed(health, &problems);
+    find_store_failures(health, &problems);
+    find_missing_keys(health, &problems);
 
     wire_array(arena, &response->listener_problems, describe_node_response_listener_problem,
                (int32_t)problems.list.count);
@@ -89,12 +88,12 @@ void listener_health_describe(const struct admin *admin, struct arena *arena,
     vec_free(&problems.list);
 }
 
-void listener_health_put_problems(const struct admin *admin, struct buf *out)
+void listener_health_put_problems(const struct health *health, struct buf *out)
 {
     struct arena arena = {0};
     struct problems problems = {.arena = &arena};
-    find_closed(admin, &problems);
-    find_store_failures(admin, &problems);
+    find_closed(health, &problems);
+    find_store_failures(health, &problems);
 
     for (size_t i = 0; i < problems.list.count; i++)
         buf_printf(out, "%slistener %.*s %.*s", i ? "; " : "", STR_ARG(problems.list.items[i].listener),
@@ -103,11 +102,11 @@ void listener_health_put_problems(const struct admin *admin, struct buf *out)
     arena_free(&arena);
 }
 
-bool listener_health_rejects_brokers(const struct admin *admin)
+bool listener_health_rejects_brokers(const struct health *health)
 {
-    const struct listeners *own = &admin->view->listeners;
-    for (int i = 0; own->inter_broker >= 0 && i < admin->auth->store_failure_count; i++) {
-        const struct store_failure *failure = &admin->auth->store_failures[i];
+    const struct listeners *own = &health->view->listeners;
+    for (int i = 0; own->inter_broker >= 0 && i < health->auth->store_failure_count; i++) {
+        const struct store_failure *failure = &health->auth->store_failures[i];
         if (failure->rejects_all && strcmp(failure->listener, own->list[own->inter_broker].name) == 0)
             return true;
     }

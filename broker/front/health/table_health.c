@@ -1,5 +1,5 @@
-/* table_health.c - see table_health.h. */
-#include "broker/front/http/table_health.h"
+/* table_health.c - the lag, the failures and the gaps of the tables that this broker writes. */
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/telemetry/exposition.h"
 #include "broker/services/table/tables.h"
@@ -14,12 +14,12 @@ struct finding {
     struct str text, meaning, cure; /* The text is empty if nothing is wrong. */
 };
 
-static struct finding find_delay(const struct admin *admin, const struct written_table *table,
+static struct finding find_delay(const struct health *health, const struct written_table *table,
                                  struct arena *arena)
 {
     const struct table_trouble *trouble = table_worst_trouble(table);
-    struct str name = table_name_of(admin->view->image, &table->record);
-    int64_t lag_ms = table_lag_ms(admin->tables, table);
+    struct str name = table_name_of(health->view->image, &table->record);
+    int64_t lag_ms = table_lag_ms(health->tables, table);
 
     if (trouble && (trouble == &table->upkeep_trouble || table->record.role == TABLE_DROPPING))
         return (struct finding){arena_printf(arena, "the files of table %.*s cannot be merged or deleted: %s",
@@ -44,12 +44,12 @@ static struct finding find_delay(const struct admin *admin, const struct written
             "to a broker with free CPU time")};
 }
 
-static struct finding find_gap(const struct admin *admin, const struct written_table *table,
+static struct finding find_gap(const struct health *health, const struct written_table *table,
                                struct arena *arena)
 {
     const struct table_commit *commit = &table->record.commit;
-    struct str name = table_name_of(admin->view->image, &table->record);
-    if (!commit->gaps || env_wall(admin->runtime->env) - commit->gap_ms >= GAP_SHOWN_MS)
+    struct str name = table_name_of(health->view->image, &table->record);
+    if (!commit->gaps || env_wall(health->runtime->env) - commit->gap_ms >= GAP_SHOWN_MS)
         return (struct finding){0};
 
     return (struct finding){
@@ -60,21 +60,21 @@ static struct finding find_gap(const struct admin *admin, const struct written_t
         arena_printf(arena, "see the offsets with: cairn table describe %.*s", STR_ARG(name))};
 }
 
-static void describe_claim(const struct admin *admin, struct arena *arena,
+static void describe_claim(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    const struct claimer *claimer = &admin->tables->claimer;
-    if (claimer->trouble && env_now(admin->runtime->env) - claimer->trouble_ms >= TABLE_FAILING_MS)
+    const struct claimer *claimer = &health->tables->claimer;
+    if (claimer->trouble && env_now(health->runtime->env) - claimer->trouble_ms >= TABLE_FAILING_MS)
         node_health_add_finding(arena, response,
                                 arena_printf(arena,
                                              "broker %d cannot renew the cluster's claim on its tables: %s",
-                                             admin->runtime->id, claimer->trouble),
+                                             health->runtime->id, claimer->trouble),
                                 STR("If no other broker can, one that restarts writes no tables, and a copy "
                                     "of the cluster's disks "
                                     "could take them over."),
                                 STR("remove the cause; the broker keeps trying"));
 
-    if (claimer->lost_ms && env_now(admin->runtime->env) - claimer->lost_ms < GAP_SHOWN_MS)
+    if (claimer->lost_ms && env_now(health->runtime->env) - claimer->lost_ms < GAP_SHOWN_MS)
         node_health_add_finding(
             arena, response, STR("this cluster has left its tables to another copy of it"),
             STR("It was started from copied or old disks, or a copy was started before it. Its new tables "
@@ -85,20 +85,20 @@ static void describe_claim(const struct admin *admin, struct arena *arena,
                 "by their locations"));
 }
 
-void table_health_describe(const struct admin *admin, struct arena *arena,
+void table_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
     const struct written_table *table;
     int count = 0;
-    if (admin->tables && admin->tables->has_wrong_url)
+    if (health->tables && health->tables->has_wrong_url)
         node_health_add_finding(
-            arena, response, arena_printf(arena, "broker %d " TABLE_WRONG_URL, admin->runtime->id),
+            arena, response, arena_printf(arena, "broker %d " TABLE_WRONG_URL, health->runtime->id),
             STR("It writes no tables, and its catalog cannot serve them."), STR(TABLE_WRONG_URL_CURE));
-    if (admin->tables)
-        describe_claim(admin, arena, response);
+    if (health->tables)
+        describe_claim(health, arena, response);
 
-    for (size_t at = 0; admin->tables && map_next(&admin->tables->by_id, &at, (void *)&table);) {
-        const struct finding found[] = {find_delay(admin, table, arena), find_gap(admin, table, arena)};
+    for (size_t at = 0; health->tables && map_next(&health->tables->by_id, &at, (void *)&table);) {
+        const struct finding found[] = {find_delay(health, table, arena), find_gap(health, table, arena)};
         for (size_t i = 0; i < countof(found); i++)
             if (found[i].text.size > 0 && ++count <= LISTED_MAX)
                 node_health_add_finding(arena, response, found[i].text, found[i].meaning, found[i].cure);
@@ -107,12 +107,12 @@ void table_health_describe(const struct admin *admin, struct arena *arena,
     if (count > LISTED_MAX)
         node_health_add_finding(arena, response,
                                 arena_printf(arena, "the tables of broker %d have %d more problems",
-                                             admin->runtime->id, count - LISTED_MAX),
+                                             health->runtime->id, count - LISTED_MAX),
                                 STR("Only the first ones are listed."),
                                 STR("see all tables with: cairn table list"));
 }
 
-void table_health_put_metrics(const struct admin *admin, struct buf *out)
+void table_health_put_metrics(const struct health *health, struct buf *out)
 {
     static const char *const metrics[][2] = {
         {"cairn_table_lag_seconds",
@@ -126,18 +126,18 @@ void table_health_put_metrics(const struct admin *admin, struct buf *out)
     const struct written_table *table;
     struct buf labels = {0};
 
-    for (size_t m = 0; admin->tables && admin->tables->by_id.count > 0 && m < countof(metrics); m++) {
+    for (size_t m = 0; health->tables && health->tables->by_id.count > 0 && m < countof(metrics); m++) {
         metric_begin(out, metrics[m][0], "gauge", metrics[m][1]);
-        for (size_t at = 0; map_next(&admin->tables->by_id, &at, (void *)&table);) {
+        for (size_t at = 0; map_next(&health->tables->by_id, &at, (void *)&table);) {
             const struct table_commit *commit = &table->record.commit;
-            const double values[] = {(double)table_lag_ms(admin->tables, table) / 1000,
+            const double values[] = {(double)table_lag_ms(health->tables, table) / 1000,
                                      table_worst_trouble(table) != NULL,
                                      (double)commit->gap_ms / 1000,
                                      (double)commit->rows,
                                      (double)commit->files,
                                      (double)commit->bytes};
             labels.size = 0;
-            label_put(&labels, "topic", table_name_of(admin->view->image, &table->record));
+            label_put(&labels, "topic", table_name_of(health->view->image, &table->record));
             if (table->record.role == TABLE_CURRENT)
                 metric_put_real(out, metrics[m][0], &labels, values[m]);
         }

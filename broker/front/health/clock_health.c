@@ -1,5 +1,5 @@
 /* clock_health.c - clocks that are off and gaps in time, for `cairn doctor`; see node_health.h. */
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
 
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
@@ -23,9 +23,9 @@ static struct str describe_span(struct arena *arena, int64_t ms)
     return arena_printf(arena, "%lld %s", (long long)((ms + units[i].ms / 2) / units[i].ms), units[i].name);
 }
 
-static const char *meaning_of(const struct admin *admin, const struct clock_off *off)
+static const char *meaning_of(const struct health *health, const struct clock_off *off)
 {
-    if (admin->replicas->time.source != TIME_AGREED)
+    if (health->replicas->time.source != TIME_AGREED)
         return "Until cairn.version is 8, each broker deletes by its own clock.";
     if (off->is_disputed)
         return "No majority tells which clock is right, so retention goes by the earlier one.";
@@ -70,10 +70,10 @@ static void note_step_back(const struct replicas *replicas, struct arena *arena,
                      STR_ARG(length)));
 }
 
-void clock_health_describe(const struct admin *admin, struct arena *arena,
+void clock_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    const struct clocks *clocks = &admin->quorum->clocks;
+    const struct clocks *clocks = &health->quorum->clocks;
     for (size_t i = 0; i < clocks->off_count; i++) {
         const struct clock_off *off = &clocks->off[i];
         struct str difference = describe_span(arena, llabs(off->ahead_ms));
@@ -84,9 +84,9 @@ void clock_health_describe(const struct admin *admin, struct arena *arena,
                               ? STR("compare the clocks of all nodes, and check NTP")
                               : arena_printf(arena, "set the clock of node %d, and check NTP", off->node_id);
 
-        node_health_add_finding(arena, response, text, str_of(meaning_of(admin, off)), cure);
+        node_health_add_finding(arena, response, text, str_of(meaning_of(health, off)), cure);
     }
 
-    note_gaps(admin->replicas, arena, response);
-    note_step_back(admin->replicas, arena, response);
+    note_gaps(health->replicas, arena, response);
+    note_step_back(health->replicas, arena, response);
 }

@@ -1,10 +1,13 @@
-/* rule_findings.c - see rule_findings.h. */
-#include "broker/front/http/rule_findings.h"
+/*
+ * rule_findings.c - what `cairn doctor` says of configs in which nodes differ, and of wrong addresses.
+ *
+ * All of it comes from the metadata, so every broker words it alike, also for nodes that are stopped.
+ */
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
-#include "broker/front/http/node_health.h"
 
 enum { SHOWN_VALUE_MAX = 300, SHOWN_VALUES_MAX = 8 };
 
@@ -197,9 +200,10 @@ static void report_address(const struct rule_survey *survey, const struct meta_b
     }
 }
 
-void rule_findings_describe(const struct cluster_view *view, struct arena *arena,
+void rule_findings_describe(const struct health *health, struct arena *arena,
                             struct describe_node_response *response)
 {
+    const struct cluster_view *view = health->view;
     const struct rule_survey survey = {view, view->image, rule_nodes_of(view->image, arena), arena, response};
     bool has_authorizer = rules_value(view->image, RULES_ACCESS, AUTHORIZER_CONFIG) != NULL;
     if (has_authorizer)

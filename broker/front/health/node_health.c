@@ -1,18 +1,12 @@
 /* node_health.c - see node_health.h. */
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/store_holds.h"
 #include "broker/base/telemetry/exposition.h"
 #include "broker/coordinators/coordinator/owners.h"
 #include "broker/coordinators/txn/txn.h"
 #include "broker/core/replica/ownership.h"
-#include "broker/front/http/aside_health.h"
-#include "broker/front/http/node_backup.h"
-#include "broker/front/http/owner_health.h"
-#include "broker/front/http/queue_health.h"
-#include "broker/front/http/registry_health.h"
-#include "broker/front/http/rule_findings.h"
-#include "broker/front/http/table_health.h"
 
 /* The time that a coordinator gets to abort a transaction that has timed out, as in KIP-664. */
 enum { LATE_MARGIN_MS = 300000 };
@@ -21,25 +15,25 @@ enum { FINDINGS_MAX = 100 };
 
 /* ---- transactions ---- */
 
-static int64_t late_after_ms(const struct admin *admin)
+static int64_t late_after_ms(const struct health *health)
 {
-    int64_t timeout_ms = broker_setting_int(&admin->view->settings, "transaction.max.timeout.ms");
+    int64_t timeout_ms = broker_setting_int(&health->view->settings, "transaction.max.timeout.ms");
     return timeout_ms + (timeout_ms < LATE_MARGIN_MS ? timeout_ms : LATE_MARGIN_MS);
 }
 
 /* The client's timestamp counts only for a batch that this process did not append. */
-static int64_t idle_ms(const struct admin *admin, int64_t heard_ms, int64_t timestamp)
+static int64_t idle_ms(const struct health *health, int64_t heard_ms, int64_t timestamp)
 {
-    struct env *env = admin->runtime->env;
+    struct env *env = health->runtime->env;
     if (heard_ms)
         return env_now(env) - heard_ms;
 
-    int64_t age_ms = timestamp > 0 ? env_wall(env) - timestamp : 0, uptime_ms = node_report_uptime_ms(admin);
+    int64_t age_ms = timestamp > 0 ? env_wall(env) - timestamp : 0, uptime_ms = health_uptime_ms(health);
     return age_ms > uptime_ms ? age_ms : uptime_ms;
 }
 
 /* Finds a leader's oldest. The open transactions of a mirrored partition are ended by the source. */
-static bool find_open_txn(const struct admin *admin, const struct partition *partition,
+static bool find_open_txn(const struct health *health, const struct partition *partition,
                           struct describe_node_response_open_txn *txn)
 {
     if (partition->role != PARTITION_LEADER || partition->mirror.phase != PHASE_LOCAL)
@@ -58,8 +52,8 @@ static bool find_open_txn(const struct admin *admin, const struct partition *par
                                                  .producer_epoch = (int16_t)oldest.producer_epoch,
                                                  .coordinator_epoch = oldest.coordinator_epoch,
                                                  .first_offset = oldest.first_offset,
-                                                 .idle_ms = idle_ms(admin, oldest.heard_ms, oldest.last_ms)};
-    txn->is_late = txn->idle_ms > late_after_ms(admin);
+                                                 .idle_ms = idle_ms(health, oldest.heard_ms, oldest.last_ms)};
+    txn->is_late = txn->idle_ms > late_after_ms(health);
     return true;
 }
 
@@ -68,15 +62,15 @@ static void *copy_items(struct arena *arena, const void *items, size_t size)
     return size ? memcpy(arena_alloc(arena, size), items, size) : NULL;
 }
 
-static void describe_partitions(const struct admin *admin, struct arena *arena,
+static void describe_partitions(const struct health *health, struct arena *arena,
                                 struct describe_node_response *response)
 {
     VEC(struct describe_node_response_open_txn) open = {0};
     struct describe_node_response_open_txn txn;
     const struct partition *partition;
-    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
+    for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);) {
         response->corrupt_logs += health_is_corrupt(partition);
-        if (find_open_txn(admin, partition, &txn))
+        if (find_open_txn(health, partition, &txn))
             vec_push(&open, txn);
     }
 
@@ -86,19 +80,19 @@ static void describe_partitions(const struct admin *admin, struct arena *arena,
 }
 
 /* A broker with stale metadata reports nothing as loaded: another one may be the coordinator by now. */
-static void describe_coordinators(const struct admin *admin, struct arena *arena,
+static void describe_coordinators(const struct health *health, struct arena *arena,
                                   struct describe_node_response *response)
 {
-    const struct topic *topic = image_topic(admin->view->image, str_of(txn_kind.topic));
+    const struct topic *topic = image_topic(health->view->image, str_of(txn_kind.topic));
     response->txn_partitions = topic ? topic->partition_count : 0;
-    if (!topic || !quorum_is_fresh(admin->quorum))
+    if (!topic || !quorum_is_fresh(health->quorum))
         return;
 
     VEC(int64_t) producers = {0};
     const struct shard *shard;
     response->txn_loaded.items = arena_alloc(arena, (size_t)topic->partition_count * sizeof(int32_t));
     for (struct shard_cursor at = {0};
-         (shard = coordinators_next(admin->coordinators, COORDINATOR_TXN, &at));) {
+         (shard = coordinators_next(health->coordinators, COORDINATOR_TXN, &at));) {
         const struct txns *txns = shard->state;
         const struct txn *txn;
         if (shard->loading || shard->lost || !txns)
@@ -136,42 +130,54 @@ void node_health_add_note(struct arena *arena, struct describe_node_response *re
         response->notes.items[response->notes.count++] = text;
 }
 
-void node_health_describe(const struct admin *admin, struct arena *arena,
+static void describe_store_holds(const struct health *health, struct arena *arena,
+                                 struct describe_node_response *response)
+{
+    static const char note[] =
+        "all brokers have rebooted or moved, or a before-restore table was dropped. So deleted records and "
+        "tables stay in the store for up to " HOLD_DELAY " (a day by default), in case another copy "
+        "of the cluster needs them. If none does, this frees them now: cairn cluster confirm-store";
+
+    if (image_store_holds(health->view->image))
+        node_health_add_note(arena, response, str_of(note));
+}
+
+void node_health_describe(const struct health *health, struct arena *arena,
                           struct describe_node_response *response)
 {
     response->has_health = true;
-    response->has_authorizer = admin->view->acl_rules.on;
-    response->config_is_outdated = founding_config_is_outdated(admin->quorum);
-    response->has_conflict = founding_has_conflict(admin->quorum);
-    response->awaits_store = health_awaits_store(admin);
-    response->stalled_loop_ms = health_stalled_loop_ms(admin);
-    response->corrupt_logs = admin->quorum->scrubber.damaged > 0;
+    response->has_authorizer = health->view->acl_rules.on;
+    response->config_is_outdated = founding_config_is_outdated(health->quorum);
+    response->has_conflict = founding_has_conflict(health->quorum);
+    response->awaits_store = health_awaits_store(health);
+    response->stalled_loop_ms = health_stalled_loop_ms(health);
+    response->corrupt_logs = health->quorum->scrubber.damaged > 0;
 
-    clock_health_describe(admin, arena, response);
-    listener_health_describe(admin, arena, response);
-    owner_health_describe(admin, arena, response);
-    describe_partitions(admin, arena, response);
-    describe_coordinators(admin, arena, response);
-    directory_health_describe(admin, arena, response);
-    aside_health_describe(admin, arena, response);
-    node_backup_add_findings(admin, arena, response);
-    store_hold_health_describe(admin, arena, response);
-    registry_health_describe(admin, arena, response);
-    queue_health_describe(admin, arena, response);
-    retention_health_describe(admin, arena, response);
-    table_health_describe(admin, arena, response);
-    rule_findings_describe(admin->view, arena, response);
+    clock_health_describe(health, arena, response);
+    listener_health_describe(health, arena, response);
+    owner_health_describe(health, arena, response);
+    describe_partitions(health, arena, response);
+    describe_coordinators(health, arena, response);
+    directory_health_describe(health, arena, response);
+    aside_health_describe(health, arena, response);
+    node_backup_add_findings(health, arena, response);
+    describe_store_holds(health, arena, response);
+    registry_health_describe(health, arena, response);
+    queue_health_describe(health, arena, response);
+    retention_health_describe(health, arena, response);
+    table_health_describe(health, arena, response);
+    rule_findings_describe(health, arena, response);
 }
 
 /* ---- metrics ---- */
 
-static void put_broker_metrics(const struct admin *admin, struct buf *out)
+static void put_broker_metrics(const struct health *health, struct buf *out)
 {
     struct describe_node_response_open_txn txn;
     const struct partition *partition;
     int64_t late = 0, longest_ms = 0;
-    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
-        if (find_open_txn(admin, partition, &txn)) {
+    for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);)
+        if (find_open_txn(health, partition, &txn)) {
             late += txn.is_late;
             longest_ms = txn.idle_ms > longest_ms ? txn.idle_ms : longest_ms;
         }
@@ -184,17 +190,17 @@ static void put_broker_metrics(const struct admin *admin, struct buf *out)
                  "Longest time without a write of a transaction that holds back the last stable offset of a "
                  "partition that this broker leads",
                  longest_ms / 1000);
-    aside_health_put_metrics(admin, out);
-    queue_health_put_metrics(admin, out);
-    table_health_put_metrics(admin, out);
+    aside_health_put_metrics(health, out);
+    queue_health_put_metrics(health, out);
+    table_health_put_metrics(health, out);
 }
 
-static void put_controller_metrics(const struct admin *admin, struct buf *out)
+static void put_controller_metrics(const struct health *health, struct buf *out)
 {
-    const struct image *image = admin->view->image;
+    const struct image *image = health->view->image;
     const struct topic *topic;
     int64_t fenced = 0, unregistered = 0;
-    for (size_t at = 0; admin->quorum->controller && image_next_visible(image, &at, &topic);)
+    for (size_t at = 0; health->quorum->controller && image_next_visible(image, &at, &topic);)
         for (int32_t p = 0; p < topic->partition_count; p++) {
             const struct meta_partition *partition = &topic->partitions[p];
             for (int32_t r = 0;
@@ -212,16 +218,16 @@ static void put_controller_metrics(const struct admin *admin, struct buf *out)
                  unregistered);
     metric_gauge(out, "cairn_quorum_config_outdated",
                  "1 if the quorum has other voters and this controller's config names none of them",
-                 founding_config_is_outdated(admin->quorum));
+                 founding_config_is_outdated(health->quorum));
     metric_gauge(out, "cairn_quorum_conflict",
                  "1 if this controller is contacted by a cluster whose metadata it does not have",
-                 founding_has_conflict(admin->quorum) || founding_is_blocked(admin->quorum));
+                 founding_has_conflict(health->quorum) || founding_is_blocked(health->quorum));
 }
 
-void node_health_put_metrics(const struct admin *admin, struct buf *out)
+void node_health_put_metrics(const struct health *health, struct buf *out)
 {
-    if (admin->runtime->roles.broker)
-        put_broker_metrics(admin, out);
-    if (admin->runtime->roles.controller)
-        put_controller_metrics(admin, out);
+    if (health->runtime->roles.broker)
+        put_broker_metrics(health, out);
+    if (health->runtime->roles.controller)
+        put_controller_metrics(health, out);
 }

@@ -1,5 +1,5 @@
-/* queue_health.c - see queue_health.h. */
-#include "broker/front/http/queue_health.h"
+/* queue_health.c - metrics and findings about records that wait in the share-partitions led here. */
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/share_waits.h"
@@ -8,17 +8,17 @@
 
 enum { LISTED_MAX = 10 }; /* Findings of each kind that name a partition. */
 
-static const struct wait_reports *reports_of(const struct admin *admin)
+static const struct wait_reports *reports_of(const struct health *health)
 {
     static const struct wait_reports none;
-    return admin->coordinators && admin->coordinators->wait_reports ? admin->coordinators->wait_reports
-                                                                    : &none;
+    return health->coordinators && health->coordinators->wait_reports ? health->coordinators->wait_reports
+                                                                      : &none;
 }
 
 /* ---- findings ---- */
 
 struct finder {
-    const struct admin *admin;
+    const struct health *health;
     struct arena *arena;
     struct describe_node_response *response;
 };
@@ -29,7 +29,7 @@ static void add_more(const struct finder *finder, int64_t count, const char *wha
         return;
 
     struct str text = arena_printf(finder->arena, "broker %d leads %lld more share-partitions %s",
-                                   finder->admin->runtime->id, (long long)count - LISTED_MAX, what);
+                                   finder->health->runtime->id, (long long)count - LISTED_MAX, what);
     node_health_add_finding(finder->arena, finder->response, text, STR("Only the first ones are listed."),
                             STR("look at each share group with: cairn group describe GROUP"));
 }
@@ -39,8 +39,8 @@ static void find_limits(const struct finder *finder)
     const struct wait_report *report;
     int64_t count = 0;
 
-    for (size_t at = 0; map_next(&reports_of(finder->admin)->by_key, &at, &report);) {
-        const struct topic *topic = image_visible_topic(finder->admin->view->image, report->id.topic_id);
+    for (size_t at = 0; map_next(&reports_of(finder->health)->by_key, &at, &report);) {
+        const struct topic *topic = image_visible_topic(finder->health->view->image, report->id.topic_id);
         struct share_figures figures = wait_report_figures(report);
         if (!topic || !figures.is_at_limit || ++count > LISTED_MAX)
             continue;
@@ -59,12 +59,12 @@ static void find_limits(const struct finder *finder)
 
 static void find_losses(const struct finder *finder)
 {
-    const struct wait_reports *reports = reports_of(finder->admin);
-    int64_t now_ms = env_now(finder->admin->runtime->env), count = 0;
+    const struct wait_reports *reports = reports_of(finder->health);
+    int64_t now_ms = env_now(finder->health->runtime->env), count = 0;
 
     for (size_t i = reports->losses.count; i-- > 0;) {
         const struct wait_loss *loss = &reports->losses.items[i];
-        const struct topic *topic = image_visible_topic(finder->admin->view->image, loss->id.topic_id);
+        const struct topic *topic = image_visible_topic(finder->health->view->image, loss->id.topic_id);
         if (!topic || now_ms - loss->at_ms >= WAIT_LOSS_KEPT_MS || ++count > LISTED_MAX)
             continue;
 
@@ -81,10 +81,10 @@ static void find_losses(const struct finder *finder)
     add_more(finder, count, "that have lost waiting records");
 }
 
-void queue_health_describe(const struct admin *admin, struct arena *arena,
+void queue_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
-    const struct finder finder = {admin, arena, response};
+    const struct finder finder = {health, arena, response};
     find_limits(&finder);
     find_losses(&finder);
 }
@@ -122,13 +122,13 @@ static struct queue *queue_of(struct queues *queues, const struct buf *labels)
     return queue;
 }
 
-static void sum_up(const struct admin *admin, struct queues *queues)
+static void sum_up(const struct health *health, struct queues *queues)
 {
     const struct wait_report *report;
     struct buf labels = {0};
 
-    for (size_t at = 0; map_next(&reports_of(admin)->by_key, &at, &report);) {
-        const struct topic *topic = image_visible_topic(admin->view->image, report->id.topic_id);
+    for (size_t at = 0; map_next(&reports_of(health)->by_key, &at, &report);) {
+        const struct topic *topic = image_visible_topic(health->view->image, report->id.topic_id);
         struct share_figures figures = wait_report_figures(report);
         if (!topic)
             continue;
@@ -173,18 +173,18 @@ static void put_queues(const struct queues *queues, int64_t wall_ms, struct buf 
     buf_free(&labels);
 }
 
-void queue_health_put_metrics(const struct admin *admin, struct buf *out)
+void queue_health_put_metrics(const struct health *health, struct buf *out)
 {
     struct queues queues = {0};
-    sum_up(admin, &queues);
+    sum_up(health, &queues);
 
-    put_queues(&queues, env_wall(admin->runtime->env), out);
+    put_queues(&queues, env_wall(health->runtime->env), out);
     metric_gauge(out, "cairn_share_partitions_at_waiting_limit",
                  "Share-partitions that take in no new records because of " SHARE_WAITING_MAX,
                  queues.at_limit);
     metric_counter(out, "cairn_share_waiting_records_deleted_total",
                    "Records that were deleted while they waited for a share group's back-off or delay",
-                   (uint64_t)reports_of(admin)->deleted_total);
+                   (uint64_t)reports_of(health)->deleted_total);
 
     map_free(&queues.by_labels);
     arena_free(&queues.arena);

@@ -2,7 +2,7 @@
  * directory_health.c - tells `cairn doctor` which missing log directories keep partitions offline,
  * which topics may have lost records in a crash, and which of this broker's disks are slow.
  */
-#include "broker/front/http/node_health.h"
+#include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/directories.h"
 #include "broker/core/controller/lost_records.h"
@@ -87,11 +87,11 @@ static void describe_lost_records(const struct image *image, struct arena *arena
     buf_free(&names);
 }
 
-static void describe_slow_disks(const struct admin *admin, struct arena *arena,
+static void describe_slow_disks(const struct health *health, struct arena *arena,
                                 struct describe_node_response *response)
 {
-    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++) {
-        const struct log_dir *dir = admin->log_dirs->dirs.items[i];
+    for (size_t i = 0; i < health->log_dirs->dirs.count; i++) {
+        const struct log_dir *dir = health->log_dirs->dirs.items[i];
         const struct sync_times *syncs = dir->journal && !dir->failed ? &dir->journal->syncs : NULL;
         if (!syncs || !(syncs->slow.is_on || syncs->very_slow.is_on))
             continue;
@@ -99,7 +99,7 @@ static void describe_slow_disks(const struct admin *admin, struct arena *arena,
         node_health_add_finding(
             arena, response,
             arena_printf(arena, "log directory %s on broker %d is slow: recent syncs took %lld ms", dir->path,
-                         admin->runtime->id, (long long)syncs->slow_sample_ms),
+                         health->runtime->id, (long long)syncs->slow_sample_ms),
             STR("Writes with acks=all wait for them. If they keep taking a second or more, its replicas "
                 "leave each ISR that has enough faster ones."),
             STR("check the disk and its load, or use a faster one. A topic with write.caching=true does not "
@@ -107,10 +107,10 @@ static void describe_slow_disks(const struct admin *admin, struct arena *arena,
     }
 }
 
-void directory_health_describe(const struct admin *admin, struct arena *arena,
+void directory_health_describe(const struct health *health, struct arena *arena,
                                struct describe_node_response *response)
 {
-    const struct image *image = admin->view->image;
+    const struct image *image = health->view->image;
     const struct topic *topic;
     missing_list list = {0};
 
@@ -139,5 +139,5 @@ void directory_health_describe(const struct admin *admin, struct arena *arena,
     }
     vec_free(&list);
     describe_lost_records(image, arena, response);
-    describe_slow_disks(admin, arena, response);
+    describe_slow_disks(health, arena, response);
 }

@@ -1,13 +1,13 @@
 /* metrics_loops.c - see metrics_loops.h. */
-#include "broker/front/http/metrics_loops.h"
+#include "broker/front/health/metrics_loops.h"
 
 #include "broker/base/telemetry/exposition.h"
 
 static const double NS_PER_S = 1e9, MS_PER_S = 1e3;
 
-static const struct loops *loops_of(const struct admin *admin)
+static const struct loops *loops_of(const struct health *health)
 {
-    return admin->server->loop->loops;
+    return health->server->loop->loops;
 }
 
 bool loop_request_times(const struct loop *loop, int kind, struct quantiles *copy)
@@ -18,10 +18,10 @@ bool loop_request_times(const struct loop *loop, int kind, struct quantiles *cop
     return times != NULL;
 }
 
-bool loops_request_times(const struct admin *admin, int kind, struct quantiles *sum)
+bool loops_request_times(const struct health *health, int kind, struct quantiles *sum)
 {
-    const struct loops *loops = loops_of(admin);
-    int64_t now = env_now(admin->runtime->env);
+    const struct loops *loops = loops_of(health);
+    int64_t now = env_now(health->runtime->env);
     struct quantiles times;
     *sum = (struct quantiles){0};
     for (int number = 0; number <= loops->started; number++)
@@ -30,17 +30,17 @@ bool loops_request_times(const struct admin *admin, int kind, struct quantiles *
     return sum->count > 0;
 }
 
-int64_t loops_connections(const struct admin *admin, int listener)
+int64_t loops_connections(const struct health *health, int listener)
 {
     int64_t count = 0;
     for (int i = 0; i < ADMISSION_LISTENERS_MAX; i++)
-        count += listener < 0 || i == listener ? admin->server->open_conns[i] : 0;
+        count += listener < 0 || i == listener ? health->server->open_conns[i] : 0;
     return count;
 }
 
-uint64_t loops_dropped(const struct admin *admin, enum dropped why)
+uint64_t loops_dropped(const struct health *health, enum dropped why)
 {
-    const struct loops *loops = loops_of(admin);
+    const struct loops *loops = loops_of(health);
     uint64_t count = 0;
     for (int number = 0; number <= loops->started; number++)
         count += loops->at[number]->server->dropped[why];
@@ -55,9 +55,9 @@ static struct loop_usage usage_of(const struct loop *loop)
     return usage;
 }
 
-int64_t loops_cpu_ns(const struct admin *admin, int *count)
+int64_t loops_cpu_ns(const struct health *health, int *count)
 {
-    const struct loops *loops = loops_of(admin);
+    const struct loops *loops = loops_of(health);
     int used = loops_used(loops);
     int64_t cpu_ns = used ? 0 : usage_of(&loops->control).cpu_ns;
     for (int number = 1; number <= used; number++)
@@ -108,7 +108,7 @@ static double stalled_s(const struct loop *loop, int64_t partitions)
     return (double)loop->stalled_ms / MS_PER_S;
 }
 
-static void tell_each_loop(const struct admin *admin, struct buf *out)
+static void tell_each_loop(const struct health *health, struct buf *out)
 {
     static const struct {
         const char *name, *type, *help;
@@ -128,11 +128,11 @@ static void tell_each_loop(const struct admin *admin, struct buf *out)
          "Time that an event loop has been stuck in its current iteration, as in a write to a slow disk",
          stalled_s},
         {"cairn_loop_partitions", "gauge", "Replicas that an event loop owns", partition_count}};
-    const struct loops *loops = loops_of(admin);
+    const struct loops *loops = loops_of(health);
     const struct partition *partition;
     int64_t partitions[DATA_LOOPS_MAX + 1] = {0};
     struct buf labels = {0};
-    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
+    for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);)
         partitions[partition->loop]++;
     for (size_t i = 0; i < countof(columns); i++) {
         metric_begin(out, columns[i].name, columns[i].type, columns[i].help);
@@ -149,12 +149,12 @@ static void tell_each_loop(const struct admin *admin, struct buf *out)
     buf_free(&labels);
 }
 
-void metrics_of_loops(const struct admin *admin, struct buf *out)
+void metrics_of_loops(const struct health *health, struct buf *out)
 {
-    const struct loops *loops = loops_of(admin);
+    const struct loops *loops = loops_of(health);
     uint64_t iterations = 0, messages = 0;
-    tell_each_loop(admin, out);
-    if (!admin->runtime->roles.broker)
+    tell_each_loop(health, out);
+    if (!health->runtime->roles.broker)
         return;
     for (int number = 0; number <= loops->started; number++) {
         iterations += __atomic_load_n(&loops->at[number]->iterations, __ATOMIC_RELAXED);
