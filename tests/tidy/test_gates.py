@@ -1,6 +1,7 @@
 """Each gate lets the tree pass and stops what it is there for."""
 
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -8,12 +9,10 @@ import pytest
 
 ROOT = pathlib.Path(__file__).parents[2]
 
-
 def make(target, **variables):
     done = subprocess.run(["make", "--no-print-directory", "-s", target, *(f"{k}={v}" for k, v in variables.items())],
                           cwd=ROOT, capture_output=True, text=True, timeout=300)
     return done.returncode, done.stdout + done.stderr
-
 
 def plant(tmp_path, path, text):
     file = tmp_path / path
@@ -21,15 +20,12 @@ def plant(tmp_path, path, text):
     file.write_text(text)
     return file
 
-
 @pytest.mark.parametrize("gate", ["tidy", "purity", "headers", "clang", "format-check"])
 def test_the_tree_passes(gate):
     status, said = make(gate)
     assert status == 0, said
 
-
 HEAD = "/* bad.c - planted. */\n"
-
 
 @pytest.mark.parametrize("path, text, complaint", [
     ("common/bad.c", HEAD + '#include "storage/plog.h"\n', "common/ must not know storage/plog.h"),
@@ -53,7 +49,6 @@ def test_tidy_stops(tmp_path, path, text, complaint):
     status, said = make("tidy", ROOT=tmp_path)
     assert status != 0 and complaint in said, said
 
-
 @pytest.mark.parametrize("code, complaint", [
     ("int counter = 1;", "counter is a writable global"),
     ("int f(void) { static int hits; return hits++; }", "hits"),
@@ -69,23 +64,36 @@ def test_purity_stops(tmp_path, code, complaint):
     done = subprocess.run([ROOT / "tests/tidy/purity.py", tmp_path / "bad.a"], capture_output=True, text=True)
     assert done.returncode != 0 and complaint in done.stdout
 
-
 def test_purity_lets_constants_be(tmp_path):
     source = plant(tmp_path, "good.c", 'const char *const names[] = {"a"};\nint f(int a) { return a + names[0][0]; }\n')
     subprocess.run(["gcc", "-O2", "-c", source, "-o", tmp_path / "good.o"], check=True)
     subprocess.run(["ar", "rcs", tmp_path / "good.a", tmp_path / "good.o"], check=True)
     assert subprocess.run([ROOT / "tests/tidy/purity.py", tmp_path / "good.a"]).returncode == 0
 
-
 def test_clang_stops_what_only_it_sees(tmp_path):
     status, said = make("clang", CLANG_C=plant(tmp_path, "bad.c", "int f(void);\nint f(void)\n{\n    int a = a;\n    return a;\n}\n"))
     assert status != 0 and "uninitialized" in said
 
+@pytest.mark.parametrize("pattern, replacement, complaint", [
+    ("", "", None),
+    (r" +X\(RESOURCE_TABLE,.*\n", "", "RESOURCE_TABLE"),
+    (r"(X\(RESOURCE_TABLE, +\d+,) false,", r"\1", "AS_ROW"),
+    (r"(enum resource_downgrade downgrade;)", r"\1 bool is_new;", "is_new"),
+    (r"(RESOURCE_TABLE = \d+,)", r"\1 RESOURCE_NEW = 127,", "RESOURCE_NEW"),
+], ids=["whole", "no row", "no column", "new column", "new type"])
+def test_the_table_of_resource_types_compiles_only_if_it_is_whole(tmp_path, pattern, replacement, complaint):
+    for name in "resources.c", "resources.h", "image.h":
+        path = f"broker/base/metadata/{name}"
+        plant(tmp_path, path, re.sub(pattern, replacement, (ROOT / path).read_text()))
+
+    # Without -Wall and -Werror, as in a user's build.
+    done = subprocess.run(["gcc", "-std=gnu2x", "-fsyntax-only", "-I.", f"-I{ROOT}", "broker/base/metadata/resources.c"],
+                          cwd=tmp_path, capture_output=True, text=True)
+    assert (done.returncode != 0 and complaint in done.stderr) if complaint else done.returncode == 0, done.stderr
 
 def test_headers_stops_one_that_leans_on_others(tmp_path):
     status, said = make("headers", HEADERS=plant(tmp_path, "bad.h", "struct buf *f(size_t size);\n"))
     assert status != 0 and "size_t" in said
-
 
 def test_format_check_stops_what_format_would_change(tmp_path):
     shutil.copy(ROOT / ".clang-format", tmp_path)

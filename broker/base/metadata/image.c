@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/levels.h"
+#include "broker/base/metadata/resources.h"
 #include "common/vec.h"
 
 #include "common/mem.h"
@@ -224,11 +225,6 @@ static void drop_config(struct image *image, int32_t type, struct str name)
         config_set_free(set);
 }
 
-/* The configs that are keyed by a topic's name. */
-static const int32_t topic_resources[] = {
-    RESOURCE_TOPIC,    RESOURCE_MIRROR_TOPIC,  RESOURCE_TIER,         RESOURCE_BACKUP,
-    RESOURCE_BALANCER, RESOURCE_DELETED_TOPIC, RESOURCE_GROWING_TOPIC};
-
 static void rename_config(struct image *image, int32_t type, struct str from, struct str to)
 {
     char key[CONFIG_KEY_MAX];
@@ -245,8 +241,9 @@ static void rename_config(struct image *image, int32_t type, struct str from, st
 static void rename_topic(struct image *image, struct uuid id, struct str name)
 {
     struct topic *topic = own_topic(image, id);
-    for (size_t i = 0; i < countof(topic_resources); i++)
-        rename_config(image, topic_resources[i], str_of(topic->name), name);
+    for (size_t i = 0; i < resource_row_count; i++)
+        if (resource_rows[i].is_keyed_by_topic)
+            rename_config(image, resource_rows[i].type, str_of(topic->name), name);
 
     free_name(image, topic);
     name_topic(topic, name);
@@ -254,23 +251,12 @@ static void rename_topic(struct image *image, struct uuid id, struct str name)
     image->topics_version++;
 }
 
-static bool needs_node_checks(int32_t type)
-{
-    return resource_needs_node_checks(type) || type == RESOURCE_DELETED_TOPIC;
-}
-
-static bool needs_journal(int32_t type)
-{
-    return type == RESOURCE_GROWING_TOPIC;
-}
-
-/* An older release would keep these without updating them, and they would be wrong after the next upgrade. */
-static void drop_resources(struct image *image, bool (*is_dropped)(int32_t type))
+static void drop_resources(struct image *image, int32_t level)
 {
     VEC(struct config_set *) dropped = {0};
     struct config_set *set;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
-        if (is_dropped(set->type))
+        if (resource_row(set->type).downgrade == DOWNGRADE_DROPS && resource_row(set->type).level == level)
             vec_push(&dropped, set);
 
     for (size_t i = 0; i < dropped.count; i++)
@@ -280,7 +266,7 @@ static void drop_resources(struct image *image, bool (*is_dropped)(int32_t type)
 
 static void drop_node_checks(struct image *image)
 {
-    drop_resources(image, needs_node_checks);
+    drop_resources(image, CAIRN_NODE_CHECKS);
 
     struct image_broker *broker;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
@@ -351,7 +337,7 @@ void image_apply(struct image *image, const struct meta_record *record)
          */
         if (str_is(record->feature.name, CAIRN_FEATURE) &&
             (record->feature.level < CAIRN_JOURNAL || image_feature(image, CAIRN_FEATURE) < CAIRN_JOURNAL))
-            drop_resources(image, needs_journal);
+            drop_resources(image, CAIRN_JOURNAL);
         if (record->feature.level > 0)
             map_put_str(&image->features, record->feature.name,
                         (void *)(intptr_t)(record->feature.level + 1));
@@ -372,8 +358,9 @@ void image_apply(struct image *image, const struct meta_record *record)
     case META_TOPIC_GONE: {
         struct topic *topic = image_topic_by_id(image, record->topic.id);
         verify(topic != NULL);
-        for (size_t i = 0; i < countof(topic_resources); i++)
-            drop_config(image, topic_resources[i], str_of(topic->name));
+        for (size_t i = 0; i < resource_row_count; i++)
+            if (resource_rows[i].is_keyed_by_topic)
+                drop_config(image, resource_rows[i].type, str_of(topic->name));
         remove_topic(image, record->topic.id);
         image->topics_version++;
         return;

@@ -34,6 +34,7 @@ struct image_broker {
     struct arena memory; /* Of what `info` points to. */
 };
 
+/* Each has a row in resources.c. */
 enum resource_type {
     RESOURCE_TOPIC = 2,
     RESOURCE_BROKER = 4, /* An empty name: all brokers. */
@@ -53,26 +54,20 @@ enum resource_type {
     RESOURCE_TIER = 110,       /* The same: see tiers.h. */
     RESOURCE_TIER_CLUSTER = 111,
     RESOURCE_TIER_DELETED = 112,
-    RESOURCE_BALANCER = 113,   /* The same: see balancing.h. */
-    RESOURCE_BACKUP = 114,     /* The same: see backups.h. */
-    RESOURCE_LEVEL_HOLD = 115, /* The same: see controller/node_checks.h. */
-    /* The same. These need CAIRN_NODE_CHECKS, and are dropped when the level is lowered. */
-    RESOURCE_DIRECTORIES = 116,   /* See directories.h. */
+    RESOURCE_BALANCER = 113,      /* The same: see balancing.h. */
+    RESOURCE_BACKUP = 114,        /* The same: see backups.h. */
+    RESOURCE_LEVEL_HOLD = 115,    /* The same: see controller/node_checks.h. */
+    RESOURCE_DIRECTORIES = 116,   /* The same, as are those up to 125: see directories.h. */
     RESOURCE_NODE_CONFIGS = 117,  /* See rules.h and reach.h. */
     RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
     RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
     RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
-    RESOURCE_DELETED_TOPIC = 121, /* In the metadata only: see deleted_topics.h. */
-    RESOURCE_TABLE = 122,         /* The same: see tables.h. */
-    RESOURCE_STORE_HOLDS = 123,   /* The same: see store_holds.h and controller/places.h. */
-    RESOURCE_GROWING_TOPIC = 125, /* The same: see controller/default_factor.h. */
+    RESOURCE_DELETED_TOPIC = 121, /* See deleted_topics.h. */
+    RESOURCE_TABLE = 122,         /* See tables.h. */
+    RESOURCE_STORE_HOLDS = 123,   /* See store_holds.h and controller/places.h. */
+    RESOURCE_GROWING_TOPIC = 125, /* See controller/default_factor.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
-
-static inline bool resource_needs_node_checks(int32_t type)
-{
-    return (type >= RESOURCE_DIRECTORIES && type <= RESOURCE_CLOCKS) || type == RESOURCE_STORE_HOLDS;
-}
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */
 

@@ -1,6 +1,7 @@
 /* changes.c - see changes.h. */
 #include "broker/services/checkpoint/changes.h"
 
+#include "broker/base/metadata/resources.h"
 #include "common/crc32c.h"
 
 enum { CHANGES_MAX = 64 };
@@ -24,7 +25,7 @@ void checkpoint_changes_add(struct checkpoint_changes *changes, int64_t sequence
 static bool is_set_by_requests(const struct meta_record *record)
 {
     if (record->type == META_CONFIG)
-        return record->config.type <= RESOURCE_SCRAM;
+        return resource_row(record->config.type).is_set_by_requests;
     return record->type == META_TOPIC || record->type == META_ACL || record->type == META_TOKEN;
 }
 

@@ -1,6 +1,8 @@
 /* secrets.c - see secrets.h. */
 #include "broker/services/checkpoint/secrets.h"
 
+#include "broker/base/metadata/resources.h"
+
 struct str secrets_omitted_key(struct str mark)
 {
     const struct str prefix = STR(OMITTED_MARK_PREFIX);
@@ -56,17 +58,17 @@ static bool keystore_has_secret(const struct config_set *set, struct str keystor
 bool secrets_omit(const struct image *image, bool is_encrypted, struct arena *arena,
                   struct meta_record *record)
 {
-    if (record->type != META_CONFIG)
-        return true;
-    if (record->config.type != RESOURCE_BROKER)
-        return record->config.type != RESOURCE_MIRROR && record->config.type != RESOURCE_MIRROR_ACL;
+    enum resource_secrecy secrecy =
+        record->type == META_CONFIG ? resource_row(record->config.type).secrecy : SECRECY_NONE;
+    if (secrecy != SECRECY_SOME)
+        return secrecy == SECRECY_NONE;
 
     /* The restore that brought such a mark has named its config. */
     struct str key = record->config.key;
     if (secrets_omitted_key(key).size > 0)
         return false;
 
-    const struct config_set *set = image_config_set(image, RESOURCE_BROKER, record->config.name);
+    const struct config_set *set = image_config_set(image, record->config.type, record->config.name);
     if (!is_secret(key, is_encrypted) && !keystore_has_secret(set, keystore_of(key), is_encrypted))
         return true;
 

@@ -7,51 +7,10 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/registry_topic.h"
-#include "broker/base/metadata/rules.h"
+#include "broker/base/metadata/resources.h"
 #include "broker/services/restore/past.h"
 
-static bool begins_with(struct str text, const char *prefix)
-{
-    return text.size >= (int32_t)strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- what stays as in the newest metadata ---- */
-
-static bool is_of_listeners(struct str key)
-{
-    return dynamic_config_of(key).effect != DYNAMIC_APPLIED || dynamic_has_listener_prefix(key) ||
-           begins_with(key, "ssl.") || str_is(key, "max.connections.per.ip.overrides");
-}
-
-static bool decides_backups(struct str key)
-{
-    return str_is(key, BACKUP_KEY_DEFAULT) || str_is(key, BACKUP_KEY_SINCE) ||
-           str_is(key, BACKUP_KEY_POINT) || begins_with(key, BACKUP_KEY_BROKER);
-}
-
-static bool stays_newest(const struct meta_record *record)
-{
-    struct str key = record->config.key;
-
-    switch (record->config.type) {
-    case RESOURCE_BROKER: return is_of_listeners(key) || str_is(key, "clock.confirmed.ms");
-    case RESOURCE_BACKUP: return str_empty(record->config.name) && !decides_backups(key);
-    case RESOURCE_CLUSTER_RULES:
-        return str_is(key, AUTHORIZER_CONFIG) || str_is(key, SUPER_USERS_CONFIG) ||
-               str_is(key, ALLOW_EVERYONE_CONFIG);
-    case RESOURCE_SECRET:
-    case RESOURCE_CONTROLLER:
-    case RESOURCE_UNREGISTERED:
-    case RESOURCE_SCRAM_DELETED:
-    case RESOURCE_TIER_CLUSTER:
-    case RESOURCE_LEVEL_HOLD:
-    case RESOURCE_NODE_CONFIGS:
-    case RESOURCE_NODE_OWNERS:
-    case RESOURCE_TABLE:
-    case RESOURCE_CLOCKS: return true;
-    default: return false;
-    }
-}
 
 static void note_difference(struct restore_past *past, const struct meta_record *record)
 {
@@ -72,9 +31,11 @@ static struct str value_in(const struct image *image, const struct meta_record *
 /* For a record of either image. */
 static void take_newest_config(struct restore_past *past, const struct meta_record *record)
 {
+    const struct resource_key config = {.name = record->config.name, .key = record->config.key};
     struct meta_record newest = *record;
     newest.config.value = value_in(past_image_of(&past->backups.items[0]), record);
-    if (!stays_newest(record) || str_eq(value_in(past->metadata.image, record), newest.config.value))
+    if (!resource_row(record->config.type).stays_newest(config) ||
+        str_eq(value_in(past->metadata.image, record), newest.config.value))
         return;
 
     note_difference(past, record);

@@ -4,15 +4,14 @@
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
  * broker that starts without its restored directories is recognized: see controller/restored.h.
  */
-#include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/clock_record.h"
-#include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/drill.h"
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/registry_ids.h"
 #include "broker/base/metadata/registry_topic.h"
+#include "broker/base/metadata/resources.h"
 #include "broker/base/metadata/restored_brokers.h"
 #include "broker/base/metadata/rules.h"
 #include "broker/base/metadata/settings.h"
@@ -247,17 +246,8 @@ static void drop_node_record(void *context, const struct meta_record *record)
     struct meta_record removal = *record;
     if (record->type != META_CONFIG)
         return;
-    int32_t type = record->config.type, id;
-    bool of_lost_broker =
-        type == RESOURCE_BROKER && item_number(record->config.name, &id) && !image_broker(draft->image, id);
-    bool lists_signers = type == RESOURCE_SECRET && !str_is(record->config.key, SECRET_SALTS);
-    bool is_guard = type == RESOURCE_CLUSTER_RULES || type == RESOURCE_CLOCKS ||
-                    (type == RESOURCE_NODE_CONFIGS && str_is(record->config.key, CLIENT_AUTH_CONFIG));
-    bool of_controllers = type == RESOURCE_CONTROLLER && !str_is(record->config.name, REGISTRY_IDS);
-    bool of_nodes = of_controllers || type == RESOURCE_UNREGISTERED || type == RESOURCE_BALANCER ||
-                    (resource_needs_node_checks(type) && !is_guard);
-    bool is_metadata_offset = type == RESOURCE_DELETED_TOPIC && deleted_key_is_name(record->config.key);
-    if (!of_nodes && !of_lost_broker && !lists_signers && !is_metadata_offset)
+    const struct resource_key config = {draft->image, record->config.name, record->config.key};
+    if (!resource_row(record->config.type).restore_drops(config))
         return;
     removal.config.value = STR_NULL;
     image_apply(draft->image, &removal);

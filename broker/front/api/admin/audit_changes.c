@@ -5,6 +5,7 @@
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/image.h"
 #include "broker/base/metadata/mirrors.h"
+#include "broker/base/metadata/resources.h"
 #include "broker/base/net/conn.h"
 #include "broker/base/quota/quota.h"
 #include "broker/core/controller/controller.h"
@@ -27,23 +28,15 @@ static void audit_acl(const struct request *request, const struct meta_record *r
 /* NULL: it is the cluster's own bookkeeping. */
 static const char *resource_type_name(const struct request *request, int32_t type)
 {
-    switch (type) {
-    case RESOURCE_TOPIC: return "TOPIC";
-    case RESOURCE_BROKER: return "BROKER";
-    case RESOURCE_BROKER_LOGGER: return "BROKER_LOGGER";
-    case RESOURCE_CLIENT_METRICS: return "CLIENT_METRICS";
-    case RESOURCE_GROUP: return "GROUP";
-    case RESOURCE_QUOTA: return "QUOTA";
-    case RESOURCE_MIRROR: return request->key == API_ALTER_MIRROR ? "MIRROR" : NULL;
-    default: return NULL;
-    }
+    bool alters_mirror = type == RESOURCE_MIRROR && request->key == API_ALTER_MIRROR;
+    return resource_row(type).is_set_by_requests || alters_mirror ? resource_row(type).name : NULL;
 }
 
 /* A broker config that is not known may be a password too. */
 static bool may_be_secret(int32_t type, struct str key)
 {
-    if (type != RESOURCE_BROKER)
-        return type == RESOURCE_MIRROR;
+    if (resource_row(type).secrecy != SECRECY_SOME)
+        return resource_row(type).secrecy == SECRECY_ALL;
     const struct option *option = broker_option(key);
     return !option || option->type == OPTION_PASSWORD;
 }

@@ -5,6 +5,7 @@
  * [Incremental]AlterConfigs goes to the controller. What only this broker can do or judge is taken out
  * before, and the two answers are put together again. Levels last as long as the process (KIP-412).
  */
+#include "broker/base/metadata/resources.h"
 #include "broker/core/cluster/dirs.h"
 #include "broker/core/cluster/security.h"
 #include "broker/core/controller/config_request.h"
@@ -280,7 +281,7 @@ static bool take(struct request *request, resource *asked, bool validate_only, o
         result->error_code = check_own(request, asked, arena, &result->error_message);
         if (!result->error_code)
             result->error_code = listener_configs_check(request, asked, &result->error_message);
-    } else if (type != RESOURCE_TOPIC && type != RESOURCE_GROUP && type != RESOURCE_CLIENT_METRICS) {
+    } else if (resource_row(type).export != EXPORT_CONFIG) {
         result->error_code = KE_INVALID_REQUEST;
         result->error_message = arena_printf(arena, "Unknown resource type %d", type);
     }

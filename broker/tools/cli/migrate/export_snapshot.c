@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/mirrors.h"
+#include "broker/base/metadata/resources.h"
 #include "broker/base/quota/quota.h"
 #include "broker/base/sasl/sasl.h"
 #include "broker/core/cluster/listener_plan.h"
@@ -255,13 +256,15 @@ static void put_partition(struct writer *writer, struct meta_partition partition
 
 /* ---- configs, and what Cairn stores as configs ---- */
 
-static void put_config(struct writer *writer, const struct meta_record *from, const char *kind)
+static void put_config(struct writer *writer, const struct meta_record *from)
 {
     struct str name = from->config.name, key = from->config.key, value = from->config.value;
     const char *key_text = arena_str(&writer->arena, key).data;
     const char *fault = export_config_fault(writer->image, from->config.type, key_text, &value);
     const char *whose =
-        name.size > 0 ? arena_printf(&writer->arena, "%s %.*s", kind, STR_ARG(name)).data : "all brokers";
+        name.size > 0
+            ? arena_printf(&writer->arena, "%s %.*s", resource_noun(from->config.type), STR_ARG(name)).data
+            : "all brokers";
     if (from->config.type == RESOURCE_BROKER && dynamic_is_mark(key))
         return;
     if (from->config.type == RESOURCE_BROKER && str_is(key, "cordoned.log.dirs") && !str_is(value, "*"))
@@ -328,45 +331,19 @@ static void put_credential(struct writer *writer, const struct meta_record *from
                                                      .iterations = credential.rounds});
 }
 
-/* No default case, so that a new resource type does not compile until it is handled. */
 static void put_resource(struct writer *writer, const struct meta_record *record)
 {
-    switch ((enum resource_type)record->config.type) {
-    case RESOURCE_TOPIC: put_config(writer, record, "topic"); return;
-    case RESOURCE_BROKER: put_config(writer, record, "broker"); return;
-    case RESOURCE_CLIENT_METRICS: put_config(writer, record, "client metrics subscription"); return;
-    case RESOURCE_GROUP: put_config(writer, record, "group"); return;
-    case RESOURCE_QUOTA: put_quota(writer, record); return;
-    case RESOURCE_SCRAM: put_credential(writer, record); return;
-    case RESOURCE_MIRROR:
+    switch (resource_row(record->config.type).export) {
+    case EXPORT_CONFIG: put_config(writer, record); return;
+    case EXPORT_QUOTA: put_quota(writer, record); return;
+    case EXPORT_SCRAM: put_credential(writer, record); return;
+    case EXPORT_WARNING:
         if (str_is(record->config.key, MIRROR_KEY_ID))
             findings_differ(writer->findings, "mirror %.*s is not carried: Kafka has no mirrors",
                             STR_ARG(record->config.name));
         return;
-    /* Of use to Cairn's nodes only. Kafka's controllers register by themselves. */
-    case RESOURCE_MIRROR_TOPIC:
-    case RESOURCE_MIRROR_ACL:
-    case RESOURCE_BROKER_LOGGER:
-    case RESOURCE_SECRET:
-    case RESOURCE_CONTROLLER:
-    case RESOURCE_UNREGISTERED:
-    case RESOURCE_SCRAM_DELETED:
-    case RESOURCE_TIER: /* Its topic is refused by name. */
-    case RESOURCE_TIER_CLUSTER:
-    case RESOURCE_TIER_DELETED:
-    case RESOURCE_BALANCER:
-    case RESOURCE_BACKUP:
-    case RESOURCE_LEVEL_HOLD:
-    case RESOURCE_DIRECTORIES:
-    case RESOURCE_NODE_CONFIGS:
-    case RESOURCE_CLUSTER_RULES:
-    case RESOURCE_NODE_OWNERS:
-    case RESOURCE_CLOCKS:
-    case RESOURCE_DELETED_TOPIC:
-    case RESOURCE_TABLE:
-    case RESOURCE_STORE_HOLDS:
-    case RESOURCE_GROWING_TOPIC:
-    case RESOURCE_CLIENT: return;
+    case EXPORT_NOTHING: return;
+    case EXPORT_REFUSED: break;
     }
     findings_refuse(
         writer->findings,

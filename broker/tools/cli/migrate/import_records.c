@@ -1,4 +1,5 @@
 /* import_records.c - what each record of Kafka's metadata log changes; see import_metadata.h. */
+#include "broker/base/metadata/resources.h"
 #include "broker/tools/cli/migrate/import_metadata.h"
 
 #include "broker/base/quota/quota.h"
@@ -242,8 +243,7 @@ static bool on_config(struct kafka_metadata *metadata, const void *body, struct 
 {
     const struct kafka_config_record *from = body;
     int8_t type = from->resource_type;
-    if (type != RESOURCE_TOPIC && type != RESOURCE_BROKER && type != RESOURCE_CLIENT_METRICS &&
-        type != RESOURCE_GROUP)
+    if (resource_row(type).export != EXPORT_CONFIG)
         return false;
     if (from->resource_name.size <= TOPIC_NAME_MAX)
         return set_config(metadata, type, from->resource_name, from->name, from->value);

@@ -1,4 +1,5 @@
 /* import_review.c - what Cairn cannot take from Kafka's metadata as it is; see import_metadata.h. */
+#include "broker/base/metadata/resources.h"
 #include "broker/tools/cli/migrate/import_metadata.h"
 
 #include "broker/base/metadata/dynamic_configs.h"
@@ -54,14 +55,6 @@ static void review_features(struct review *review, int16_t kraft_version)
 }
 
 /* ---- configs ---- */
-
-static const char *kind_of(int32_t type)
-{
-    return type == RESOURCE_TOPIC    ? "topic"
-           : type == RESOURCE_GROUP  ? "group"
-           : type == RESOURCE_BROKER ? "broker"
-                                     : "client metrics subscription";
-}
 
 static const struct option *option_of(int32_t type, struct str key)
 {
@@ -126,7 +119,7 @@ static void review_config(struct review *review, const struct config_set *set, s
                           const char *value)
 {
     struct arena arena = {0};
-    const char *what = arena_printf(&arena, "config %.*s of %s %s", STR_ARG(key), kind_of(set->type),
+    const char *what = arena_printf(&arena, "config %.*s of %s %s", STR_ARG(key), resource_noun(set->type),
                                     *set->name ? set->name : "<default>")
                            .data;
     const struct option *option = option_of(set->type, key);
