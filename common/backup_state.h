@@ -49,11 +49,6 @@ int64_t backup_end(const struct backup_state *state); /* The offset after its la
 /* The first offset of the oldest transaction whose marker it lacks, or its end. */
 int64_t backup_stable_end(const struct backup_state *state);
 int64_t backup_size(const struct backup_state *state); /* Of the batches in all three lists. */
-
-void backup_state_print(const struct backup_state *state, struct buf *out);
-bool backup_state_parse(struct str text, struct backup_state *state); /* false: it is none. */
-
-/* Takes a number from 0 up to far below overflow, and the blank after it, from the front of `text`. */
-bool backup_take_count(struct str *text, int64_t *count);
+bool backup_state_is_valid(const struct backup_state *state);
 
 #endif

@@ -47,9 +47,6 @@ static inline bool tier_covers(const struct tier_state *state, int64_t offset)
 }
 
 bool remote_segment_is_valid(const struct remote_segment *segment);
-
-/* As numbers separated by blanks, for the metadata. */
-void tier_state_print(const struct tier_state *state, struct buf *out);
-bool tier_state_parse(struct str text, struct tier_state *state); /* false: it is none. */
+bool tier_state_is_valid(const struct tier_state *state);
 
 #endif

@@ -85,6 +85,8 @@ void fuzz_tier_state(const uint8_t *data, size_t size);
 void fuzz_signers(const uint8_t *data, size_t size);
 void fuzz_tier_claim(const uint8_t *data, size_t size);
 void fuzz_tier_key(const uint8_t *data, size_t size);
+/* fields.c */
+void fuzz_fields(const uint8_t *data, size_t size);
 /* texts.c */
 void fuzz_principal(const uint8_t *data, size_t size);
 void fuzz_certificate(const uint8_t *data, size_t size);

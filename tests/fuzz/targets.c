@@ -45,6 +45,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},     /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},     /* Remote segments, backups, holds and the last recovery. */
+    {"fields", fuzz_fields},             /* Values of Config records, in each syntax. */
     {"signers", fuzz_signers},           /* A node's keys in the metadata. */
     {"tier_claim", fuzz_tier_claim},     /* A claim on the object store. */
     {"tier_key", fuzz_tier_key},         /* Keys in a listing of the object store. */

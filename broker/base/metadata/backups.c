@@ -1,6 +1,7 @@
 /* backups.c - see backups.h. */
 #include "broker/base/metadata/backups.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/tiers.h"
 
@@ -15,9 +16,7 @@ static const char *cluster_value(const struct image *image, const char *key)
 
 int64_t image_backup_since_ms(const struct image *image)
 {
-    struct str text = str_of(cluster_value(image, BACKUP_KEY_SINCE));
-    int64_t ms;
-    return backup_take_count(&text, &ms) ? ms : 0;
+    return fields_count(cluster_value(image, BACKUP_KEY_SINCE));
 }
 
 bool image_has_backup_records(const struct image *image)
@@ -67,7 +66,46 @@ int64_t backup_delete_delay_ms(const struct settings *settings)
     return ms >= 0 ? ms : INTERVALS_DELAYED * broker_setting_int(settings, "remote.log.upload.interval.ms");
 }
 
+/* ---- a partition's state ---- */
+
+/* These are followed by the three lists of segments, each after a ';'. */
+static const struct fields STATE =
+    FIELDS(backup_state, FIELDS_COUNTS, FIELD(backup_state, version), FIELD(backup_state, start),
+           FIELD(backup_state, start_ms), FIELD(backup_state, restarted_ms), FIELD(backup_state, kept_epoch),
+           FIELD(backup_state, base.end), FIELD(backup_state, base.clean_offset),
+           FIELD(backup_state, base.taken_ms), FIELD(backup_state, base.stored_ms),
+           FIELD(backup_state, next.end), FIELD(backup_state, next.clean_offset),
+           FIELD(backup_state, next.taken_ms), FIELD(backup_state, next.stored_ms));
+
+void backup_state_print(const struct backup_state *state, struct buf *out)
+{
+    const struct tier_state *const lists[] = {&state->base.segments, &state->next.segments, &state->log};
+
+    fields_print(&STATE, state, 1, out);
+    for (size_t i = 0; i < countof(lists); i++) {
+        buf_put_u8(out, ';');
+        tier_state_print(lists[i], out);
+    }
+}
+
+bool backup_state_parse(struct str text, struct backup_state *state)
+{
+    struct tier_state *const lists[] = {&state->base.segments, &state->next.segments, &state->log};
+    *state = (struct backup_state){0};
+
+    bool is_good = fields_take(&STATE, &text, state);
+    str_take_prefix(&text, " ");
+    for (size_t i = 0; is_good && i < countof(lists); i++)
+        is_good = str_take_prefix(&text, ";") && fields_take(&tier_state_fields, &text, lists[i]);
+    return is_good && text.size == 0 && backup_state_is_valid(state);
+}
+
 /* ---- the restore point ---- */
+
+static const struct fields POINT =
+    FIELDS(restore_point, FIELDS_COUNTS, FIELD(restore_point, examined_ms), FIELD(restore_point, cut_ms),
+           FIELD(restore_point, covered_ms), FIELD(restore_point, bytes), FIELD(restore_point, uncovered),
+           FIELD(restore_point, limit), FIELD(restore_point, index), FIELD(restore_point, topic_id));
 
 struct restore_point image_restore_point(const struct image *image)
 {
@@ -78,27 +116,10 @@ struct restore_point image_restore_point(const struct image *image)
 
 void restore_point_print(const struct restore_point *point, struct buf *out)
 {
-    char id[UUID_TEXT];
-    buf_printf(out, "%lld %lld %lld %lld %lld %d %d %s", (long long)point->examined_ms,
-               (long long)point->cut_ms, (long long)point->covered_ms, (long long)point->bytes,
-               (long long)point->uncovered, (int)point->limit, point->index, uuid_print(point->topic_id, id));
+    fields_print(&POINT, point, 1, out);
 }
 
 bool restore_point_parse(struct str text, struct restore_point *point)
 {
-    int64_t limit = 0;
-    int64_t index = 0;
-    *point = (struct restore_point){0};
-
-    bool has_numbers =
-        backup_take_count(&text, &point->examined_ms) && backup_take_count(&text, &point->cut_ms) &&
-        backup_take_count(&text, &point->covered_ms) && backup_take_count(&text, &point->bytes) &&
-        backup_take_count(&text, &point->uncovered) && backup_take_count(&text, &limit) &&
-        backup_take_count(&text, &index);
-    if (!has_numbers || limit >= CUT_LIMITS || index > INT32_MAX)
-        return false;
-
-    point->limit = (enum cut_limit)limit;
-    point->index = (int32_t)index;
-    return uuid_parse(text, &point->topic_id);
+    return fields_parse(&POINT, text, point) && point->limit < CUT_LIMITS;
 }

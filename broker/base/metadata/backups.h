@@ -58,6 +58,8 @@ bool image_wants_backup(const struct image *image, struct str topic);
 bool image_is_backed_up(const struct image *image, struct str topic);
 struct backup_state image_backup_state(const struct image *image, struct str topic,
                                        int32_t index); /* Or 0. */
+void backup_state_print(const struct backup_state *state, struct buf *out);
+bool backup_state_parse(struct str text, struct backup_state *state); /* false: it is none. */
 
 const char *backup_broker_key(int32_t broker_id, char key[BACKUP_BROKER_KEY]);
 /* How long the store keeps what a backup no longer needs: remote.backup.delete.delay.ms. */

@@ -1,6 +1,8 @@
 /* balancing.c - see balancing.h. */
 #include "broker/base/metadata/balancing.h"
 
+#include "broker/base/metadata/fields.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -69,10 +71,10 @@ static const char *value_of(const struct settings *settings, const char *name, b
 static int64_t throttle_of(const struct settings *settings)
 {
     const struct option *option = config_option(settings->config, PREFIX "throttle.bytes.per.second");
-    int64_t rate = strtoll(value_of(settings, option->name, true), NULL, 10);
+    int64_t rate = fields_number(value_of(settings, option->name, true));
 
     if (rate == THROTTLE_DEFAULT)
-        return strtoll(option->value, NULL, 10);
+        return fields_number(option->value);
     return rate == THROTTLE_NONE || rate > option->min ? rate : option->min;
 }
 
@@ -82,12 +84,11 @@ struct balancer_settings balancer_settings_of(const struct settings *settings)
     return (struct balancer_settings){
         .is_enabled = strcasecmp(value_of(settings, PREFIX "enable", true), "true") == 0,
         .evens_any_load = strcmp(trigger, "ANY_UNEVEN_LOAD") == 0,
-        .threshold_ms =
-            strtoll(value_of(settings, PREFIX "heal.broker.failure.threshold.ms", true), NULL, 10),
-        .uneven_bytes_min = strtoll(value_of(settings, PREFIX "uneven.min.bytes", false), NULL, 10),
+        .threshold_ms = fields_number(value_of(settings, PREFIX "heal.broker.failure.threshold.ms", true)),
+        .uneven_bytes_min = fields_number(value_of(settings, PREFIX "uneven.min.bytes", false)),
         .throttle_bytes = throttle_of(settings),
         .disk_load_max = strtod(value_of(settings, PREFIX "disk.max.load", true), NULL),
-        .moves_max = (int32_t)strtol(value_of(settings, PREFIX "max.moves.per.broker", false), NULL, 10),
+        .moves_max = (int32_t)fields_number(value_of(settings, PREFIX "max.moves.per.broker", false)),
         .excluded_names = value_of(settings, PREFIX "exclude.topic.names", true),
         .excluded_prefixes = value_of(settings, PREFIX "exclude.topic.prefixes", true)};
 }

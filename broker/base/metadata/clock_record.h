@@ -2,9 +2,8 @@
 #ifndef BROKER_METADATA_CLOCK_RECORD_H
 #define BROKER_METADATA_CLOCK_RECORD_H
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/image.h"
-
-#include <stdlib.h>
 
 #define CLOCKS_KEY_RECORDED "agreed.ms" /* The time with which clocks are compared after a restart. */
 #define CLOCKS_KEY_GAPS "gaps.ms"       /* The end and the length of each of time_gaps.h, by commas. */
@@ -12,15 +11,9 @@
 enum { CLOCKS_RECORD_INTERVAL_MS = 5 * 60 * 1000 };
 
 /* 0: there is none. */
-static inline int64_t clock_record_ms(const char *text)
-{
-    int64_t wall_ms = text ? strtoll(text, NULL, 10) : 0;
-    return wall_ms > 0 && wall_ms < INT64_MAX / 4 ? wall_ms : 0;
-}
-
 static inline int64_t image_recorded_ms(const struct image *image)
 {
-    return clock_record_ms(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED));
+    return fields_time(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_RECORDED));
 }
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/copy_lag.h"
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/tiers.h"
 
@@ -32,7 +33,5 @@ enum cut_role topic_cut_role(const struct settings *settings, struct str topic)
 
 int64_t image_joined_cut_ms(const struct image *image, struct str topic)
 {
-    struct str text = str_of(image_config(image, RESOURCE_BACKUP, topic, BACKUP_KEY_JOINED));
-    int64_t ms;
-    return backup_take_count(&text, &ms) ? ms : 0;
+    return fields_count(image_config(image, RESOURCE_BACKUP, topic, BACKUP_KEY_JOINED));
 }

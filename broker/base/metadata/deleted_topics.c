@@ -1,6 +1,7 @@
 /* deleted_topics.c - see deleted_topics.h. */
 #include "broker/base/metadata/deleted_topics.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/rules.h"
 #include "common/timers.h"
@@ -9,7 +10,7 @@
 #include <stdlib.h>
 
 /* So much of a name is kept, which leaves room for the partition and the endings of directory names. */
-enum { PREFIX_MAX = 150, DECIMAL = 10 };
+enum { PREFIX_MAX = 150 };
 
 /* ---- names ---- */
 
@@ -101,7 +102,7 @@ struct deleted_topic image_deleted_topic(const struct image *image, const struct
     return (struct deleted_topic){.topic = topic,
                                   .name = str_of(name ? name : topic->name),
                                   .principal = str_of(principal ? principal : ""),
-                                  .time_ms = time ? span_of(strtoll(time, NULL, DECIMAL)) : FOR_EVER_MS};
+                                  .time_ms = time ? span_of(fields_number(time)) : FOR_EVER_MS};
 }
 
 static int by_time(const void *a, const void *b)
@@ -139,7 +140,7 @@ void deleted_topics_note_config(struct image *image, struct str key, struct str 
         return;
 
     text_join(text, sizeof text, value, "");
-    int64_t offset = span_of(strtoll(text, NULL, DECIMAL));
+    int64_t offset = span_of(fields_number(text));
     if (offset >= image->renamed_end)
         image->renamed_end = offset + 1;
 }
@@ -153,7 +154,7 @@ static int64_t parse_retention(const struct image *image, const char *value)
 {
     if (!value)
         value = image_config(image, RESOURCE_DELETED_TOPIC, STR(""), DELETED_KEY_DEFAULT);
-    return value ? span_of(strtoll(value, NULL, DECIMAL)) : 0;
+    return span_of(fields_number(value));
 }
 
 int64_t deleted_retention_ms(const struct settings *settings)

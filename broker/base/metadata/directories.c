@@ -1,12 +1,15 @@
 /* directories.c - see directories.h. */
 #include "broker/base/metadata/directories.h"
 
+#include "broker/base/metadata/fields.h"
 #include "common/config.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { ID_TEXT = 16, DECIMAL = 10 };
+enum { ID_TEXT = 16 };
+
+const struct fields directory_fields =
+    FIELDS(known_directory, FIELDS_LENIENT, FIELD(known_directory, id), FIELD(known_directory, stamp));
 
 static const struct config_set *set_of(const struct image *image, int32_t broker_id)
 {
@@ -17,15 +20,11 @@ static const struct config_set *set_of(const struct image *image, int32_t broker
 
 static struct known_directory parse(int32_t number, const char *value)
 {
-    struct known_directory directory = {0};
-    const char *space = value ? strchr(value, ' ') : NULL;
-    if (!space || number <= 0 || number > DIRECTORY_NUMBER_MAX ||
-        !uuid_parse((struct str){value, (int32_t)(space - value)}, &directory.id))
-        return (struct known_directory){0};
-
-    directory.number = (uint16_t)number;
-    directory.stamp = strtoll(space + 1, NULL, DECIMAL);
-    return directory;
+    struct known_directory directory = {.number = (uint16_t)number};
+    struct str text = str_of(value);
+    bool is_valid =
+        number > 0 && number <= DIRECTORY_NUMBER_MAX && fields_take(&directory_fields, &text, &directory);
+    return is_valid ? directory : (struct known_directory){0};
 }
 
 struct known_directory image_directory(const struct image *image, int32_t broker_id, uint16_t number)

@@ -42,6 +42,8 @@ struct known_directory {
     int64_t stamp; /* 0: the broker has not confirmed that the directory has this number. */
 };
 
+extern const struct fields directory_fields;
+
 struct known_directory image_directory(const struct image *image, int32_t broker_id, uint16_t number);
 /* All that the broker has or had, in no order. `*at` is 0 at first. */
 bool image_next_directory(const struct image *image, int32_t broker_id, size_t *at,

@@ -1,20 +1,22 @@
 /* reach.c - see reach.h. */
 #include "broker/base/metadata/reach.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/rules.h"
 
-#include <stdlib.h>
+const struct fields reach_fields =
+    FIELDS(reach_record, FIELDS_LENIENT, FIELD(reach_record, epoch), FIELD(reach_record, result));
 
 enum reach broker_reach(const struct image *image, int32_t id)
 {
     const struct meta_broker *broker = image_broker(image, id);
-    const char *text = image_config(image, RESOURCE_NODE_CONFIGS, STR(REACH_SET), id_as_text(id).text);
-    char *rest;
-    if (!broker || !text || strtoll(text, &rest, 10) != broker->epoch)
+    struct str text = str_of(image_config(image, RESOURCE_NODE_CONFIGS, STR(REACH_SET), id_as_text(id).text));
+    struct reach_record found;
+    if (!broker || !fields_take(&reach_fields, &text, &found) || found.epoch != broker->epoch)
         return REACH_UNKNOWN;
 
-    long result = strtol(rest, NULL, 10);
-    return result >= REACH_YES && result <= REACH_SHARED ? (enum reach)result : REACH_UNKNOWN;
+    return found.result >= REACH_YES && found.result <= REACH_SHARED ? (enum reach)found.result
+                                                                     : REACH_UNKNOWN;
 }
 
 bool broker_is_checked(const struct image *image, int32_t id)

@@ -24,6 +24,12 @@ enum reach {
     REACH_SHARED, /* Brokers reach it, but a listener for clients has the address of another broker's. */
 };
 
+struct reach_record {
+    int64_t epoch, result;
+};
+
+extern const struct fields reach_fields;
+
 enum reach broker_reach(const struct image *image, int32_t id);
 
 /* It runs, and has reported its configs. Such brokers check each other. */

@@ -2,31 +2,29 @@
 #include "broker/base/metadata/recovery.h"
 
 #include "broker/base/metadata/directories.h"
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/registry_ids.h"
 #include "broker/base/metadata/registry_topic.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define NAME "recovery"
-#define KEY "last" /* Its value is the fields of struct recovery, separated by spaces. */
+#define KEY "last"
 
 enum { OFFSET_GAP = 1000000000, PARTITION_EPOCH_GAP = 1000, PRODUCER_ID_GAP = 1000000000 };
 enum { YEAR_2026_S = 1767225600, PRODUCER_IDS_PER_S = 100000 };
-enum { FIELD_COUNT = 8, TEXT_MAX = FIELD_COUNT * 21, DECIMAL = 10 };
+enum { TEXT_MAX = 8 * 21 };
+
+static const struct fields RECOVERY =
+    FIELDS(recovery, FIELDS_LENIENT, FIELD(recovery, ms), FIELD(recovery, previous_ms),
+           FIELD(recovery, kept_offset), FIELD(recovery, kept_epoch), FIELD(recovery, offset),
+           FIELD(recovery, epoch), FIELD(recovery, survivor_id), FIELD(recovery, voter_id));
 
 struct recovery image_recovery(const struct image *image)
 {
-    const char *text = image_config(image, RESOURCE_CONTROLLER, STR(NAME), KEY);
-    int64_t fields[FIELD_COUNT] = {0};
-    for (int i = 0; text && i < FIELD_COUNT; i++) {
-        char *end;
-        fields[i] = strtoll(text, &end, DECIMAL);
-        text = end;
-    }
-
-    return (struct recovery){fields[0], fields[1],          fields[2],          (int32_t)fields[3],
-                             fields[4], (int32_t)fields[5], (int32_t)fields[6], (int32_t)fields[7]};
+    struct str text = str_of(image_config(image, RESOURCE_CONTROLLER, STR(NAME), KEY));
+    struct recovery last;
+    return fields_take(&RECOVERY, &text, &last) ? last : (struct recovery){0};
 }
 
 static void set_config(struct image *image, const char *name, const char *key, const char *value)
@@ -93,10 +91,7 @@ static void recover_partition(struct image *image, const struct recovery_request
 static void record(struct image *image, const struct recovery *made)
 {
     char text[TEXT_MAX];
-    snprintf(text, sizeof text, "%lld %lld %lld %d %lld %d %d %d", (long long)made->ms,
-             (long long)made->previous_ms, (long long)made->kept_offset, made->kept_epoch,
-             (long long)made->offset, made->epoch, made->survivor_id, made->voter_id);
-    set_config(image, NAME, KEY, text);
+    set_config(image, NAME, KEY, fields_text(&RECOVERY, made, text, sizeof text));
     image->next_offset = made->offset;
     image->epoch = made->epoch;
 

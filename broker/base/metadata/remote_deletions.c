@@ -1,7 +1,7 @@
 /* remote_deletions.c - see remote_deletions.h. */
 #include "broker/base/metadata/remote_deletions.h"
 
-#include <stdlib.h>
+#include "broker/base/metadata/fields.h"
 
 const char *image_deletion_of(const struct image *image, struct uuid topic_id)
 {
@@ -11,8 +11,7 @@ const char *image_deletion_of(const struct image *image, struct uuid topic_id)
 
 int32_t image_deleted_epoch(const struct image *image, struct uuid topic_id)
 {
-    const char *text = image_deletion_of(image, topic_id);
-    return text ? (int32_t)strtol(text, NULL, 10) : 0;
+    return (int32_t)fields_number(image_deletion_of(image, topic_id));
 }
 
 struct backup_state image_former_backup(const struct image *image, const struct topic *topic, int32_t index)

@@ -1,12 +1,22 @@
 /* store_holds.c - see store_holds.h. */
 #include "broker/base/metadata/store_holds.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/remote_deletions.h"
 #include "broker/base/metadata/tables.h"
 #include "common/minmax.h"
 
 #include <stdio.h>
-#include <stdlib.h>
+
+struct head {
+    int64_t unused[2], end;
+    int32_t leader_epoch;
+};
+
+static const struct fields HEAD = FIELDS(head, FIELDS_LENIENT, FIELD(head, unused[0]), FIELD(head, unused[1]),
+                                         FIELD(head, end), FIELD(head, leader_epoch));
+static const struct fields STATE = FIELDS(held_state, FIELDS_LENIENT, FIELD(held_state, until_ms),
+                                          FIELD(held_state, numbers[0]), FIELD(held_state, numbers[1]));
 
 const char *store_hold_key(struct uuid id, int32_t index, char key[HOLD_KEY_TEXT])
 {
@@ -19,23 +29,18 @@ const char *store_hold_key(struct uuid id, int32_t index, char key[HOLD_KEY_TEXT
 struct store_hold store_hold_parse(const char *text)
 {
     struct store_hold hold = {0};
-    char *rest = NULL;
-    if (!text)
+    struct str rest = str_of(text);
+    struct head head;
+    if (!text || !fields_take(&HEAD, &rest, &head))
         return hold;
 
-    (void)strtoll(text, &rest, 10);
-    (void)strtoll(rest, &rest, 10);
-    hold.states[0] = (struct held_state){.until_ms = INT64_MAX, .partition.end = strtoll(rest, &rest, 10)};
-    hold.leader_epoch = (int32_t)strtol(rest, &rest, 10);
-    rest += strspn(rest, " ");
-    rest += strcspn(rest, " ");
+    hold.states[0] = (struct held_state){.until_ms = INT64_MAX, .partition.end = head.end};
+    hold.leader_epoch = head.leader_epoch;
+    rest = str_after(rest, (int32_t)strspn(rest.data, " "));
+    rest = str_after(rest, (int32_t)strcspn(rest.data, " "));
 
-    for (; *rest && hold.count < HELD_STATES_MAX; hold.count++) {
-        struct held_state *state = &hold.states[hold.count];
-        state->until_ms = strtoll(rest, &rest, 10);
-        state->numbers[0] = strtoll(rest, &rest, 10);
-        state->numbers[1] = strtoll(rest, &rest, 10);
-    }
+    while (rest.size > 0 && hold.count < HELD_STATES_MAX)
+        fields_take(&STATE, &rest, &hold.states[hold.count++]);
     hold.count += hold.count == 0;
     return hold;
 }
@@ -43,12 +48,11 @@ struct store_hold store_hold_parse(const char *text)
 void store_hold_print(const struct store_hold *hold, struct buf *out)
 {
     verify(hold->count > 0);
-    buf_printf(out, "1 1 %lld %d until", (long long)hold->states[hold->count - 1].partition.end,
-               hold->leader_epoch);
+    const struct head head = {{1, 1}, hold->states[hold->count - 1].partition.end, hold->leader_epoch};
 
-    for (const struct held_state *state = hold->states; state < hold->states + hold->count; state++)
-        buf_printf(out, " %lld %lld %lld", (long long)state->until_ms, (long long)state->numbers[0],
-                   (long long)state->numbers[1]);
+    fields_print(&HEAD, &head, 1, out);
+    buf_put_str(out, STR(" until "));
+    fields_print(&STATE, hold->states, hold->count, out);
 }
 
 const struct config_set *image_store_holds(const struct image *image)

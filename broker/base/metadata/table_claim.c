@@ -1,49 +1,28 @@
 /* table_claim.c - see table_claim.h. */
 #include "broker/base/metadata/table_claim.h"
 
-#include <stdio.h>
-#include <stdlib.h>
+#include "broker/base/metadata/fields.h"
 
-enum {
-    NAME_FIELDS = 4,
-    ALL_FIELDS = sizeof(struct table_claim) / sizeof(int64_t),
-    FIELD_SIZE = 17,
-    HEX = 16
-};
+static const struct fields NAME =
+    FIELDS(table_claim, FIELDS_HEX, FIELD(table_claim, generation), FIELD(table_claim, number),
+           FIELD(table_claim, nonce), FIELD(table_claim, period_ms));
+static const struct fields WHOLE =
+    FIELDS(table_claim, FIELDS_HEX, FIELD(table_claim, generation), FIELD(table_claim, number),
+           FIELD(table_claim, nonce), FIELD(table_claim, period_ms), FIELD(table_claim, made_offset),
+           FIELD(table_claim, confirmed_offset));
 
-/* Each field has 16 hexadecimal digits, and a hyphen separates two. */
-static const char *print_fields(const struct table_claim *claim, size_t count, char text[TABLE_CLAIM_TEXT])
+static bool parse_fields(const struct fields *fields, const char *text, struct table_claim *claim)
 {
-    uint64_t fields[ALL_FIELDS];
-    memcpy(fields, claim, sizeof fields);
-
-    for (size_t i = 0; i < count; i++) {
-        (void)snprintf(text + i * FIELD_SIZE, FIELD_SIZE, "%016llx", (unsigned long long)fields[i]);
-        text[(i + 1) * FIELD_SIZE - 1] = i + 1 < count ? '-' : '\0';
-    }
-    return text;
-}
-
-static bool parse_fields(const char *text, size_t count, struct table_claim *claim)
-{
-    uint64_t fields[ALL_FIELDS] = {0};
-    char printed[TABLE_CLAIM_TEXT];
-    if (!text || strlen(text) != count * FIELD_SIZE - 1)
-        return false;
-
-    for (size_t i = 0; i < count; i++)
-        fields[i] = strtoull(text + i * FIELD_SIZE, NULL, HEX);
-    memcpy(claim, fields, sizeof fields);
-
-    return claim->number > 0 && claim->number < INT64_MAX / 2 && is_table_claim_period(claim->period_ms) &&
-           strcmp(print_fields(claim, count, printed), text) == 0;
+    *claim = (struct table_claim){0};
+    return fields_parse(fields, str_of(text), claim) && claim->number > 0 && claim->number < INT64_MAX / 2 &&
+           is_table_claim_period(claim->period_ms);
 }
 
 static struct table_claim find_claim(const struct image *image, const char *key)
 {
     struct table_claim claim;
     const char *text = image_config(image, RESOURCE_TABLE, STR(TABLE_CLAIM_NAME), key);
-    return parse_fields(text, ALL_FIELDS, &claim) ? claim : (struct table_claim){0};
+    return parse_fields(&WHOLE, text, &claim) ? claim : (struct table_claim){0};
 }
 
 struct table_claim image_table_claim(const struct image *image)
@@ -58,15 +37,15 @@ struct table_claim image_lost_table_claim(const struct image *image)
 
 const char *table_claim_print(const struct table_claim *claim, char text[TABLE_CLAIM_TEXT])
 {
-    return print_fields(claim, ALL_FIELDS, text);
+    return fields_text(&WHOLE, claim, text, TABLE_CLAIM_TEXT);
 }
 
 const char *table_claim_print_name(const struct table_claim *claim, char text[TABLE_CLAIM_TEXT])
 {
-    return print_fields(claim, NAME_FIELDS, text);
+    return fields_text(&NAME, claim, text, TABLE_CLAIM_TEXT);
 }
 
 bool table_claim_parse_name(const char *text, struct table_claim *claim)
 {
-    return parse_fields(text, NAME_FIELDS, claim);
+    return parse_fields(&NAME, text, claim);
 }

@@ -1,13 +1,11 @@
 /* table_positions.c - see table_positions.h. */
 #include "broker/base/metadata/table_positions.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/levels.h"
 #include "common/config.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-
-enum { DECIMAL = 10 };
 
 bool image_has_table_positions(const struct image *image)
 {
@@ -32,7 +30,7 @@ int64_t image_table_position(const struct image *image, struct uuid table_id, in
 
     for (int32_t i = 0; list_next(&list, &item); i++)
         if (i == partition % TABLE_POSITIONS_PER_KEY)
-            return strtoll(item.data, NULL, DECIMAL);
+            return fields_number(item.data);
     return 0;
 }
 

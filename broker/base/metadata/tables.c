@@ -2,47 +2,42 @@
 #include "broker/base/metadata/tables.h"
 
 #include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/mirrors.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { COMMIT_NUMBERS = sizeof(struct table_commit) / sizeof(int64_t) };
+/* The text is the topic's id, the role's letter, these numbers, and the first name. */
+static const struct fields NUMBERS = FIELDS(
+    table_record, FIELDS_LENIENT, FIELD(table_record, was_inherited), FIELD(table_record, owned_offset),
+    FIELD(table_record, commit.sequence), FIELD(table_record, commit.nonce),
+    FIELD(table_record, commit.state_size), FIELD(table_record, commit.time_ms),
+    FIELD(table_record, commit.rows), FIELD(table_record, commit.files), FIELD(table_record, commit.bytes),
+    FIELD(table_record, commit.gaps), FIELD(table_record, commit.gap_ms),
+    FIELD(table_record, commit.url_crc));
 
-/* The text is "TOPIC_ID ROLE WAS_INHERITED OWNED_OFFSET", the numbers of the commit, and the first name. */
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT])
 {
-    int64_t numbers[COMMIT_NUMBERS];
-    char id[UUID_TEXT];
-    memcpy(numbers, &table->commit, sizeof numbers);
-
-    int size = snprintf(text, TABLE_RECORD_TEXT, "%s %c %d %lld", uuid_print(table->topic_id, id),
-                        table->role, table->was_inherited, (long long)table->owned_offset);
-    for (int i = 0; i < COMMIT_NUMBERS; i++)
-        size += snprintf(text + size, (size_t)(TABLE_RECORD_TEXT - size), " %lld", (long long)numbers[i]);
-    (void)snprintf(text + size, (size_t)(TABLE_RECORD_TEXT - size), " %s", table->first_name);
+    char id[UUID_TEXT], numbers[TABLE_RECORD_TEXT];
+    (void)snprintf(text, TABLE_RECORD_TEXT, "%s %c %s %s", uuid_print(table->topic_id, id), table->role,
+                   fields_text(&NUMBERS, table, numbers, sizeof numbers), table->first_name);
     return text;
 }
 
 static bool parse_record(struct str key, const char *text, struct table_record *table)
 {
     enum { ROLE_AT = UUID_TEXT };
-    int64_t numbers[COMMIT_NUMBERS];
-    char *end = NULL;
     if (!uuid_parse(key, &table->id) || strlen(text) <= ROLE_AT + 1 ||
         !uuid_parse((struct str){text, UUID_TEXT - 1}, &table->topic_id))
         return false;
 
+    struct str rest = str_of(text + ROLE_AT + 1);
     table->role = (enum table_role)text[ROLE_AT];
-    table->was_inherited = strtol(text + ROLE_AT + 1, &end, 10) != 0;
-    table->owned_offset = strtoll(end, &end, 10);
-    for (int i = 0; i < COMMIT_NUMBERS; i++)
-        numbers[i] = strtoll(end, &end, 10);
-    memcpy(&table->commit, numbers, sizeof numbers);
+    fields_take(&NUMBERS, &rest, table);
 
-    struct str name = str_of(end + (*end == ' '));
-    text_join(table->first_name, sizeof table->first_name, name, "");
-    return !topic_name_fault(name);
+    str_take_prefix(&rest, " ");
+    text_join(table->first_name, sizeof table->first_name, rest, "");
+    return !topic_name_fault(rest);
 }
 
 static const struct map *all_tables(const struct image *image)

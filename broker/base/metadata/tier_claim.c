@@ -1,36 +1,24 @@
 /* tier_claim.c - see tier_claim.h. */
 #include "broker/base/metadata/tier_claim.h"
 
+#include "broker/base/metadata/fields.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { HEX = 16, FIELDS = 4, FIELD_SIZE = CLAIM_TEXT / FIELDS };
+static const struct fields CLAIM =
+    FIELDS(tier_claim, FIELDS_HEX, FIELD(tier_claim, number), FIELD(tier_claim, period_ms),
+           FIELD(tier_claim, id), FIELD(tier_claim, previous_id));
 
 const char *claim_print(const struct tier_claim *claim, char text[CLAIM_TEXT])
 {
-    snprintf(text, CLAIM_TEXT, "%016llx-%016llx-%016llx-%016llx", (unsigned long long)claim->number,
-             (unsigned long long)claim->period_ms, (unsigned long long)claim->id,
-             (unsigned long long)claim->previous_id);
-    return text;
+    return fields_text(&CLAIM, claim, text, CLAIM_TEXT);
 }
 
 bool claim_parse(struct str text, struct tier_claim *claim)
 {
-    char copy[CLAIM_TEXT] = "";
-    uint64_t fields[FIELDS];
-    if (text.size != CLAIM_DIGITS)
-        return false;
-
-    memcpy(copy, text.data, CLAIM_DIGITS);
-    for (size_t i = 0; i < FIELDS; i++)
-        fields[i] = strtoull(copy + i * FIELD_SIZE, NULL, HEX);
-    if (fields[0] > INT64_MAX / 2 || fields[1] == 0 || fields[1] > CLAIM_PERIOD_MS_MAX)
-        return false;
-
-    *claim = (struct tier_claim){(int64_t)fields[0], (int64_t)fields[1], fields[2], fields[3]};
-    return str_is(text, claim_print(claim, copy));
+    return fields_parse(&CLAIM, text, claim) && claim->number >= 0 && claim->number <= INT64_MAX / 2 &&
+           claim->period_ms > 0 && claim->period_ms <= CLAIM_PERIOD_MS_MAX;
 }
 
 bool claim_eq(const struct tier_claim *a, const struct tier_claim *b)

@@ -43,4 +43,8 @@ void tier_generations_print(const struct tier_generations *generations, struct b
 struct str tier_index_key(int32_t index, char key[TIER_INDEX_KEY]);
 struct tier_state image_tier_state(const struct image *image, struct str topic, int32_t index); /* Or zero. */
 
+extern const struct fields tier_state_fields;
+void tier_state_print(const struct tier_state *state, struct buf *out);
+bool tier_state_parse(struct str text, struct tier_state *state); /* false: it is none. */
+
 #endif

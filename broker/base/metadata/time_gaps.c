@@ -1,27 +1,27 @@
 /* time_gaps.c - see time_gaps.h. */
 #include "broker/base/metadata/time_gaps.h"
 
-#include "common/config.h"
+#include "broker/base/metadata/fields.h"
 
 /* An election can delay a record. */
 enum { GAP_MS_MIN = CLOCKS_RECORD_INTERVAL_MS + 30 * 1000 };
 
+static const struct fields GAP =
+    FIELDS(time_gap, FIELDS_TIMES, FIELD(time_gap, end_ms), FIELD(time_gap, length_ms));
+
 struct time_gaps image_time_gaps(const struct image *image)
 {
     struct time_gaps gaps = {.recorded_ms = image_recorded_ms(image)};
-    const char *list = image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_GAPS);
-    struct str end, length;
+    struct str list = str_of(image_config(image, RESOURCE_CLOCKS, STR(""), CLOCKS_KEY_GAPS));
 
-    while (list && gaps.count < TIME_GAPS_MAX && list_next(&list, &end) && list_next(&list, &length))
-        gaps.items[gaps.count++] = (struct time_gap){clock_record_ms(end.data), clock_record_ms(length.data)};
+    for (struct time_gap gap; gaps.count < TIME_GAPS_MAX && fields_take(&GAP, &list, &gap);)
+        gaps.items[gaps.count++] = gap;
     return gaps;
 }
 
 void time_gaps_print(const struct time_gaps *gaps, struct buf *out)
 {
-    for (size_t i = 0; i < gaps->count; i++)
-        buf_printf(out, "%s%lld,%lld", i ? "," : "", (long long)gaps->items[i].end_ms,
-                   (long long)gaps->items[i].length_ms);
+    fields_print(&GAP, gaps->items, gaps->count, out);
 }
 
 struct open_gaps {

@@ -1,6 +1,7 @@
 /* directories.c - the numbers and stamps of log directories; see directories.h. */
 #include "broker/core/controller/directories.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/recovery.h"
 #include "common/bugs.h"
 
@@ -19,11 +20,11 @@ enum {
 static void store(struct controller *controller, int32_t broker_id, struct known_directory directory,
                   bool forgets)
 {
-    char name[ID_TEXT], key[ID_TEXT], id[UUID_TEXT], value[VALUE_TEXT];
+    char name[ID_TEXT], key[ID_TEXT], value[VALUE_TEXT];
     verify(directory.number > 0);
     snprintf(name, sizeof name, "%d", broker_id);
     snprintf(key, sizeof key, "%u", directory.number);
-    snprintf(value, sizeof value, "%s %lld", uuid_print(directory.id, id), (long long)directory.stamp);
+    fields_text(&directory_fields, &directory, value, sizeof value);
     controller_set_config(controller, RESOURCE_DIRECTORIES, str_of(name), str_of(key),
                           forgets ? STR_NULL : str_of(value));
 }

@@ -1,15 +1,14 @@
 /* reachability.c - see reachability.h. */
 #include "broker/core/controller/reachability.h"
 
+#include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
-
-#include <stdio.h>
 
 static void record(struct controller *controller, const struct meta_broker *broker, enum reach result)
 {
     char text[2 * NUMBER_TEXT];
-    snprintf(text, sizeof text, "%lld %d", (long long)broker->epoch, (int)result);
+    fields_text(&reach_fields, &(struct reach_record){broker->epoch, result}, text, sizeof text);
 
     if (result != REACH_YES)
         log_event(controller->logger, LOG_WARN, "controller",

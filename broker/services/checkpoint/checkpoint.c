@@ -1,6 +1,8 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/services/checkpoint/checkpoint.h"
 
+#include "broker/base/metadata/backups.h"
+#include "broker/base/metadata/tiers.h"
 #include "broker/services/checkpoint/secrets.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"

@@ -1,5 +1,6 @@
 /* restore_cut_test.c - whatever was uploaded when a cluster was lost, the cut keeps whole transactions only.
  */
+#include "broker/base/metadata/tiers.h"
 #include "common/prng.h"
 #include "storage/tier_cut.h"
 #include "tests/unit/memory_disk.h"

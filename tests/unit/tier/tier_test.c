@@ -1,5 +1,6 @@
 /* tier_test.c - uploads, the list, searches, retention and sweeps, against a model and on a store in memory.
  */
+#include "broker/base/metadata/tiers.h"
 #include "common/crc32c.h"
 #include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
