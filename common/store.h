@@ -54,4 +54,20 @@ struct store {
     const char *url; /* For messages. */
 };
 
+/* A job that makes a series of calls to a store, and none after one has failed. */
+struct store_visit {
+    struct job job;
+    struct store *store;
+    int64_t begun_ms; /* Monotonic. */
+    enum err err;
+    struct buf why;
+};
+
+static inline void store_visit_list(struct store_visit *visit, const char *prefix, const char *after,
+                                    bool (*each)(void *, const struct store_object *), void *context)
+{
+    if (!visit->err)
+        visit->err = visit->store->ops->list(visit->store, prefix, after, each, context, &visit->why);
+}
+
 #endif

@@ -31,7 +31,7 @@ static bool parse_key(const char *key, struct tier_claim *claim)
            claim_parse((struct str){slash + 1, CLAIM_DIGITS}, claim);
 }
 
-static enum err write_claim(struct claims_visit *visit)
+static void write_claim(struct claims_visit *visit)
 {
     char key[STORE_KEY_MAX];
     struct buf text = {0};
@@ -41,10 +41,9 @@ static enum err write_claim(struct claims_visit *visit)
              visit->releases ? RELEASED : "");
 
     buf_printf(&text, "%s\n", key);
-    enum err err = checkpoint_put(visit->store, key, &text, &visit->why);
-    mark_if(err, "backup", "a write of a claim to the remote store fails");
+    visit->base.err = checkpoint_put(visit->base.store, key, &text, &visit->base.why);
+    mark_if(visit->base.err, "backup", "a write of a claim to the remote store fails");
     buf_free(&text);
-    return err;
 }
 
 /* The claim before the written one stays, for listings that are under way. */
@@ -66,23 +65,22 @@ static bool note_own(void *context, const struct store_object *object)
     return true;
 }
 
-static enum err list_own(struct claims_visit *visit)
+static void list_own(struct claims_visit *visit)
 {
-    struct store *store = visit->store;
+    struct store *store = visit->base.store;
     struct listing listing = {.visit = visit};
     struct buf ignored = {0};
     char prefix[STORE_KEY_MAX];
     claims_key(visit, visit->generations.ids[0], NULL, prefix);
-    enum err err = store->ops->list(store, prefix, "", note_own, &listing, &visit->why);
+    store_visit_list(&visit->base, prefix, "", note_own, &listing);
 
     /* Outdated claims do no harm, and the probe reports a store that rejects deletions. */
-    if (!err && listing.outdated.count)
+    if (!visit->base.err && listing.outdated.count)
         store->ops->remove(store, listing.outdated.items, listing.outdated.count, &ignored);
 
     buf_free(&ignored);
     vec_free(&listing.outdated);
     arena_free(&listing.arena);
-    return err;
 }
 
 static bool note_inherited(void *context, const struct store_object *object)
@@ -105,27 +103,24 @@ static bool note_first(void *context, const struct store_object *object)
 }
 
 /* The inherited objects may be in use by their own generation, and by any other that has inherited them. */
-static enum err list_others(struct claims_visit *visit)
+static void list_others(struct claims_visit *visit)
 {
-    struct store *store = visit->store;
     char cluster[STORE_KEY_MAX], own[STORE_KEY_MAX], after[STORE_KEY_MAX] = "";
     size_t size = text_join(cluster, sizeof cluster, str_of(visit->place.cluster), "/");
     claims_key(visit, visit->generations.ids[0], NULL, own);
 
     for (;;) {
         char key[STORE_KEY_MAX] = "", prefix[STORE_KEY_MAX];
-        enum err err = store->ops->list(store, cluster, after, note_first, key, &visit->why);
-        if (err || !*key)
-            return err;
+        store_visit_list(&visit->base, cluster, after, note_first, key);
+        if (visit->base.err || !*key)
+            return;
 
         /* '0' follows '/', so the next listing skips the rest of this directory. */
         struct str name = {key, (int32_t)(size + strcspn(key + size, "/"))};
         text_join(after, sizeof after, name, key[name.size] ? "0" : "");
         text_join(prefix, sizeof prefix, name, "/claims/");
         if (key[name.size] && strcmp(prefix, own) != 0)
-            err = store->ops->list(store, prefix, "", note_inherited, visit, &visit->why);
-        if (err)
-            return err;
+            store_visit_list(&visit->base, prefix, "", note_inherited, visit);
     }
 }
 
@@ -136,29 +131,27 @@ static bool note_any(void *context, const struct store_object *object)
     return false;
 }
 
-static enum err look_for_objects(struct claims_visit *visit)
+static void look_for_objects(struct claims_visit *visit)
 {
-    struct store *store = visit->store;
     char prefix[STORE_KEY_MAX];
-    enum err err = store->ops->list(store, visit->newest_key, "", note_any, &visit->has_newest, &visit->why);
+    store_visit_list(&visit->base, visit->newest_key, "", note_any, &visit->has_newest);
     visit->has_objects = visit->has_newest;
 
-    for (int i = 0; !err && !visit->has_objects && i < visit->generations.count; i++) {
+    for (int i = 0; !visit->has_objects && i < visit->generations.count; i++) {
         snprintf(prefix, sizeof prefix, "%s/%016llx/", visit->place.cluster,
                  (unsigned long long)visit->generations.ids[i]);
-        err = store->ops->list(store, prefix, "", note_any, &visit->has_objects, &visit->why);
+        store_visit_list(&visit->base, prefix, "", note_any, &visit->has_objects);
     }
-    return err;
 }
 
 static enum err read_checkpoint(struct claims_visit *visit, int32_t broker_id)
 {
-    struct checkpoint_writer writer = {.store = visit->store, .broker_id = broker_id};
+    struct checkpoint_writer writer = {.store = visit->base.store, .broker_id = broker_id};
     struct tier_checkpoint state = {0};
     checkpoint_prefix(visit->place.cluster, visit->generations.ids[0], writer.prefix);
     enum err err = checkpoint_writer_open(&writer);
     if (err && writer.why.size)
-        buf_put(&visit->why, writer.why.data, writer.why.size);
+        buf_put(&visit->base.why, writer.why.data, writer.why.size);
 
     bool is_intact = !err && !checkpoint_decode(writer.last_state.data, writer.last_state.size, &state);
     for (size_t i = 0; is_intact && i < state.partitions.count; i++)
@@ -173,18 +166,18 @@ static enum err read_checkpoint(struct claims_visit *visit, int32_t broker_id)
 }
 
 /* The cluster itself deletes a topic's objects at once. A copy that has deleted the topic could not. */
-static enum err look_for_deleted(struct claims_visit *visit, const struct checkpoint_partition *entry)
+static void look_for_deleted(struct claims_visit *visit, const struct checkpoint_partition *entry)
 {
     struct tier_place place = visit->place;
     char id[UUID_TEXT], key[STORE_KEY_MAX];
     if (entry->state.head.generation != visit->generations.ids[0] ||
         !map_get_str(&visit->deleted, str_of(uuid_print(entry->topic_id, id))))
-        return OK;
+        return;
 
     place.topic_id = entry->topic_id;
     place.index = entry->index;
     tier_key(&place, &entry->state.head, ".", key);
-    return visit->store->ops->list(visit->store, key, "", note_any, &visit->needs_deleted, &visit->why);
+    store_visit_list(&visit->base, key, "", note_any, &visit->needs_deleted);
 }
 
 void claims_visit_compare(struct claims_visit *visit, const struct image *image)
@@ -222,22 +215,22 @@ bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image 
     return visit->needs_deleted || visit->stamp.metadata_offset > image->next_offset;
 }
 
-enum err claims_visit(struct claims_visit *visit)
+void claims_visit(struct job *job)
 {
+    struct claims_visit *visit = container_of(job, struct claims_visit, base.job);
     visit->released = CLAIM_NONE;
-    enum err err = visit->write.number >= 0 ? write_claim(visit) : OK;
-    if (!err)
-        err = list_own(visit);
-    if (!err && *visit->newest_key)
-        err = look_for_objects(visit);
-    for (size_t i = 0; !err && i < visit->brokers.count; i++)
-        err = read_checkpoint(visit, visit->brokers.items[i]);
-    for (size_t i = 0; !err && !visit->needs_deleted && i < visit->partitions.count; i++)
-        err = look_for_deleted(visit, &visit->partitions.items[i]);
+    if (visit->write.number >= 0)
+        write_claim(visit);
+    list_own(visit);
+    if (*visit->newest_key)
+        look_for_objects(visit);
+    for (size_t i = 0; !visit->base.err && i < visit->brokers.count; i++)
+        visit->base.err = read_checkpoint(visit, visit->brokers.items[i]);
+    for (size_t i = 0; !visit->needs_deleted && i < visit->partitions.count; i++)
+        look_for_deleted(visit, &visit->partitions.items[i]);
 
-    if (!err && visit->watches_inherited && visit->generations.count > 1)
-        err = list_others(visit);
-    return err;
+    if (visit->watches_inherited && visit->generations.count > 1)
+        list_others(visit);
 }
 
 void claims_visit_free(struct claims_visit *visit)
@@ -246,5 +239,5 @@ void claims_visit_free(struct claims_visit *visit)
     vec_free(&visit->brokers);
     vec_free(&visit->partitions);
     vec_free(&visit->listed);
-    buf_free(&visit->why);
+    buf_free(&visit->base.why);
 }

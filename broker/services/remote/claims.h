@@ -16,7 +16,7 @@
 #include "storage/tier.h"
 
 struct claims_visit {
-    struct store *store;
+    struct store_visit base;
     struct tier_place place;
     struct tier_generations generations;
     struct tier_claim write; /* Is written first, unless it is CLAIM_NONE. */
@@ -38,14 +38,13 @@ struct claims_visit {
     bool has_newest;             /* The store has `newest_key`. */
     uint64_t inherited_sum;      /* Changes with each claim on another generation. */
     int64_t inherited_period_ms; /* The longest among those claims; 0: there are none. */
-    struct buf why;
 };
 
 /* "CLUSTER/GENERATION/claims/" and the claim, unless that is NULL. */
 void claims_key(const struct claims_visit *visit, uint64_t generation, const struct tier_claim *claim,
                 char key[STORE_KEY_MAX]);
-/* Writes, lists, and deletes the claims that the written one has outdated. */
-NODISCARD enum err claims_visit(struct claims_visit *visit);
+/* Writes, lists, and deletes the claims that the written one has outdated. The job is `base.job`. */
+void claims_visit(struct job *job);
 /* Before the visit: has it read the checkpoints that claims_visit_is_ahead() compares. */
 void claims_visit_compare(struct claims_visit *visit, const struct image *image);
 /* Do the checkpoints that were read show a history that has gone further than this metadata? */

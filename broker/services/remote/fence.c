@@ -162,7 +162,7 @@ static enum fence_state judge(const struct remote_store *remote)
     if (view->match == CLAIM_ABSENT)
         return FENCE_OTHER_STORE;
 
-    bool may_lag = view->state == FENCE_OWN || self->visit_ms - view->claim_ms < SOON_MS ||
+    bool may_lag = view->state == FENCE_OWN || self->visit.base.begun_ms - view->claim_ms < SOON_MS ||
                    !replicas_are_informed(remote->replicas);
     return may_lag && view->state != FENCE_OTHER_COPY ? FENCE_UNSURE : FENCE_OTHER_COPY;
 }
@@ -207,7 +207,7 @@ static void take_listing(struct remote_store *remote)
     if (!claim_eq(&found, &view->found))
         view->found_ms = now_of(remote);
     view->found = found;
-    view->listed_ms = self->visit_ms;
+    view->listed_ms = self->visit.base.begun_ms;
 
     bool could_write = fence_may_write(remote);
     bool lacked_claim = view->state == FENCE_OTHER_STORE;
@@ -243,8 +243,8 @@ static void describe_problem(const struct remote_store *remote, struct buf *out)
     claims_key(&self->visit, view->generation, view->claim.number >= 0 ? &view->claim : NULL, key);
     long long abandoned_s = (PERIODS_ABANDONED * view->found.period_ms + 999) / 1000;
 
-    if (self->err)
-        remote_describe_error(self->err, &self->visit.why, out);
+    if (self->visit.base.err)
+        remote_describe_error(self->visit.base.err, &self->visit.base.why, out);
     else if (view->state == FENCE_OTHER_COPY && is_just_recovered(remote))
         buf_printf(
             out,
@@ -367,29 +367,23 @@ static void take_next_step(struct remote_store *remote)
 
 /* ---- visits to the store ---- */
 
-static void run_visit(struct job *job)
-{
-    struct fence *self = container_of(job, struct fence, job);
-    self->err = claims_visit(&self->visit);
-}
-
 static void on_visited(struct job *job)
 {
-    struct remote_store *remote = container_of(job, struct remote_store, fence.job);
+    struct remote_store *remote = container_of(job, struct remote_store, fence.visit.base.job);
     struct fence *self = &remote->fence;
     self->is_visiting = false;
     if (remote->runtime->closing || self->visit.generations.ids[0] != self->view.generation)
         return;
 
     enum fence_state before = self->view.state;
-    if (!self->err)
+    if (!self->visit.base.err)
         take_listing(remote);
     note_problem(remote, !self->problem.size || self->view.state != before);
 
-    bool is_settled = !self->err && fence_has_lease(remote);
+    bool is_settled = !self->visit.base.err && fence_has_lease(remote);
     self->view.due_ms = now_of(remote) + (is_settled ? period_ms(remote) : soon_ms(remote));
     timer_set(&remote->runtime->timers, &self->tick, now_of(remote) + soon_ms(remote));
-    if (!self->err && !remote->is_stopping)
+    if (!self->visit.base.err && !remote->is_stopping)
         take_next_step(remote);
 }
 
@@ -417,7 +411,7 @@ static void start_visit(struct remote_store *remote)
     struct claims_visit *visit = &self->visit;
     struct env *env = remote->runtime->env;
     claims_visit_free(visit);
-    *visit = (struct claims_visit){.store = remote->store,
+    *visit = (struct claims_visit){.base = {.store = remote->store, .begun_ms = now_of(remote)},
                                    .place = remote_place(remote, UUID_ZERO, -1),
                                    .generations = image_tier_generations(remote->view->image),
                                    .write = CLAIM_NONE,
@@ -438,10 +432,9 @@ static void start_visit(struct remote_store *remote)
         claims_visit_compare(visit, remote->view->image);
 
     self->visit_claim = view->claim;
-    self->visit_ms = now_of(remote);
     self->is_visiting = true;
-    self->job = (struct job){.work = run_visit, .done = on_visited, .lane = self};
-    env->ops->submit(env, &self->job);
+    visit->base.job = (struct job){.work = claims_visit, .done = on_visited, .lane = self};
+    env->ops->submit(env, &visit->base.job);
 }
 
 static void on_tick(struct timer *timer)
@@ -488,7 +481,7 @@ void fence_refresh(struct remote_store *remote)
 bool fence_release(struct remote_store *remote)
 {
     struct fence *self = &remote->fence;
-    if (!self->view.has_lease || (!self->is_visiting && self->err))
+    if (!self->view.has_lease || (!self->is_visiting && self->visit.base.err))
         return true;
 
     if (!self->is_visiting && !self->has_released) {

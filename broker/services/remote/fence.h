@@ -69,12 +69,9 @@ struct fence {
     struct buf problem;  /* Ends with a NUL, or is empty. */
 
     /* The job's, while it is visiting: */
-    struct job job;
     struct claims_visit visit;
     struct tier_claim visit_claim; /* The metadata's when the visit began. */
-    int64_t visit_ms;
-    bool visit_searches; /* It looks for the cluster's segments, if there are any. */
-    enum err err;
+    bool visit_searches;           /* It looks for the cluster's segments, if there are any. */
 };
 
 void fence_refresh(struct remote_store *remote); /* The generation or the claim may have changed. */

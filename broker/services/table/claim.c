@@ -47,39 +47,38 @@ static bool take_object(void *context, const struct store_object *object)
     return true;
 }
 
-static enum err list_claims(struct claim_visit *visit, struct listing *listing)
+static void list_claims(struct claim_visit *visit, struct listing *listing)
 {
     listing->earlier_count = 0;
     visit->others_sum = 0;
-    return visit->store->ops->list(visit->store, visit->place.folder, "", take_object, listing, &visit->why);
+    store_visit_list(&visit->base, visit->place.folder, "", take_object, listing);
 }
 
-static enum err put_claim(struct claim_visit *visit, const struct table_claim *claim)
+static enum err put_claim(struct store_visit *visit, const char *folder, const struct table_claim *claim)
 {
     char name[TABLE_CLAIM_TEXT], key[STORE_KEY_MAX];
-    text_join(key, sizeof key, str_of(visit->place.folder), table_claim_print_name(claim, name));
+    text_join(key, sizeof key, str_of(folder), table_claim_print_name(claim, name));
     return visit->store->ops->put(visit->store, key, &(struct store_body){.data = ""}, &visit->why);
 }
 
 static void visit_store(struct job *job)
 {
-    struct claim_visit *visit = &container_of(job, struct claimer, job)->visit;
+    struct claim_visit *visit = container_of(job, struct claim_visit, base.job);
+    struct store_visit *base = &visit->base;
     struct listing listing = {.visit = visit};
     const char *keys[REMOVED_MAX];
 
-    visit->err = visit->lost.number ? put_claim(visit, &visit->lost) : OK;
-    if (!visit->err)
-        visit->err = list_claims(visit, &listing);
-    if (!visit->err && visit->renews && !visit->has_own && !visit->has_foreign) {
-        visit->err = put_claim(visit, &visit->place.claim);
-        if (!visit->err)
-            visit->err = list_claims(visit, &listing);
+    base->err = visit->lost.number ? put_claim(base, visit->place.folder, &visit->lost) : OK;
+    list_claims(visit, &listing);
+    if (!base->err && visit->renews && !visit->has_own && !visit->has_foreign) {
+        base->err = put_claim(base, visit->place.folder, &visit->place.claim);
+        list_claims(visit, &listing);
     }
 
     for (size_t i = 0; i < listing.earlier_count; i++)
         keys[i] = listing.earlier[i];
-    if (!visit->err && visit->renews && visit->has_own && !visit->has_foreign && listing.earlier_count > 0)
-        visit->err = visit->store->ops->remove(visit->store, keys, listing.earlier_count, &visit->why);
+    if (!base->err && visit->renews && visit->has_own && !visit->has_foreign && listing.earlier_count > 0)
+        base->err = base->store->ops->remove(base->store, keys, listing.earlier_count, &base->why);
 }
 
 /* ---- what follows from it ---- */
@@ -120,7 +119,7 @@ static int64_t next_renewal_ms(const struct tables *tables)
     bool is_visited = is_same(claim, &self->visit.place.claim),
          is_own = is_after_start(tables, claim->made_offset);
     if (self->trouble)
-        return self->visit.begun_ms + claim->period_ms;
+        return self->visit.base.begun_ms + claim->period_ms;
 
     if (!is_visited && (!is_own || claim->number == self->made_number))
         return now_of(tables);
@@ -128,10 +127,10 @@ static int64_t next_renewal_ms(const struct tables *tables)
         return now_of(tables);
 
     bool is_first = mirror_sync_broker(tables->view->image) == tables->runtime->id;
-    int64_t next_ms =
-        (is_visited ? self->visit.begun_ms : self->claim_ms) + claim->period_ms * (is_first ? 2 : 3) / 2;
+    int64_t begun_ms = self->visit.base.begun_ms;
+    int64_t next_ms = (is_visited ? begun_ms : self->claim_ms) + claim->period_ms * (is_first ? 2 : 3) / 2;
     int64_t waited_ms = self->seen_ms + PERIODS_WAITED * claim->period_ms;
-    return self->seen_ms >= 0 && waited_ms > self->visit.begun_ms ? min_i64(next_ms, waited_ms) : next_ms;
+    return self->seen_ms >= 0 && waited_ms > begun_ms ? min_i64(next_ms, waited_ms) : next_ms;
 }
 
 static void schedule(struct tables *tables)
@@ -143,7 +142,7 @@ static void schedule(struct tables *tables)
     if (is_urgent && !self->trouble)
         next_ms = now_of(tables);
     else if (self->lost.number || self->watch.is_on)
-        next_ms = min_i64(next_ms, self->visit.begun_ms + claim_period_ms(tables));
+        next_ms = min_i64(next_ms, self->visit.base.begun_ms + claim_period_ms(tables));
 
     self->is_busy = false;
     if (next_ms == INT64_MAX)
@@ -188,7 +187,7 @@ static void ask_controller(struct tables *tables)
 static void note_trouble(struct tables *tables)
 {
     struct claimer *self = &tables->claimer;
-    struct claim_visit *visit = &self->visit;
+    struct store_visit *visit = &self->visit.base;
     if (!self->trouble)
         self->trouble_ms = now_of(tables);
     if (visit->err && !visit->why.size)
@@ -208,7 +207,7 @@ static void note_others(struct tables *tables)
 
     watch->has_live_other |= visit->others_sum != watch->sum;
     if (!visit->others_period_ms ||
-        visit->begun_ms - watch->begun_ms >= PERIODS_WATCHED * visit->others_period_ms)
+        visit->base.begun_ms - watch->begun_ms >= PERIODS_WATCHED * visit->others_period_ms)
         watch->quiet_until_ms = now_of(tables) + claim_period_ms(tables);
 }
 
@@ -220,14 +219,14 @@ static bool is_due(struct tables *tables)
         self->seen_ms = now_of(tables);
 
     if (!is_after_start(tables, claim->made_offset))
-        return self->visit.begun_ms - self->seen_ms >= PERIODS_WAITED * claim->period_ms;
-    return self->visit.begun_ms - self->claim_ms >= claim->period_ms || has_new_broker(tables);
+        return self->visit.base.begun_ms - self->seen_ms >= PERIODS_WAITED * claim->period_ms;
+    return self->visit.base.begun_ms - self->claim_ms >= claim->period_ms || has_new_broker(tables);
 }
 
 /* While the store fails, another copy may be unable to renew its claim, so each wait begins again. */
 static void on_visited(struct job *job)
 {
-    struct tables *tables = container_of(job, struct tables, claimer.job);
+    struct tables *tables = container_of(job, struct tables, claimer.visit.base.job);
     struct claimer *self = &tables->claimer;
     struct claim_visit *visit = &self->visit;
     if (!is_needed(self)) {
@@ -237,7 +236,7 @@ static void on_visited(struct job *job)
 
     note_trouble(tables);
     tables_refresh(tables);
-    if (visit->err) {
+    if (visit->base.err) {
         self->seen_ms = -1;
         self->watch.begun_ms = now_of(tables);
     } else if (self->watch.is_on) {
@@ -245,9 +244,9 @@ static void on_visited(struct job *job)
     }
 
     bool is_usable =
-        !visit->err && visit->renews && self->renews && is_same(&visit->place.claim, &self->claim);
+        !visit->base.err && visit->renews && self->renews && is_same(&visit->place.claim, &self->claim);
     visit->is_compared = is_usable && (visit->has_foreign || (visit->has_own && is_due(tables)));
-    if (visit->is_compared || (!visit->err && visit->lost.number && self->lost.number))
+    if (visit->is_compared || (!visit->base.err && visit->lost.number && self->lost.number))
         ask_controller(tables);
     else
         schedule(tables);
@@ -259,17 +258,18 @@ static void on_timer(struct timer *timer)
     struct claimer *self = &tables->claimer;
     struct env *env = tables->runtime->env;
 
-    buf_free(&self->visit.why);
-    self->visit = (struct claim_visit){
-        .store = env->table_store, .lost = self->lost, .renews = self->renews, .begun_ms = now_of(tables)};
+    buf_free(&self->visit.base.why);
+    self->visit = (struct claim_visit){.base = {.store = env->table_store, .begun_ms = now_of(tables)},
+                                       .lost = self->lost,
+                                       .renews = self->renews};
     claim_locate(tables, &self->visit.place);
     if ((self->renews || self->lost.number) && env->table_store->ops->expect_used)
         env->table_store->ops->expect_used(env->table_store);
 
     self->has_hurried |= is_after_start(tables, self->claim.made_offset) && has_new_broker(tables);
     self->is_busy = true;
-    self->job = (struct job){.work = visit_store, .done = on_visited, .lane = self};
-    env->ops->submit(env, &self->job);
+    self->visit.base.job = (struct job){.work = visit_store, .done = on_visited, .lane = self};
+    env->ops->submit(env, &self->visit.base.job);
 }
 
 /* ---- for the tables ---- */
@@ -338,7 +338,7 @@ enum claim_verdict claim_verdict_on(const struct tables *tables, const struct ta
 
 void claim_free(struct claimer *claimer)
 {
-    buf_free(&claimer->visit.why);
+    buf_free(&claimer->visit.base.why);
     mem_free(claimer->trouble);
 }
 

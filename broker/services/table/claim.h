@@ -29,15 +29,12 @@
 struct tables;
 
 struct claim_visit {
-    struct store *store;
+    struct store_visit base;
     struct claim_place place;
     bool renews;             /* false: it only lists. */
     struct table_claim lost; /* It is written first, unless it is all zero. */
-    int64_t begun_ms;
 
     /* The result: */
-    enum err err;
-    struct buf why;
     bool has_own, has_foreign;
     uint64_t others_sum;      /* It changes with each claim of another generation. */
     int64_t others_period_ms; /* The longest among those. 0: there are none. */
@@ -54,7 +51,6 @@ struct claim_watch {
 
 struct claimer { /* Times are monotonic. */
     struct timer timer;
-    struct job job;
     struct claim_visit visit;
     bool renews;  /* The cluster has a claim, on this broker's store. */
     bool is_busy; /* It waits for the job or for the controller. */

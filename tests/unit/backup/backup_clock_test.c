@@ -263,14 +263,15 @@ static void claim_as_a_copy_of(int node)
     other.incarnation.bytes[0]++;
     image_apply(copy, &(struct meta_record){.type = META_BROKER, .broker = other});
 
-    struct claims_visit visit = {.store = lab_store,
+    struct claims_visit visit = {.base.store = lab_store,
                                  .place = fence->visit.place,
                                  .generations = fence->visit.generations,
                                  .write = fence->view.claim};
     visit.write.number++;
     visit.write.previous_id = fence->view.claim.id;
     claim_set_seal(&visit.write, claim_seal_of(copy, other.id, other.epoch));
-    cr_assert_eq(claims_visit(&visit), OK);
+    claims_visit(&visit.base.job);
+    cr_assert_eq(visit.base.err, OK);
 
     claims_visit_free(&visit);
     image_free(copy);

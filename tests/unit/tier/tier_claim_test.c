@@ -112,7 +112,7 @@ Test(tier_claim, the_period_of_an_inherited_generation_is_noted)
 {
     static const struct store_ops ops = {.list = list_stored_key};
     struct store store = {.ops = &ops};
-    struct claims_visit visit = {.store = &store,
+    struct claims_visit visit = {.base.store = &store,
                                  .place.cluster = "cluster",
                                  .generations = {.ids = {2, 1}, .count = 2},
                                  .write = CLAIM_NONE,
@@ -120,7 +120,8 @@ Test(tier_claim, the_period_of_an_inherited_generation_is_noted)
     claims_key(&visit, 1, &(struct tier_claim){.number = 7, .period_ms = 250, .id = 5}, stored_key);
     text_join(stored_key + strlen(stored_key), 18, STR(".0000000000000001"), "");
 
-    cr_assert_eq(claims_visit(&visit), OK);
+    claims_visit(&visit.base.job);
+    cr_assert_eq(visit.base.err, OK);
     cr_expect_eq(visit.inherited_period_ms, 250);
     claims_visit_free(&visit);
 }
