@@ -11,6 +11,7 @@
 #include "broker/base/metadata/balancing.h"
 #include "broker/core/balancer/balancer.h"
 #include "broker/core/balancer/plan.h"
+#include "broker/core/controller/policies.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -205,7 +206,7 @@ static void create_topic(struct world *world, int32_t number)
 static void create_cluster(struct world *world, int32_t partitions)
 {
     struct image *empty = image_new();
-    world->controller = controller_new(empty, &world->config, 0, &world->logger, 42, 0);
+    world->controller = controller_new(controller_policies, empty, &world->config, 0, &world->logger, 42, 0);
     image_free(empty);
     controller_found_cluster(world->controller, STR("cluster"), NULL, NULL);
     world->balancer = balancer_new(world->controller, world->now_ms);

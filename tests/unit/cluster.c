@@ -58,7 +58,8 @@ void cluster_tell_log(int32_t id, idle_log log)
 void cluster_begin(int32_t count, const char *const *racks)
 {
     struct image *empty = image_new();
-    cluster.controller = controller_new(empty, &cluster.config, 0, &cluster.logger, 42, 0);
+    cluster.controller =
+        controller_new(controller_policies, empty, &cluster.config, 0, &cluster.logger, 42, 0);
     image_free(empty);
     controller_found_cluster(cluster.controller, STR("cluster"), NULL, NULL);
     for (int32_t id = 1; id <= count; id++) {

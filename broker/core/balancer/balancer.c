@@ -14,7 +14,6 @@
 #include "broker/base/metadata/min_isr.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
-#include "broker/core/controller/decommission.h"
 #include "broker/core/controller/maintenance.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"

@@ -1,5 +1,5 @@
-/* assignments.c - see assignments.h. */
-#include "broker/core/controller/assignments.h"
+/* assignments.c - checks the replicas that a client has chosen for a new partition. PURE. */
+#include "broker/core/controller/controller.h"
 
 #include "broker/base/metadata/cordons.h"
 

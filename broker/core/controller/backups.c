@@ -2,7 +2,6 @@
 #include "broker/core/controller/backups.h"
 
 #include "broker/base/metadata/levels.h"
-#include "protocol/kafka_error.h"
 
 #include <stdio.h>
 
@@ -10,10 +9,7 @@ enum { CLOCK_SKEW_MS = 10000 };
 
 static void set_cluster_key(struct controller *controller, const char *key, const char *value)
 {
-    const char *now = image_config(controller->image, RESOURCE_BACKUP, STR(""), key);
-    bool is_same = now && value ? strcmp(now, value) == 0 : now == value;
-    if (!is_same)
-        controller_set_config(controller, RESOURCE_BACKUP, STR(""), str_of(key), str_of(value));
+    controller_update_config(controller, RESOURCE_BACKUP, STR(""), str_of(key), str_of(value));
 }
 
 static const char *wall_text(const struct controller *controller, char text[NUMBER_TEXT])
@@ -35,7 +31,10 @@ void controller_review_cut_role(struct controller *controller, struct str name, 
                               str_of(wall_text(controller, text)));
 }
 
-topics_outside_cut controller_list_outside_cut(const struct controller *controller)
+/* A change of the brokers' defaults lists these topics before, and reviews and frees the list afterwards. */
+typedef VEC(struct uuid) topics_outside_cut;
+
+static topics_outside_cut list_outside_cut(const struct controller *controller)
 {
     topics_outside_cut outside = {0};
     const struct topic *topic;
@@ -48,7 +47,7 @@ topics_outside_cut controller_list_outside_cut(const struct controller *controll
     return outside;
 }
 
-void controller_review_outside_cut(struct controller *controller, topics_outside_cut *outside)
+static void review_outside_cut(struct controller *controller, topics_outside_cut *outside)
 {
     for (size_t i = 0; i < outside->count; i++) {
         const struct topic *topic = image_topic_by_id(controller->image, outside->items[i]);
@@ -81,16 +80,16 @@ static void begin_backup(struct controller *controller)
               text);
 }
 
-int16_t controller_check_backup(const struct controller *controller, const struct topic_configs *configs,
-                                struct buf *why)
+static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
+                             struct buf *why)
 {
-    struct str value = configs->get(configs, BACKUP_ENABLE);
+    struct str value = next_topic_config(next, BACKUP_ENABLE);
     if (value.size < 0)
         return KE_NONE;
 
     bool has_store = image_backup_since_ms(controller->image) ||
                      config_bool(controller->settings.config, "remote.log.storage.system.enable");
-    if (topic_is_internal(configs->topic))
+    if (topic_is_internal(next->name))
         buf_printf(why,
                    BACKUP_ENABLE " cannot be set on an internal topic. Group offsets are backed up along "
                                  "with any other topic.");
@@ -102,16 +101,16 @@ int16_t controller_check_backup(const struct controller *controller, const struc
     return KE_INVALID_CONFIG;
 }
 
-void controller_prepare_backup(struct controller *controller, const struct topic_configs *configs)
+static void prepare_configs(struct controller *controller, const struct next_topic *next)
 {
-    struct str value = configs->get(configs, BACKUP_ENABLE);
+    struct str value = next_topic_config(next, BACKUP_ENABLE);
     if (value.size >= 0)
         controller_raise_level(controller, CAIRN_BACKUP);
     if (str_is_any_case(value, "true"))
         begin_backup(controller);
 }
 
-void controller_end_backup(struct controller *controller, struct str name)
+static void end_backup(struct controller *controller, struct str name)
 {
     controller_drop_remote(controller, name, RESOURCE_BACKUP);
     log_event(controller->logger, LOG_INFO, "backup",
@@ -154,7 +153,7 @@ static void clear_cluster_key(struct controller *controller, const char *key)
 
     for (size_t i = 0; i < names.count; i++) {
         if (!image_is_backed_up(controller->image, str_of(names.items[i])))
-            controller_end_backup(controller, str_of(names.items[i]));
+            end_backup(controller, str_of(names.items[i]));
         mem_free(names.items[i]);
     }
     vec_free(&names);
@@ -175,7 +174,8 @@ static void pass_default_on(struct controller *controller)
         set_cluster_key(controller, backup_broker_key(broker->info.id, key), "true");
 }
 
-void controller_review_backups(struct controller *controller)
+/* The cluster's backup ends if nothing asks for it any more. */
+static void review_backups(struct controller *controller)
 {
     if (image_config(controller->image, RESOURCE_BACKUP, STR(""), BACKUP_KEY_DEFAULT)) {
         pass_default_on(controller);
@@ -196,10 +196,10 @@ void controller_remove_topic(struct controller *controller, const struct topic *
 {
     bool had_config = image_config(controller->image, RESOURCE_TOPIC, str_of(topic->name), BACKUP_ENABLE);
 
-    controller_delete_remote(controller, topic);
+    policies_call(controller, before_removal, topic);
     controller_decide(controller, &(struct meta_record){.type = META_TOPIC_GONE, .topic.id = topic->id});
     if (had_config)
-        controller_review_backups(controller);
+        review_backups(controller);
 }
 
 /* ---- UpdateTier ---- */
@@ -207,22 +207,19 @@ void controller_remove_topic(struct controller *controller, const struct topic *
 static void take_default(struct controller *controller, int32_t broker_id, bool is_enabled)
 {
     char key[BACKUP_BROKER_KEY];
-    struct buf why = {0};
-    bool is_supported = controller_supports_level(controller, CAIRN_BACKUP, &why);
-    buf_free(&why);
-    if (!is_supported)
+    if (!controller_supports_level(controller, CAIRN_BACKUP, NULL))
         return;
 
     if (is_enabled) {
-        topics_outside_cut outside = controller_list_outside_cut(controller);
+        topics_outside_cut outside = list_outside_cut(controller);
         begin_backup(controller);
         set_cluster_key(controller, BACKUP_KEY_DEFAULT, "true");
-        controller_review_outside_cut(controller, &outside);
+        review_outside_cut(controller, &outside);
     }
     set_cluster_key(controller, backup_broker_key(broker_id, key), is_enabled ? "true" : NULL);
     if (!any_broker_asks(controller->image))
         clear_cluster_key(controller, BACKUP_KEY_DEFAULT);
-    controller_review_backups(controller);
+    review_backups(controller);
 }
 
 static void take_state(struct controller *controller, int32_t broker_id,
@@ -268,3 +265,59 @@ void controller_update_backups(struct controller *controller, const struct updat
     for (int32_t i = 0; i < request->backups.count && !controller_is_full(controller); i++)
         take_state(controller, request->broker_id, &request->backups.items[i]);
 }
+
+/* ---- the policy ---- */
+
+struct note {
+    bool was_backed_up, had_config;
+    enum cut_role role;
+    topics_outside_cut outside;
+};
+
+static void *before_alter(const struct controller *controller, int32_t type, struct str name,
+                          struct arena *arena)
+{
+    struct note *note = arena_zalloc(arena, sizeof *note);
+    if (type == RESOURCE_BROKER && str_empty(name))
+        note->outside = list_outside_cut(controller);
+
+    if (type == RESOURCE_TOPIC) {
+        note->was_backed_up = image_is_backed_up(controller->image, name);
+        note->had_config = image_config(controller->image, RESOURCE_TOPIC, name, BACKUP_ENABLE) != NULL;
+        note->role = topic_cut_role(&controller->settings, name);
+    }
+    return note;
+}
+
+static void after_alter(struct controller *controller, int32_t type, struct str name, void *note)
+{
+    struct note *before = note;
+    if (before->was_backed_up && !image_is_backed_up(controller->image, name))
+        end_backup(controller, name);
+    if (before->had_config)
+        review_backups(controller);
+
+    if (type == RESOURCE_TOPIC) {
+        controller_review_former_backup(controller, name);
+        controller_review_cut_role(controller, name, before->role);
+    }
+    review_outside_cut(controller, &before->outside);
+}
+
+static void after_unregister(struct controller *controller, int32_t broker_id)
+{
+    (void)broker_id;
+    review_backups(controller);
+}
+
+static int32_t level_in_use(const struct image *image)
+{
+    return image_has_backup_records(image) ? CAIRN_BACKUP : 0;
+}
+
+const struct policy backups_policy = {.check_configs = check_configs,
+                                      .prepare_configs = prepare_configs,
+                                      .before_alter = before_alter,
+                                      .after_alter = after_alter,
+                                      .after_unregister = after_unregister,
+                                      .level_in_use = level_in_use};

@@ -5,17 +5,14 @@
  * leads nothing and is in no ISR (M3). It is fenced when it does not report for a session, much sooner when
  * it does not react at all (silence.c), and at once when its process is known to have ended.
  */
-#include "broker/core/controller/backups.h"
 #include "broker/core/controller/controller.h"
+#include "broker/core/controller/policy.h"
 
-#include "broker/core/controller/deleted_topics.h"
 #include "broker/core/controller/directories.h"
-#include "broker/core/controller/places.h"
 #include "broker/core/controller/replica_changes.h"
 #include "broker/core/controller/restored.h"
-#include "broker/core/controller/signers.h"
-#include "broker/core/controller/store_holds.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 #include <stdio.h>
@@ -63,8 +60,7 @@ static bool forget(struct controller *controller, struct meta_partition *next, i
     return concerned;
 }
 
-/* It has nothing. */
-static bool forget_all(struct controller *controller, struct meta_partition *next, int32_t id)
+bool controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id)
 {
     bool concerned = forget(controller, next, id) || !ids_has(&next->blank, id);
     ids_add(&next->blank, id);
@@ -75,22 +71,17 @@ static bool forget_all(struct controller *controller, struct meta_partition *nex
 static bool swap_all(struct controller *controller, struct meta_partition *next, int32_t id)
 {
     bool lacked = ids_has(&next->blank, id);
-    forget_all(controller, next, id);
+    controller_note_blank(controller, next, id);
     if (lacked)
         ids_remove(&next->blank, id);
     return true;
-}
-
-void controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id)
-{
-    forget_all(controller, next, id);
 }
 
 /* A new process may lack what the last one had. */
 static void doubt_replicas(struct controller *controller, int32_t id, enum disks disks)
 {
     controller_each_replica(controller, id,
-                            disks == DISKS_NEW    ? forget_all
+                            disks == DISKS_NEW    ? controller_note_blank
                             : disks == DISKS_BACK ? swap_all
                                                   : forget);
 }
@@ -142,7 +133,7 @@ void controller_fence(struct controller *controller, int32_t id, const char *why
     set_state(controller, broker, true, false);
     struct leaderless leaderless = {0};
     if (!has_bug(BUG_FENCED_LEAD))
-        leaderless = controller_change_replicas(controller, id, leave_isr);
+        leaderless = controller_each_replica(controller, id, leave_isr);
     directories_record_stamps(controller, id);
     if (leaderless.count)
         tell_leaderless(controller, id, &leaderless);
@@ -356,7 +347,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .removing = marks.removing,
                    .repairs_held_until_ms = marks.repairs_held_until_ms}};
     memcpy(record.broker.directory_numbers, change.numbers, sizeof change.numbers);
-    places_on_registration(controller, &record.broker);
+    policies_call(controller, before_register, &record.broker);
     controller_decide(controller, &record);
     begin_session(controller, live, now_ms);
     directories_review_replicas(controller, request->broker_id, &change);
@@ -411,7 +402,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->met = true;
     controller_note_logs(live, request);
     directories_on_heartbeat(controller, live, request, now_ms);
-    places_on_heartbeat(controller, request);
+    policies_call(controller, on_heartbeat, request);
     bool stands = request->current_metadata_offset == live->applied_offset &&
                   live->applied_offset < controller->image->next_offset - 1;
     live->stuck_ms = !stands ? 0 : live->stuck_ms ? live->stuck_ms : now_ms;
@@ -444,6 +435,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
         controller_each_replica(controller, id, lacks_leader);
     broker = image_broker(controller->image, id);
     response->is_fenced = broker->fenced;
+    policies_call(controller, after_heartbeat, request, now_ms);
     return KE_NONE;
 }
 
@@ -476,8 +468,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     controller_note_signer(controller, id, UUID_ZERO);
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
-    controller_review_backups(controller);
-    places_forget(controller, id);
+    policies_call(controller, after_unregister, id);
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
     if (gone)
@@ -509,8 +500,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
             controller->balance_ms = now_ms - pause + 1000; /* The next brokers follow in a second. */
     }
     controller_review_tokens(controller, now_ms);
-    controller_review_deleted(controller, now_ms);
-    holds_review(controller, now_ms);
+    policies_call(controller, tick, now_ms);
 }
 
 int64_t controller_deadline(const struct controller *controller)
@@ -522,12 +512,8 @@ int64_t controller_deadline(const struct controller *controller)
         if (!live->waits && image_broker_alive(controller->image, live->id) &&
             live->heard_ms + controller->session_ms < next)
             next = live->heard_ms + controller->session_ms;
-    int64_t silence = controller_silence_deadline(controller);
-    int64_t tokens = controller_tokens_deadline(controller);
-    int64_t deleted = controller_deleted_deadline(controller);
-    int64_t holds = holds_deadline(controller);
-    next = holds < next ? holds : next;
-    next = silence < next ? silence : next;
-    next = deleted < next ? deleted : next;
-    return tokens < next ? tokens : next;
+    policies_each(row, controller, deadline)
+        next = min_i64(next, (*row)->deadline(controller));
+    next = min_i64(next, controller_silence_deadline(controller));
+    return min_i64(next, controller_tokens_deadline(controller));
 }

@@ -37,12 +37,8 @@ static bool is_same(const char *a, const char *b)
 /* Returns whether the value has changed. `value` may point into the image. */
 static bool store(struct review *review, int32_t type, const char *set, const char *key, const char *value)
 {
-    if (is_same(image_config(review->image, type, str_of(set), key), value))
-        return false;
-
-    controller_set_config(review->controller, type, str_of(set), str_of(key),
-                          arena_str(&review->arena, str_of(value)));
-    return true;
+    return controller_update_config(review->controller, type, str_of(set), str_of(key),
+                                    arena_str(&review->arena, str_of(value)));
 }
 
 static bool store_rule(struct review *review, const char *set, const struct cluster_rule *rule,
@@ -226,8 +222,8 @@ static void derive_access(struct review *review)
                   review->nodes.count);
 }
 
-bool cluster_rules_is_switch_off(const struct controller *controller,
-                                 const struct incremental_alter_configs_request_resource *resource)
+/* Whether this deletes the cluster's authorizer.class.name, as a default of all brokers, and nothing else. */
+static bool is_switch_off(const struct controller *controller, const config_resource *resource)
 {
     return resource->resource_type == RESOURCE_BROKER && str_empty(resource->resource_name) &&
            resource->configs.count == 1 && str_is(resource->configs.items[0].name, AUTHORIZER_CONFIG) &&
@@ -235,8 +231,10 @@ bool cluster_rules_is_switch_off(const struct controller *controller,
            rules_value(controller->image, RULES_ACCESS, AUTHORIZER_CONFIG);
 }
 
-int16_t cluster_rules_switch_off(struct controller *controller, bool validates_only, struct buf *why)
+static int16_t switch_off(struct controller *controller, const config_resource *resource, bool validates_only,
+                          struct buf *why)
 {
+    verify(is_switch_off(controller, resource));
     if (!controller_may(controller, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
         !controller_may(controller, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         buf_printf(why, "Cluster authorization failed.");
@@ -515,3 +513,6 @@ void cluster_rules_on_controller(struct controller *controller,
     take_report(controller, &report);
     arena_free(&arena);
 }
+
+const struct policy cluster_rules_policy = {
+    .on_broker_configs = cluster_rules_review, .owns_resource = is_switch_off, .alter_resource = switch_off};

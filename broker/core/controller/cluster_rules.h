@@ -13,7 +13,7 @@
 #ifndef BROKER_CONTROLLER_CLUSTER_RULES_H
 #define BROKER_CONTROLLER_CLUSTER_RULES_H
 
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 /* Whether a new process would let clients in without the certificate that others require: see client_auth.h.
  */
@@ -32,11 +32,5 @@ void cluster_rules_review(struct controller *controller);
 void cluster_rules_tick(struct controller *controller, int64_t now_ms);
 /* When the next tick is needed because the rules wait for a node; otherwise INT64_MAX. */
 int64_t cluster_rules_deadline(const struct controller *controller);
-
-/* Whether this deletes the cluster's authorizer.class.name, as a default of all brokers, and nothing else. */
-bool cluster_rules_is_switch_off(const struct controller *controller,
-                                 const struct incremental_alter_configs_request_resource *resource);
-/* Yields Kafka's error code, and a text in `why`. */
-int16_t cluster_rules_switch_off(struct controller *controller, bool validates_only, struct buf *why);
 
 #endif

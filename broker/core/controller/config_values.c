@@ -5,9 +5,9 @@
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/share_waits.h"
+#include "broker/base/metadata/tables.h"
 #include "broker/base/sasl/oauth.h"
 #include "broker/base/telemetry/subscriptions.h"
-#include "broker/core/controller/tables.h"
 #include "common/providers.h"
 
 #include <stdio.h>
@@ -36,6 +36,14 @@ void controller_tell_retired(struct controller *controller, struct str topic, st
         }
 }
 
+int64_t config_number(struct str value)
+{
+    char *text = mem_copy_str(str_empty(value) ? STR("0") : value);
+    int64_t number = strtoll(text, NULL, 10);
+    mem_free(text);
+    return number;
+}
+
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why)
 {
     const struct topic_option *option = topic_option(key);
@@ -51,8 +59,14 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
     }
     if (!option_check(&option->option, value, why))
         return KE_INVALID_CONFIG;
-    if (str_is(key, TABLE_RETENTION) && !controller_is_table_retention(value, why))
+
+    int64_t ms = str_is(key, TABLE_RETENTION) ? config_number(value) : -1;
+    if (ms >= 0 && ms < TABLE_RETENTION_MS_MIN) {
+        buf_printf(why,
+                   TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
+                   (long long)ms);
         return KE_INVALID_CONFIG;
+    }
     return KE_NONE;
 }
 

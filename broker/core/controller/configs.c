@@ -6,18 +6,10 @@
  */
 #include "broker/base/config/dynamic_review.h"
 #include "broker/base/metadata/copy_lag.h"
-#include "broker/core/controller/backups.h"
-#include "broker/core/controller/cluster_rules.h"
 #include "broker/core/controller/config_request.h"
 #include "broker/core/controller/config_values.h"
-#include "broker/core/controller/delete_protection.h"
-#include "broker/core/controller/registry_ids.h"
-#include "broker/core/controller/registry_topic.h"
+#include "broker/core/controller/policy.h"
 #include "broker/core/controller/roster.h"
-#include "broker/core/controller/tables.h"
-#include "broker/core/controller/validation.h"
-
-#include <stdlib.h>
 
 static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
@@ -64,56 +56,27 @@ static int16_t check_exists(const struct controller *controller, int32_t type, s
     return KE_BROKER_ID_NOT_REGISTERED;
 }
 
-void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
-                           struct str value)
-{
-    const struct topic_option *owned = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
-    if (type == RESOURCE_GROUP)
-        owned = group_option(key);
-    if (owned && option_is_inert(&owned->option) && value.size >= 0) /* Each broker logs its own. */
-        log_event(controller->logger, LOG_INFO, "config", "config is accepted but has no effect in Cairn",
-                  "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
-    if (type == RESOURCE_GROUP && str_is(key, "errors.deadletterqueue.topic.name") && value.size > 0 &&
-        image_feature(controller->image, "share.version") < 2)
-        log_event(
-            controller->logger, LOG_WARN, "config",
-            "a dead-letter topic has no effect yet; run kafka-features upgrade --feature share.version=2",
-            "group=\"%.*s\"", STR_ARG(name));
-    struct meta_record record = {.type = META_CONFIG};
-    record.config.type = type;
-    record.config.name = name;
-    record.config.key = key;
-    record.config.value = value;
-    controller_decide(controller, &record);
-}
-
-/* The list with the items added, unless they are there, or taken out. */
-static struct str edit_list(const char *now, const char *items, bool add, struct arena *arena)
+struct str controller_edit_list(const char *list, const char *items, bool append, struct arena *arena)
 {
     struct buf out = {0};
     struct map known = {0}; /* What is there; or what has to go. */
     struct str item;
-    while (!add && list_next(&items, &item))
+    while (!append && list_next(&items, &item))
         map_put_str(&known, item, &known);
-    while (list_next(&now, &item)) {
-        if (!add && map_get_str(&known, item))
+    while (list_next(&list, &item)) {
+        if (!append && map_get_str(&known, item))
             continue;
         buf_printf(&out, "%s%.*s", out.size ? "," : "", STR_ARG(item));
-        if (add)
+        if (append)
             map_put_str(&known, item, &known);
     }
-    while (add && list_next(&items, &item))
+    while (append && list_next(&items, &item))
         if (!map_put_str(&known, item, &known))
             buf_printf(&out, "%s%.*s", out.size ? "," : "", STR_ARG(item));
     struct str text = arena_str(arena, (struct str){(char *)out.data, (int32_t)out.size});
     map_free(&known);
     buf_free(&out);
     return text;
-}
-
-struct str controller_edit_list(const char *list, const char *items, bool append, struct arena *arena)
-{
-    return edit_list(list, items, append, arena);
 }
 
 /* NULL: there is none of this name. */
@@ -142,14 +105,9 @@ struct str controller_plain_value(int32_t type, struct str key, struct str value
                : str_is_any_case(value, "false") ? STR("false")
                                                  : value;
     return option->type == OPTION_LIST && option->choices && value.size > 0
-               ? edit_list("", arena_str(arena, value).data, true, arena)
+               ? controller_edit_list("", arena_str(arena, value).data, true, arena)
                : value;
 }
-
-struct change {
-    struct str key, value;
-    int8_t operation;
-};
 
 /* What the resource has of this list; its default when nothing was set. */
 static const char *list_now(const struct controller *controller, int32_t type, struct str name,
@@ -166,7 +124,7 @@ static const char *list_now(const struct controller *controller, int32_t type, s
 struct alteration {
     int32_t type;
     struct str name;
-    struct change *changes;
+    struct config_edit *changes;
     int32_t count;
 };
 
@@ -186,7 +144,7 @@ static int16_t resolve_values(const struct controller *controller, const struct 
 {
     int16_t error = check_operations(asked, why);
     for (int32_t i = 0; i < asked->count && !error; i++) {
-        struct change *change = &asked->changes[i];
+        struct config_edit *change = &asked->changes[i];
         if (change->operation == OP_APPEND || change->operation == OP_SUBTRACT) {
             /* Kafka takes neither the lists of subscriptions nor those of a listener for such here. */
             const struct option *option =
@@ -198,9 +156,9 @@ static int16_t resolve_values(const struct controller *controller, const struct 
                 return KE_INVALID_CONFIG;
             }
             char number[NUMBER_TEXT];
-            change->value =
-                edit_list(list_now(controller, asked->type, asked->name, option, number),
-                          arena_str(arena, change->value).data, change->operation == OP_APPEND, arena);
+            change->value = controller_edit_list(
+                list_now(controller, asked->type, asked->name, option, number),
+                arena_str(arena, change->value).data, change->operation == OP_APPEND, arena);
         }
         change->value = change->operation == OP_DELETE
                             ? STR_NULL
@@ -235,7 +193,7 @@ static int16_t check_right(const struct controller *controller, int32_t type, st
 
 /* To delete what is not there leaves no trace: it could be anything, a million times. */
 static bool is_idle(const struct controller *controller, int32_t type, struct str name,
-                    const struct change *change)
+                    const struct config_edit *change)
 {
     const struct config_set *set = image_config_set(controller->image, type, name);
     return (type == RESOURCE_TOPIC && topic_config_is_retired(change->key)) ||
@@ -245,7 +203,7 @@ static bool is_idle(const struct controller *controller, int32_t type, struct st
 enum { KEYS_MOST = 1000 }; /* Of one resource. A broker's can name any listener. */
 
 static int16_t check_room(const struct controller *controller, int32_t type, struct str name,
-                          const struct change *changes, int32_t count, struct buf *why)
+                          const struct config_edit *changes, int32_t count, struct buf *why)
 {
     const struct config_set *set = image_config_set(controller->image, type, name);
     size_t more = 0;
@@ -259,7 +217,7 @@ static int16_t check_room(const struct controller *controller, int32_t type, str
 }
 
 static struct str own_after(const struct controller *controller, int32_t type, struct str name,
-                            const char *key, const struct change *changes, int32_t count)
+                            const char *key, const struct config_edit *changes, int32_t count)
 {
     struct str value = str_of(image_config(controller->image, type, name, key));
     for (int32_t i = 0; i < count; i++)
@@ -270,7 +228,7 @@ static struct str own_after(const struct controller *controller, int32_t type, s
 
 /* What this broker, or all of them, would have. NULL: nothing is said. */
 static struct str value_after(const struct controller *controller, struct str name, const char *key,
-                              const struct change *changes, int32_t count)
+                              const struct config_edit *changes, int32_t count)
 {
     struct str value = own_after(controller, RESOURCE_BROKER, name, key, changes, count);
     if (value.size < 0 && !str_empty(name))
@@ -279,8 +237,8 @@ static struct str value_after(const struct controller *controller, struct str na
 }
 
 /* Nobody could come in to take it back. */
-static int16_t check_door(const struct controller *controller, struct str name, const struct change *changes,
-                          int32_t count, struct buf *why)
+static int16_t check_door(const struct controller *controller, struct str name,
+                          const struct config_edit *changes, int32_t count, struct buf *why)
 {
     int32_t most;
     struct str said = value_after(controller, name, "max.connections.per.ip", changes, count);
@@ -331,7 +289,7 @@ static int16_t check_guards(const struct controller *controller, const struct al
     for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
         map_put_str(&after, key, value);
     for (int32_t i = 0; i < asked->count; i++) {
-        const struct change *one = &asked->changes[i];
+        const struct config_edit *one = &asked->changes[i];
         if (one->value.size < 0)
             map_remove_str(&after, one->key);
         else
@@ -348,16 +306,14 @@ static int16_t check_guards(const struct controller *controller, const struct al
 static int64_t topic_default_after(const struct controller *controller, const struct alteration *asked,
                                    const struct topic_option *option)
 {
-    char number[NUMBER_TEXT], text[NUMBER_TEXT];
+    char number[NUMBER_TEXT];
     struct str value = own_after(controller, RESOURCE_BROKER, asked->name, option->broker_name,
                                  asked->changes, asked->count);
     if (value.size < 0 && !str_empty(asked->name))
         value = str_of(image_config(controller->image, RESOURCE_BROKER, STR(""), option->broker_name));
     if (value.size < 0)
         value = str_of(config_topic_default(controller->settings.config, option, number));
-
-    text_join(text, sizeof text, value, "");
-    return strtoll(text, NULL, 10);
+    return config_number(value);
 }
 
 static bool sets_key(const struct alteration *asked, const char *key)
@@ -409,17 +365,12 @@ static int16_t check_broker(const struct controller *controller, const struct al
     return error ? error : check_features(controller, asked, why);
 }
 
-struct altered_configs {
-    struct topic_configs configs;
-    const struct controller *controller;
-    const struct alteration *asked;
-};
-
-static struct str altered_value(const struct topic_configs *configs, const char *key)
+static struct next_topic altered_topic(const struct controller *controller, const struct alteration *asked)
 {
-    const struct altered_configs *self = container_of(configs, struct altered_configs, configs);
-    return own_after(self->controller, RESOURCE_TOPIC, configs->topic, key, self->asked->changes,
-                     self->asked->count);
+    struct next_topic next = next_topic_of(controller, TOPIC_ALTER_CONFIGS, asked->name);
+    next.edits = asked->changes;
+    next.edit_count = asked->count;
+    return next;
 }
 
 /* Kafka's controller authorizes first, and looks last whether a topic exists. */
@@ -435,71 +386,40 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = check_name(asked->type, asked->name, why);
     if (!error)
         error = check_values(controller, asked, why);
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_lags(own_after(controller, asked->type, asked->name, "min.compaction.lag.ms",
-                                                asked->changes, asked->count),
-                                      own_after(controller, asked->type, asked->name, "max.compaction.lag.ms",
-                                                asked->changes, asked->count),
-                                      why);
-    struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_tiering(controller, &altered.configs, why);
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_backup(controller, &altered.configs, why);
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_validation(controller, &altered.configs, why);
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_delete_protection(controller, &altered.configs, why);
-    if (!error && asked->type == RESOURCE_TOPIC)
-        error = controller_check_table(controller, &altered.configs, why);
-    const struct topic *topic =
-        !error && asked->type == RESOURCE_TOPIC ? image_topic(controller->image, asked->name) : NULL;
-    if (topic)
-        error = controller_check_registry(controller, &altered.configs, topic->partition_count, why);
+    if (!error && asked->type == RESOURCE_TOPIC) {
+        struct next_topic next = altered_topic(controller, asked);
+        struct str message = STR("");
+        error = policies_check_topic(controller, &next, arena, &message);
+        buf_printf(why, "%.*s", STR_ARG(message));
+    }
     return error ? error : check_exists(controller, asked->type, asked->name, why);
 }
 
-static void apply(struct controller *controller, const struct alteration *asked)
+static void apply(struct controller *controller, const struct alteration *asked, struct arena *arena)
 {
-    struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
-    bool was_tiered = asked->type == RESOURCE_TOPIC && controller_is_tiered(controller, asked->name);
-    bool was_backed_up = asked->type == RESOURCE_TOPIC && image_is_backed_up(controller->image, asked->name);
-    bool had_backup_config = asked->type == RESOURCE_TOPIC &&
-                             image_config(controller->image, RESOURCE_TOPIC, asked->name, BACKUP_ENABLE);
-    enum cut_role role = CUT_ROLE_NONE;
-    topics_outside_cut outside = {0};
-    if (asked->type == RESOURCE_BROKER && str_empty(asked->name))
-        outside = controller_list_outside_cut(controller);
+    void *notes[POLICIES_MAX] = {0};
+    policies_each(row, controller, before_alter)
+        notes[row - controller->policies] = (*row)->before_alter(controller, asked->type, asked->name, arena);
     if (asked->type == RESOURCE_TOPIC) {
-        role = topic_cut_role(&controller->settings, asked->name);
-        controller_prepare_tiering(controller, &altered.configs);
-        controller_prepare_backup(controller, &altered.configs);
-        controller_prepare_registry(controller, &altered.configs);
-        controller_prepare_validation(controller, &altered.configs);
+        struct next_topic next = altered_topic(controller, asked);
+        policies_call(controller, prepare_configs, &next);
     }
+
     for (int32_t i = 0; i < asked->count; i++) {
-        const struct change *change = &asked->changes[i];
+        const struct config_edit *change = &asked->changes[i];
         if (asked->type == RESOURCE_TOPIC && change->operation != OP_DELETE)
             controller_tell_retired(controller, asked->name, change->key);
         if (is_idle(controller, asked->type, asked->name, change))
             continue;
         controller_set_config(controller, asked->type, asked->name, change->key, change->value);
         controller->review_due |= str_is(change->key, "min.insync.replicas") ||
-                                  str_is(change->key, REGISTRY_MANAGED) ||
                                   str_is(change->key, "unclean.leader.election.enable");
     }
-    if (was_tiered && !controller_is_tiered(controller, asked->name))
-        controller_end_tiering(controller, asked->name);
-    if (was_backed_up && !image_is_backed_up(controller->image, asked->name))
-        controller_end_backup(controller, asked->name);
-    if (had_backup_config)
-        controller_review_backups(controller);
-    if (asked->type == RESOURCE_TOPIC) {
-        controller_review_former_backup(controller, asked->name);
-        controller_review_cut_role(controller, asked->name, role);
-        controller_review_table(controller, asked->name);
-    }
-    controller_review_outside_cut(controller, &outside);
+
+    policies_each(row, controller, after_alter)
+        (*row)->after_alter(controller, asked->type, asked->name, notes[row - controller->policies]);
+    if (asked->type == RESOURCE_TOPIC)
+        policies_call(controller, on_topic_configs, asked->name);
 }
 
 /* `replace`: the request states the whole set, and what it does not name falls back to its default. */
@@ -516,8 +436,8 @@ static struct alteration alteration_of(const struct controller *controller,
     asked.changes = arena_alloc(arena, most * sizeof *asked.changes);
     for (int32_t i = 0; i < resource->configs.count; i++)
         asked.changes[asked.count++] =
-            (struct change){resource->configs.items[i].name, resource->configs.items[i].value,
-                            resource->configs.items[i].config_operation};
+            (struct config_edit){resource->configs.items[i].name, resource->configs.items[i].value,
+                                 resource->configs.items[i].config_operation};
     struct str key;
     char *value;
     for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
@@ -525,9 +445,17 @@ static struct alteration alteration_of(const struct controller *controller,
         for (int32_t i = 0; i < resource->configs.count; i++)
             named |= str_eq(resource->configs.items[i].name, key);
         if (!named)
-            asked.changes[asked.count++] = (struct change){arena_str(arena, key), STR_NULL, OP_DELETE};
+            asked.changes[asked.count++] = (struct config_edit){arena_str(arena, key), STR_NULL, OP_DELETE};
     }
     return asked;
+}
+
+static const struct policy *owner_of(const struct controller *controller, const config_resource *resource)
+{
+    policies_each(row, controller, owns_resource)
+        if ((*row)->owns_resource(controller, resource))
+            return *row;
+    return NULL;
 }
 
 /* Nothing of a resource changes unless everything that is asked of it is right. */
@@ -544,29 +472,26 @@ static void alter(struct controller *controller, const struct incremental_alter_
         struct buf why = {0};
         if (result->error_code)
             continue;
-        if (!replace && controller_is_id_report(&request->resources.items[r])) {
-            result->error_code =
-                controller_take_id_report(controller, &request->resources.items[r], request->validate_only);
-            continue;
-        }
         struct alteration asked = alteration_of(controller, &request->resources.items[r], replace, arena);
         bool broker = asked.type == RESOURCE_BROKER;
         if (broker && ++brokers > VALIDATED_UNAUTHORIZED_MAX)
             result->error_code = check_right(controller, asked.type, asked.name, &why);
-        bool switches_off = !replace && cluster_rules_is_switch_off(controller, &request->resources.items[r]);
-        if (!result->error_code && switches_off)
-            result->error_code = cluster_rules_switch_off(controller, request->validate_only, &why);
+        const struct policy *owner = replace ? NULL : owner_of(controller, &request->resources.items[r]);
+        if (!result->error_code && owner)
+            result->error_code =
+                owner->alter_resource(controller, &request->resources.items[r], request->validate_only, &why);
         else if (!result->error_code)
             result->error_code = broker ? check_broker(controller, &asked, arena, &why)
                                         : check_other(controller, &asked, arena, &why);
-        if (result->error_code)
+        if (result->error_code && (why.size || !owner))
             result->error_message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
-        else if (!request->validate_only && !switches_off)
-            apply(controller, &asked);
+        if (!result->error_code && !request->validate_only && !owner)
+            apply(controller, &asked, arena);
         buf_free(&why);
     }
-    if (brokers > 0)
-        cluster_rules_review(controller);
+    policies_each(row, controller, on_broker_configs)
+        if (brokers > 0)
+            (*row)->on_broker_configs(controller);
     if (controller->review_due) /* Once, however many settings were changed: it looks at all partitions. */
         controller_review_leaders(controller);
     controller->review_due = false;

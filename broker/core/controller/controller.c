@@ -13,10 +13,12 @@ static void count_look(struct controller *controller, uint64_t look, int change)
         map_remove_int(&controller->looks, (int64_t)look);
 }
 
-struct controller *controller_new(const struct image *image, const struct config *config, int32_t node_id,
-                                  const struct logger *logger, uint64_t seed, int64_t now_ms)
+struct controller *controller_new(const struct policy *const *policies, const struct image *image,
+                                  const struct config *config, int32_t node_id, const struct logger *logger,
+                                  uint64_t seed, int64_t now_ms)
 {
     struct controller *controller = mem_zalloc(sizeof *controller);
+    controller->policies = policies;
     controller->logger = logger;
     controller->image = image_clone(image);
     controller->settings = (struct settings){config, controller->image, node_id};
@@ -108,6 +110,39 @@ int64_t controller_take_producer_ids(struct controller *controller, int32_t coun
     struct meta_record record = {.type = META_PRODUCER_IDS, .next_producer_id = first + count};
     controller_decide(controller, &record);
     return first;
+}
+
+void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
+                           struct str value)
+{
+    const struct topic_option *owned = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
+    if (type == RESOURCE_GROUP)
+        owned = group_option(key);
+    if (owned && option_is_inert(&owned->option) && value.size >= 0) /* Each broker logs its own. */
+        log_event(controller->logger, LOG_INFO, "config", "config is accepted but has no effect in Cairn",
+                  "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
+    if (type == RESOURCE_GROUP && str_is(key, "errors.deadletterqueue.topic.name") && value.size > 0 &&
+        image_feature(controller->image, "share.version") < 2)
+        log_event(
+            controller->logger, LOG_WARN, "config",
+            "a dead-letter topic has no effect yet; run kafka-features upgrade --feature share.version=2",
+            "group=\"%.*s\"", STR_ARG(name));
+    struct meta_record record = {.type = META_CONFIG};
+    record.config.type = type;
+    record.config.name = name;
+    record.config.key = key;
+    record.config.value = value;
+    controller_decide(controller, &record);
+}
+
+bool controller_update_config(struct controller *controller, int32_t type, struct str name, struct str key,
+                              struct str value)
+{
+    const struct config_set *set = image_config_set(controller->image, type, name);
+    bool differs = !str_is(value, set ? map_get_str(&set->values, key) : NULL);
+    if (differs)
+        controller_set_config(controller, type, name, key, value);
+    return differs;
 }
 
 void controller_remove_configs(struct controller *controller, int32_t type, struct str name,

@@ -56,6 +56,7 @@ struct live_broker {
 };
 
 struct controller {
+    const struct policy *const *policies; /* See policy.h. NULL ends the array. */
     const struct logger *logger;
     struct settings settings; /* Its image is the one below. */
     struct image *image;
@@ -139,12 +140,22 @@ static inline bool controller_may_quietly(const struct controller *controller, e
 }
 
 /* Clones `image`, which must have all records of earlier epochs. */
-struct controller *controller_new(const struct image *image, const struct config *config, int32_t node_id,
-                                  const struct logger *logger, uint64_t seed, int64_t now_ms);
+struct controller *controller_new(const struct policy *const *policies, const struct image *image,
+                                  const struct config *config, int32_t node_id, const struct logger *logger,
+                                  uint64_t seed, int64_t now_ms);
 void controller_free(struct controller *controller);
 
 /* Makes `record` true here and puts it into the batch in hand. */
 void controller_decide(struct controller *controller, const struct meta_record *record);
+/* Decides one setting that was checked; a null value takes it back. */
+void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
+                           struct str value);
+/* The same, unless it has that value already. Returns whether it has decided. */
+bool controller_update_config(struct controller *controller, int32_t type, struct str name, struct str key,
+                              struct str value);
+/* Takes back each setting of a resource whose key begins with `prefix`. */
+void controller_remove_configs(struct controller *controller, int32_t type, struct str name,
+                               const char *prefix);
 /*
  * The first records of a new cluster. `id` may be null: then it makes one from `random`. `levels`: of the
  * features[], one for each; NULL: what features[] says.
@@ -152,7 +163,7 @@ void controller_decide(struct controller *controller, const struct meta_record *
 void controller_found_cluster(struct controller *controller, struct str id, const uint8_t random[16],
                               const int16_t *levels);
 
-/* ---- brokers.c ---- */
+/* ---- brokers.c, decommission.c, signers.c ---- */
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch);
 int16_t controller_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request,
@@ -160,14 +171,14 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
 /* The answer to a broker's report has to wait for a commit, or has left by now. */
 void controller_keeps_waiting(struct controller *controller, int32_t id, bool waits, int64_t now_ms);
 int16_t controller_unregister(struct controller *controller, int32_t id);
+/* UnregisterBroker. It is rejected while the broker has the only replica of a partition. */
+void decommission_unregister(struct controller *controller, const struct unregister_broker_request *request,
+                             struct arena *arena, struct unregister_broker_response *response);
+/* Before a node's registration is replaced by that of `incarnation`, or removed (UUID_ZERO). */
+void controller_note_signer(struct controller *controller, int32_t node_id, struct uuid incarnation);
 void controller_cut_off(struct controller *controller, int32_t id);
-/* Lets `change` look at every partition of which the broker holds a replica. true: `next` is to be settled.
- */
-void controller_each_replica(struct controller *controller, int32_t id,
-                             bool (*change)(struct controller *controller, struct meta_partition *next,
-                                            int32_t id));
-/* Its replica of this partition lacks the log that it had. */
-void controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id);
+/* Its replica of this partition lacks the log that it had. true: `next` has changed. */
+bool controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id);
 /* Its process has ended, or it was silent for a session: `why` says which. */
 void controller_fence(struct controller *controller, int32_t id, const char *why);
 void controller_tick(struct controller *controller, int64_t now_ms);
@@ -216,6 +227,12 @@ bool controller_is_able(const struct controller *controller, const struct meta_p
  */
 bool controller_settle(struct controller *controller, const struct topic *topic, struct meta_partition *next,
                        enum election how);
+struct settling { /* For a caller that changes many partitions, and reads a topic's config once. */
+    enum election how;
+    int32_t min_isr; /* The topic's min_isr_config(). */
+};
+bool controller_settle_with(struct controller *controller, const struct topic *topic,
+                            struct meta_partition *next, struct settling settling);
 /*
  * After a change of settings. min.insync.replicas: where the replicas in sync now suffice, the leader commits
  * without those that left them, which are eligible no more. unclean.leader.election.enable: a partition that
@@ -252,7 +269,7 @@ int32_t controller_best_log(const struct controller *controller, const struct me
 bool controller_sees_loss(const struct controller *controller, const struct meta_partition *partition,
                           int32_t leader);
 
-/* ---- topics.c, placement.c ---- */
+/* ---- topics.c, assignments.c, placement.c ---- */
 void controller_create_topics(struct controller *controller, const struct create_topics_request *request,
                               struct arena *arena, struct create_topics_response *response);
 void controller_delete_topics(struct controller *controller, const struct delete_topics_request *request,
@@ -260,11 +277,20 @@ void controller_delete_topics(struct controller *controller, const struct delete
 void controller_create_partitions(struct controller *controller,
                                   const struct create_partitions_request *request, struct arena *arena,
                                   struct create_partitions_response *response);
-/* One topic of such a request, without authorization, and also if it is mirrored. */
+/* The rules of CreateTopics for a name, rights included. The topic `replaced`, which may be NULL, goes. */
+int16_t controller_check_topic_name(const struct controller *controller, struct str name,
+                                    const struct topic *replaced, struct arena *arena, struct str *message);
+/* The rules of DeleteTopics other than rights. */
+int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
+                                   struct str *message);
+/* One topic of a CreatePartitions, without authorization, and also if it is mirrored. */
 int16_t controller_add_partitions(struct controller *controller,
                                   const struct create_partitions_request *request,
                                   const struct create_partitions_request_topic *asked, struct arena *arena,
                                   struct str *message);
+/* Fills `list` with the brokers. Returns why they are an INVALID_REPLICA_ASSIGNMENT, or NULL. */
+const char *assignment_read(const struct image *image, const int32_t *ids, int32_t count, struct arena *arena,
+                            struct id_list *list);
 struct placement {
     int32_t first, partitions; /* Which partitions of a topic. */
     int32_t replicas;          /* Of each; not more than there are brokers. */
@@ -301,17 +327,9 @@ void controller_alter_configs(struct controller *controller, const struct alter_
 void controller_change_configs(struct controller *controller,
                                const struct incremental_alter_configs_request *request, struct arena *arena,
                                struct incremental_alter_configs_response *response);
-/* Decides one setting that was checked; a null value takes it back. */
-void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
-                           struct str value);
-/* Takes back each setting of a resource whose key begins with `prefix`. */
-void controller_remove_configs(struct controller *controller, int32_t type, struct str name,
-                               const char *prefix);
+int64_t config_number(struct str value); /* Of a checked value; 0 for null. */
 /* Is this a legal setting of a topic? `why` gets a text otherwise. */
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why);
-/* Of min.compaction.lag.ms and max.compaction.lag.ms as a topic is to have them; null: it has none of its
- * own. */
-int16_t controller_check_lags(struct str least, struct str most, struct buf *why);
 /* Without blanks around it; "true" for "TRUE"; each item of a list once. */
 struct str controller_plain_value(int32_t type, struct str key, struct str value, struct arena *arena);
 /* What APPEND, or else SUBTRACT, of `items` makes of `list`. */
@@ -363,7 +381,7 @@ void controller_update_features(struct controller *controller, struct voter_ids 
                                 const struct update_features_request *request, int16_t version,
                                 struct arena *arena, struct update_features_response *response);
 
-/* Of cairn.version, for the first use of what needs it. false: some node lacks it, as `why` says. */
+/* Of cairn.version, for the first use of what needs it. false: a node lacks it; `why` may be NULL. */
 bool controller_supports_level(const struct controller *controller, int16_t level, struct buf *why);
 void controller_raise_level(struct controller *controller, int16_t level); /* If they all support it. */
 /* KIP-919. Yields Kafka's error code. */

@@ -1,8 +1,7 @@
-/* decommission.c - see decommission.h. */
-#include "broker/core/controller/decommission.h"
+/* decommission.c - unregisters a broker without stranding a partition. PURE. */
 
 #include "broker/base/metadata/cordons.h"
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policy.h"
 
 /* A replica that a reassignment is still filling does not count, nor does one on an unregistered broker. */
 static bool is_only_replica(const struct image *image, const struct meta_partition *partition, int32_t id)
@@ -49,9 +48,7 @@ void decommission_unregister(struct controller *controller, const struct unregis
         controller_set_config(controller, RESOURCE_BROKER, arena_printf(arena, "%d", id), STR(CORDON_CONFIG),
                               STR_NULL);
 
-    if (broker && broker->removing)
-        owners_on_broker_removed(controller, broker);
     if (broker)
-        owners_end_replacement(controller, id);
+        policies_call(controller, before_unregister, broker);
     response->error_code = controller_unregister(controller, id);
 }

@@ -6,8 +6,8 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_DELETED_ACLS_H
-#define BROKER_CONTROLLER_DELETED_ACLS_H
+#ifndef BROKER_CONTROLLER_POLICIES_DELETED_ACLS_H
+#define BROKER_CONTROLLER_POLICIES_DELETED_ACLS_H
 
 #include "broker/base/metadata/deleted_acls.h"
 #include "broker/core/controller/controller.h"

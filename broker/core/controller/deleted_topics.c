@@ -4,10 +4,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/core/controller/backups.h"
-#include "broker/core/controller/delete_protection.h"
 #include "broker/core/controller/deleted_acls.h"
-#include "broker/core/controller/registry_ids.h"
-#include "broker/core/controller/registry_topic.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 
@@ -27,23 +24,6 @@ void controller_keep_deleted_by_default(struct controller *controller)
 }
 
 /* ---- deleting ---- */
-
-int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
-                                   struct str *message)
-{
-    if (!config_bool(controller->settings.config, "delete.topic.enable")) {
-        *message = STR("Topic deletion is disabled (delete.topic.enable).");
-        return KE_TOPIC_DELETION_DISABLED;
-    }
-
-    if (topic_is_registry_managed(controller->image, str_of(topic->name)))
-        *message = STR(REGISTRY_MANAGED_REFUSAL);
-    else if (topic_is_delete_protected(controller->image, str_of(topic->name)))
-        *message = STR(DELETE_PROTECTION_REFUSAL);
-    else
-        return KE_NONE;
-    return KE_POLICY_VIOLATION;
-}
 
 const char *controller_why_not_kept(const struct controller *controller, const struct topic *topic)
 {
@@ -67,8 +47,6 @@ void controller_delete_permanently(struct controller *controller, const struct t
               "topic=%.*s id=%s permanent=true reason=\"%s\"",
               STR_ARG(topic_public_name(controller->image, topic)), uuid_print(topic->id, id), reason);
 
-    if (strcmp(topic->name, REGISTRY_TOPIC) == 0 && topic->partition_count == 1)
-        controller_fork_registry(controller);
     controller_remove_topic(controller, topic);
 }
 
@@ -113,7 +91,7 @@ void controller_delete_topic(struct controller *controller, const struct topic *
 
 /* ---- ending the wait ---- */
 
-int64_t controller_deleted_deadline(const struct controller *controller)
+static int64_t deadline(const struct controller *controller)
 {
     bool has_work = controller->image->deleted.count > 0 || controller_has_recorded_acls(controller);
     return has_work ? controller->deletions.reviewed_ms + REVIEW_MS : INT64_MAX;
@@ -127,9 +105,9 @@ static bool has_expired(const struct controller *controller, const struct delete
            (now_ms > deleted->time_ms && now_ms - deleted->time_ms >= retention_ms);
 }
 
-void controller_review_deleted(struct controller *controller, int64_t now_ms)
+static void tick(struct controller *controller, int64_t now_ms)
 {
-    if (now_ms < controller_deleted_deadline(controller))
+    if (now_ms < deadline(controller))
         return;
 
     const struct image *image = controller->image;
@@ -183,8 +161,11 @@ struct str controller_why_no_room(const struct controller *controller, const str
     return STR("");
 }
 
-void controller_free_disks(struct controller *controller, const struct broker_heartbeat_request *request)
+/* Deletes the topics that the broker has named for lack of space. */
+static void free_disks(struct controller *controller, const struct broker_heartbeat_request *request,
+                       int64_t now_ms)
 {
+    (void)now_ms;
     struct live_broker *live = map_get_int(&controller->live, request->broker_id);
     if (live)
         live->has_full_disk = request->has_full_disk;
@@ -251,3 +232,14 @@ void controller_describe_deleted(const struct controller *controller, struct are
     deleted_acls_reader_free(&rights);
     vec_free(&list);
 }
+
+static int32_t level_in_use(const struct image *image)
+{
+    return image->deleted.count > 0 ? CAIRN_NODE_CHECKS : 0;
+}
+
+const struct policy deleted_topics_policy = {.delete_topic = controller_delete_topic,
+                                             .after_heartbeat = free_disks,
+                                             .tick = tick,
+                                             .deadline = deadline,
+                                             .level_in_use = level_in_use};

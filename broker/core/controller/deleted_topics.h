@@ -11,15 +11,12 @@
 #define BROKER_CONTROLLER_DELETED_TOPICS_H
 
 #include "broker/base/metadata/deleted_topics.h"
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 /* ---- deleted_topics.c ---- */
 
 void controller_keep_deleted_by_default(struct controller *controller); /* For a new cluster. */
 
-/* The rules of DeleteTopics other than rights. */
-int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
-                                   struct str *message);
 /* Why this topic could not be undeleted after its deletion; NULL: it could. */
 const char *controller_why_not_kept(const struct controller *controller, const struct topic *topic);
 /* Of a visible topic, after all checks. The pointer is no longer valid afterwards. */
@@ -27,13 +24,9 @@ void controller_delete_topic(struct controller *controller, const struct topic *
 void controller_delete_permanently(struct controller *controller, const struct topic *topic,
                                    const char *reason);
 
-void controller_review_deleted(struct controller *controller, int64_t now_ms);
-int64_t controller_deleted_deadline(const struct controller *controller); /* INT64_MAX: none. */
 /* Why deleting `replaced` would cost a deleted topic for lack of room; empty: it would not. */
 struct str controller_why_no_room(const struct controller *controller, const struct topic *replaced,
                                   int32_t freed_partitions, struct arena *arena);
-/* Deletes the topics that the broker has named for lack of space. */
-void controller_free_disks(struct controller *controller, const struct broker_heartbeat_request *request);
 
 void controller_describe_deleted(const struct controller *controller, struct arena *arena,
                                  struct describe_deleted_topics_response *response);
@@ -43,11 +36,5 @@ void controller_describe_deleted(const struct controller *controller, struct are
 void controller_alter_deleted(struct controller *controller,
                               const struct alter_deleted_topic_request *request, struct arena *arena,
                               struct alter_deleted_topic_response *response);
-
-/* ---- topics.c ---- */
-
-/* The rules of CreateTopics for a name, rights included. The topic `replaced`, which may be NULL, goes. */
-int16_t controller_check_topic_name(const struct controller *controller, struct str name,
-                                    const struct topic *replaced, struct arena *arena, struct str *message);
 
 #endif

@@ -1,12 +1,10 @@
 /* elections.c - elections on demand, and the slow way back to the preferred leaders. */
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/large.h"
-#include "broker/base/metadata/levels.h"
 #include "broker/core/controller/controller.h"
 #include "broker/core/controller/data_loss.h"
 #include "broker/core/controller/maintenance.h"
-#include "broker/core/controller/registry_ids.h"
-#include "broker/core/controller/registry_topic.h"
+#include "broker/core/controller/policy.h"
 #include "common/vec.h"
 
 static int16_t elect_one(struct controller *controller, struct str name, int32_t index, bool unclean,
@@ -22,19 +20,16 @@ static int16_t elect_one(struct controller *controller, struct str name, int32_t
         *why = "Leader election not needed for topic partition.";
         return KE_ELECTION_NOT_NEEDED;
     }
-
-    /* Before this level, the registry would not learn that it has to skip ids. */
-    bool may_repeat_ids = !image_checks_nodes(controller->image) && next.blank.count == 0;
-    if (unclean && may_repeat_ids && topic_is_registry_managed(controller->image, name)) {
-        *why = REGISTRY_MANAGED_REFUSAL;
+    if (unclean)
+        policies_ask(*why, controller, why_no_unclean_election, name, &next);
+    if (*why)
         return KE_POLICY_VIOLATION;
-    }
     const struct meta_partition before = next;
     controller_settle(controller, topic, &next, unclean ? ELECT_UNCLEAN : ELECT_PREFERRED);
-    if (unclean && next.leader >= 0)
+    if (unclean && next.leader >= 0) {
         *why = data_loss_describe(controller, &before, next.leader, arena).data;
-    if (unclean && next.leader >= 0 && str_is(name, REGISTRY_TOPIC))
-        controller_fork_registry(controller);
+        policies_call(controller, on_data_loss, name);
+    }
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0])
         return KE_NONE;
     *why = unclean ? data_loss_obstacle(controller, &before) : NULL;

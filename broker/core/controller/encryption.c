@@ -1,5 +1,5 @@
-/* encryption.c - see encryption.h. */
-#include "broker/core/controller/encryption.h"
+/* encryption.c - when the cluster requires encrypted checkpoints; see metadata/encryption.h. PURE. */
+#include "broker/core/controller/backups.h"
 
 #include "broker/base/metadata/encryption.h"
 #include "broker/base/metadata/levels.h"
@@ -20,23 +20,10 @@ static bool set_brokers(struct controller *controller, int32_t reporter, bool ha
 
     bool is_all = count == image->brokers.count;
     struct str list = count ? (struct str){(char *)ids.data, (int32_t)ids.size} : STR_NULL;
-    const char *before = image_config(image, RESOURCE_BACKUP, STR(""), ENCRYPTION_KEY_BROKERS);
-    if (before ? !str_is(list, before) : count > 0)
-        controller_set_config(controller, RESOURCE_BACKUP, STR(""), STR(ENCRYPTION_KEY_BROKERS), list);
+    controller_update_config(controller, RESOURCE_BACKUP, STR(""), STR(ENCRYPTION_KEY_BROKERS), list);
 
     buf_free(&ids);
     return is_all;
-}
-
-static bool begin_encryption(struct controller *controller)
-{
-    struct buf why = {0};
-    bool is_supported = controller_supports_level(controller, CAIRN_BACKUP, &why);
-    buf_free(&why);
-
-    if (is_supported)
-        controller_raise_level(controller, CAIRN_BACKUP);
-    return is_supported;
 }
 
 void controller_update_encryption(struct controller *controller, const struct update_tier_request *request)
@@ -46,8 +33,10 @@ void controller_update_encryption(struct controller *controller, const struct up
     bool has_begun = is_required || image_has_encrypting_brokers(controller->image);
     if (request->encryption == ENCRYPTION_NOT_REPORTED)
         return;
-    if (!has_begun && !(has_key && begin_encryption(controller)))
+    if (!has_begun && !(has_key && controller_supports_level(controller, CAIRN_BACKUP, NULL)))
         return;
+    if (!has_begun)
+        controller_raise_level(controller, CAIRN_BACKUP);
 
     bool is_all = set_brokers(controller, request->broker_id, has_key);
     if (is_all && !is_required)

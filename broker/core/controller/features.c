@@ -5,18 +5,13 @@
  * only when that is asked for, and the level of the metadata only as long as no record would become
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
-#include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/balancing.h"
 #include "broker/base/metadata/delete_protection.h"
 #include "broker/base/metadata/levels.h"
-#include "broker/base/metadata/registry_topic.h"
+#include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/share_waits.h"
-#include "broker/base/metadata/tables.h"
-#include "broker/base/metadata/tier_claim.h"
-#include "broker/base/metadata/validation.h"
-#include "broker/core/controller/node_checks.h"
+#include "broker/core/controller/policy.h"
 #include "broker/core/controller/roster.h"
-#include "broker/core/controller/signers.h"
 
 #include <stdio.h>
 
@@ -178,23 +173,22 @@ static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
-    if (image_has_delete_protection(image) || image->deleted.count > 0 || image_has_share_waits(image) ||
-        image_table_count(image) > 0)
+    if (image_has_share_waits(image))
         return CAIRN_NODE_CHECKS;
-    if (image_has_backup_records(image))
-        return CAIRN_BACKUP;
     if (image_has_balancer_marks(image))
         return CAIRN_BALANCER;
-    if (topic_is_registry_managed(image, STR(REGISTRY_TOPIC)) || image_has_validation_configs(image))
-        return CAIRN_SCHEMAS;
-    if (image_tier_claim(image).number >= 0)
-        return CAIRN_SAFEGUARDS;
-    if (image_tier_generations(image).count)
-        return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_TIERS;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
         if (set->type == RESOURCE_MIRROR || set->type == RESOURCE_MIRROR_TOPIC)
             return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_MIRRORS;
     return 0;
+}
+
+static bool is_below_use(const struct controller *controller, int32_t level)
+{
+    policies_each(row, controller, level_in_use)
+        if (level < (*row)->level_in_use(controller->image))
+            return true;
+    return level < level_in_use(controller->image);
 }
 
 /* Null: it may change. */
@@ -220,7 +214,7 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
         why = arena_printf(arena, "Feature %.*s not found.", STR_ARG(name)).data;
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
-    else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
+    else if (!why && str_is(name, CAIRN_FEATURE) && is_below_use(controller, level))
         why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
               "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
               "tables or deleted topics are kept, which need the present level.";
@@ -276,7 +270,7 @@ void controller_update_features(struct controller *controller, struct voter_ids 
         int32_t former_level = image_feature(controller->image, CAIRN_FEATURE);
         controller_decide(controller, &record);
         if (str_is(asked->feature, CAIRN_FEATURE))
-            node_checks_on_request(controller, former_level);
+            policies_call(controller, on_level_request, former_level);
         if (str_is(asked->feature, "eligible.leader.replicas.version"))
             controller_review_leaders(controller);
     }
@@ -290,7 +284,7 @@ bool controller_supports_level(const struct controller *controller, int16_t leve
         return true;
     const char *obstacle = why_not_everywhere(controller, voters, STR(CAIRN_FEATURE), level, &arena);
     bool supported = obstacle == NULL;
-    if (!supported)
+    if (!supported && why)
         buf_printf(why, "This needs " CAIRN_FEATURE " %d on all nodes; finish the rolling upgrade first. %s",
                    level, obstacle);
     arena_free(&arena);

@@ -7,8 +7,8 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_LOGIN_RULES_H
-#define BROKER_CONTROLLER_LOGIN_RULES_H
+#ifndef BROKER_CONTROLLER_POLICIES_LOGIN_RULES_H
+#define BROKER_CONTROLLER_POLICIES_LOGIN_RULES_H
 
 #include "broker/base/metadata/rules.h"
 #include "broker/core/controller/controller.h"

@@ -2,8 +2,7 @@
 #include "broker/core/controller/lost_records.h"
 
 #include "broker/base/metadata/levels.h"
-#include "broker/base/metadata/registry_topic.h"
-#include "broker/core/controller/registry_ids.h"
+#include "broker/core/controller/policy.h"
 
 #define SET_NAME "unverified"
 #define VALUE_LOST "lost"
@@ -19,13 +18,11 @@ void lost_records_add(struct controller *controller, const struct meta_partition
     if (!image_checks_nodes(controller->image))
         return;
 
-    if (strcmp(topic->name, REGISTRY_TOPIC) == 0)
-        controller_fork_registry(controller);
+    policies_call(controller, on_data_loss, str_of(topic->name));
 
     char key[UUID_TEXT];
     uuid_print(partition->topic_id, key);
-    if (!str_is(STR(VALUE_LOST), image_config(controller->image, RESOURCE_DIRECTORIES, STR(SET_NAME), key)))
-        controller_set_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), str_of(key), STR(VALUE_LOST));
+    controller_update_config(controller, RESOURCE_DIRECTORIES, STR(SET_NAME), str_of(key), STR(VALUE_LOST));
 }
 
 bool lost_records_next(const struct image *image, size_t *at, const struct topic **topic)

@@ -57,10 +57,10 @@ static struct str try_creation(const struct update *self, struct create_topics_r
 static void set_keys(const struct update *self, struct str topic, struct str mirror, struct uuid source_id)
 {
     char id[UUID_TEXT];
-    controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, topic, STR(MIRRORED_KEY_MIRROR),
-                              mirror);
-    controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, topic, STR(MIRRORED_KEY_SOURCE_ID),
-                              uuid_is_zero(source_id) ? STR_NULL : str_of(uuid_print(source_id, id)));
+    controller_update_config(self->controller, RESOURCE_MIRROR_TOPIC, topic, STR(MIRRORED_KEY_MIRROR),
+                             mirror);
+    controller_update_config(self->controller, RESOURCE_MIRROR_TOPIC, topic, STR(MIRRORED_KEY_SOURCE_ID),
+                             uuid_is_zero(source_id) ? STR_NULL : str_of(uuid_print(source_id, id)));
 }
 
 /* After the promotion, the copy's records are then as old as the source's. */
@@ -175,8 +175,8 @@ static void take_acl(const struct update *self, const struct update_mirror_reque
     struct str key = {(char *)text.data, (int32_t)text.size};
     if (!asked->remove || (made && map_get_str(&made->values, key))) {
         controller_decide(controller, &record);
-        controller_set_mirror_key(controller, RESOURCE_MIRROR_ACL, self->request->name, key,
-                                  asked->remove ? STR_NULL : STR("made"));
+        controller_update_config(controller, RESOURCE_MIRROR_ACL, self->request->name, key,
+                                 asked->remove ? STR_NULL : STR("made"));
     }
     buf_free(&text);
 }
@@ -204,7 +204,7 @@ static struct str take_group_config(const struct update *self,
         self->arena, &response);
 
     if (!response.responses.items[0].error_code)
-        controller_set_mirror_key(self->controller, RESOURCE_MIRROR, self->request->name, key, asked->value);
+        controller_update_config(self->controller, RESOURCE_MIRROR, self->request->name, key, asked->value);
     return refusal(response.responses.items[0].error_code, response.responses.items[0].error_message);
 }
 
@@ -244,7 +244,7 @@ void controller_sync_mirror(struct controller *controller, const struct update_m
     for (int32_t i = 0; i < request->acls.count && !controller_is_full(controller); i++)
         take_acl(&self, &request->acls.items[i]);
     for (int32_t i = 0; i < request->forget_acls.count && !controller_is_full(controller); i++)
-        controller_set_mirror_key(controller, RESOURCE_MIRROR_ACL, request->name,
-                                  request->forget_acls.items[i], STR_NULL);
+        controller_update_config(controller, RESOURCE_MIRROR_ACL, request->name,
+                                 request->forget_acls.items[i], STR_NULL);
     take_group_configs(&self, response);
 }

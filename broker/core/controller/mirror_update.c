@@ -51,21 +51,19 @@ static void take_stale(struct controller *controller, struct str topic,
     else if (note.done_count || !note.end || note.end == stored.end || sender != partition->leader)
         return;
 
-    struct buf why = {0}; /* The leader waits, and lists that as its problem. */
-    bool supported = controller_supports_level(controller, CAIRN_SAFEGUARDS, &why);
-    buf_free(&why);
-    if (!supported)
+    /* Without the level the leader waits, and lists that as its problem. */
+    if (!controller_supports_level(controller, CAIRN_SAFEGUARDS, NULL))
         return;
     controller_raise_level(controller, CAIRN_SAFEGUARDS);
 
     struct arena arena = {0};
     char key[MIRROR_NOTE_KEY];
     bool all_done = note.done_count == partition->replicas.count;
-    controller_set_mirror_key(controller, RESOURCE_MIRROR_TOPIC, topic,
-                              mirror_note_key(NOTE_STALE, partition->index, key),
-                              all_done ? STR_NULL : stale_note_print(&note, &arena));
+    controller_update_config(controller, RESOURCE_MIRROR_TOPIC, topic,
+                             mirror_note_key(NOTE_STALE, partition->index, key),
+                             all_done ? STR_NULL : stale_note_print(&note, &arena));
     if (all_done)
-        controller_set_mirror_key(
+        controller_update_config(
             controller, RESOURCE_MIRROR_TOPIC, topic, mirror_note_key(NOTE_RECOPIED, partition->index, key),
             arena_printf(&arena, "%lld-%lld", (long long)note.first, (long long)note.last));
     arena_free(&arena);
@@ -90,9 +88,9 @@ static void take_report(struct controller *controller, const struct update_mirro
         /* What is missing is found by the broker that drives the promotion, and all else by the leader. */
         if (note->kind >= 0 && note->kind < NOTE_KINDS && note->text.size <= MIRROR_NOTE_MAX &&
             (partition->leader == request->broker_id || note->kind == NOTE_MISSING))
-            controller_set_mirror_key(controller, RESOURCE_MIRROR_TOPIC, str_of(topic->name),
-                                      mirror_note_key((enum mirror_note)note->kind, report->index, key),
-                                      note->text);
+            controller_update_config(controller, RESOURCE_MIRROR_TOPIC, str_of(topic->name),
+                                     mirror_note_key((enum mirror_note)note->kind, report->index, key),
+                                     note->text);
     }
     if (!mirrored.detached_epoch && report->min_leader_epoch > partition->leader_epoch &&
         report->min_leader_epoch <= MIRROR_EPOCH_MAX + MIRROR_EPOCH_MAX / 2)

@@ -20,17 +20,9 @@ static int16_t refuse(const struct alteration *self, int16_t error, struct str w
     return error;
 }
 
-void controller_set_mirror_key(struct controller *controller, int32_t type, struct str name, struct str key,
-                               struct str value)
-{
-    const struct config_set *set = image_config_set(controller->image, type, name);
-    if (!str_is(value, set ? map_get_str(&set->values, key) : NULL))
-        controller_set_config(controller, type, name, key, value);
-}
-
 static void set_own(const struct alteration *self, struct str key, struct str value)
 {
-    controller_set_mirror_key(self->controller, RESOURCE_MIRROR, self->request->name, key, value);
+    controller_update_config(self->controller, RESOURCE_MIRROR, self->request->name, key, value);
 }
 
 static void set_state(const struct alteration *self, enum mirror_state state)
@@ -210,11 +202,11 @@ static void promote_topic(const struct alteration *self, struct str name)
     struct mirrored_topic topic = image_mirrored_topic(self->controller->image, name);
     if (topic.promoted_epoch) /* A detached one can still be forced: the source may have died since. */
         return;
-    controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_PROMOTE),
-                              self->request->force || topic.forced ? STR("forced") : STR("planned"));
+    controller_update_config(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_PROMOTE),
+                             self->request->force || topic.forced ? STR("forced") : STR("planned"));
     /* The last request counts, so that a promotion can go on where the source refuses the ACL. */
-    controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_DENY),
-                              self->request->deny_writes ? STR("true") : STR_NULL);
+    controller_update_config(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_DENY),
+                             self->request->deny_writes ? STR("true") : STR_NULL);
 }
 
 /* Without topics it promotes all, and the mirror takes no new ones. */
@@ -308,3 +300,13 @@ void controller_alter_mirror(struct controller *controller, struct voter_ids vot
         log_event(controller->logger, LOG_INFO, "mirror", "changed a mirror", "mirror=%.*s action=%s",
                   STR_ARG(request->name), actions[request->action]);
 }
+
+static const char *why_no_create_partitions(const struct controller *controller, struct str topic)
+{
+    struct mirrored_topic mirrored = image_mirrored_topic(controller->image, topic);
+    return mirrored_is_read_only(&mirrored)
+               ? "The topic is mirrored. Add the partitions at the source, or promote it first."
+               : NULL;
+}
+
+const struct policy mirrors_policy = {.why_no_create_partitions = why_no_create_partitions};

@@ -3,7 +3,7 @@
 #define BROKER_CONTROLLER_MIRRORS_H
 
 #include "broker/base/metadata/mirrors.h"
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 /* What an operator asks for. The first mirror raises cairn.version, if all nodes support that. */
 void controller_alter_mirror(struct controller *controller, struct voter_ids voters,
@@ -17,9 +17,5 @@ void controller_update_mirror(struct controller *controller, const struct update
 /* The topics, configs and ACLs of such a request, once its sender and its mirror are checked. */
 void controller_sync_mirror(struct controller *controller, const struct update_mirror_request *request,
                             struct arena *arena, struct update_mirror_response *response);
-
-/* Decides a value unless it is there already; null removes it. */
-void controller_set_mirror_key(struct controller *controller, int32_t type, struct str name, struct str key,
-                               struct str value);
 
 #endif

@@ -110,7 +110,7 @@ void node_checks_review(struct controller *controller)
         review_journal(controller);
 }
 
-void node_checks_on_request(struct controller *controller, int32_t former_level)
+static void on_level_request(struct controller *controller, int32_t former_level)
 {
     int32_t level = image_feature(controller->image, CAIRN_FEATURE);
     set_hold(controller, JOURNAL_HOLD, level == CAIRN_NODE_CHECKS && former_level > level);
@@ -127,3 +127,5 @@ void node_checks_on_request(struct controller *controller, int32_t former_level)
         login_rules_on_upgrade(controller);
     directories_begin(controller);
 }
+
+const struct policy node_checks_policy = {.on_level_request = on_level_request};

@@ -14,14 +14,12 @@
 #ifndef BROKER_CONTROLLER_NODE_CHECKS_H
 #define BROKER_CONTROLLER_NODE_CHECKS_H
 
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 /* Before any decision, which may replace the last registration that tells an upgrade from a new cluster. */
 void node_checks_note_releases(struct controller *controller);
 /* After a registration, and now and then. `controller->voters` must be up to date. */
 void node_checks_review(struct controller *controller);
-/* An UpdateFeatures request has changed cairn.version. */
-void node_checks_on_request(struct controller *controller, int32_t former_level);
 
 /* Whether nothing waits for this voter, because it has never registered and is not about to. */
 bool node_checks_leave_out(const struct controller *controller, int32_t id);

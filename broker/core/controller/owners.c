@@ -29,13 +29,9 @@ static const char *get_entry(const struct image *image, const char *name, const 
 /* A NULL value deletes the entry. Returns whether anything has changed. */
 static bool set_entry(struct controller *controller, const char *name, const char *key, const char *value)
 {
-    const char *old = get_entry(controller->image, name, key);
-    bool is_same = old && value ? strcmp(old, value) == 0 : old == value;
-    if (is_same || !image_checks_nodes(controller->image))
-        return false;
-
-    controller_set_config(controller, RESOURCE_NODE_OWNERS, str_of(name), str_of(key), str_of(value));
-    return true;
+    return image_checks_nodes(controller->image) &&
+           controller_update_config(controller, RESOURCE_NODE_OWNERS, str_of(name), str_of(key),
+                                    str_of(value));
 }
 
 static const char *id_key(int32_t node_id, char key[static KEY_MAX])
@@ -124,7 +120,7 @@ bool owners_release(struct controller *controller, int32_t node_id)
 
 /* ---- removed brokers ---- */
 
-void owners_on_broker_removed(struct controller *controller, const struct meta_broker *broker)
+static void record_removed(struct controller *controller, const struct meta_broker *broker)
 {
     struct buf list = {0};
     char key[KEY_MAX], directory[UUID_TEXT];
@@ -214,3 +210,12 @@ void owners_set_founded_ms(struct controller *controller, int64_t founded_ms)
     snprintf(value, sizeof value, "%lld", (long long)founded_ms);
     set_entry(controller, CLUSTER, FOUNDED_KEY, value);
 }
+
+static void before_unregister(struct controller *controller, const struct meta_broker *broker)
+{
+    if (broker->removing)
+        record_removed(controller, broker);
+    owners_end_replacement(controller, broker->id);
+}
+
+const struct policy owners_policy = {.before_unregister = before_unregister};

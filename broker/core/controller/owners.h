@@ -15,7 +15,7 @@
 #ifndef BROKER_CONTROLLER_OWNERS_H
 #define BROKER_CONTROLLER_OWNERS_H
 
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 enum { OWNERS_ADDRESS_MAX = 300 };
 
@@ -39,8 +39,6 @@ bool owners_release(struct controller *controller, int32_t node_id);
 
 /* ---- removed brokers ---- */
 
-/* Before a broker that is marked as being removed is unregistered. */
-void owners_on_broker_removed(struct controller *controller, const struct meta_broker *broker);
 /* After a registration. A removed broker that has kept a log directory is marked as being removed again. */
 void owners_on_broker_registered(struct controller *controller, int32_t broker_id);
 

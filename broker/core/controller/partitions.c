@@ -14,8 +14,7 @@
 #include "broker/core/controller/directories.h"
 #include "broker/core/controller/lost_records.h"
 #include "broker/core/controller/maintenance.h"
-#include "broker/core/controller/registry_topic.h"
-#include "broker/core/controller/settling.h"
+#include "broker/core/controller/policy.h"
 
 #include "broker/base/metadata/min_isr.h"
 #include "common/bugs.h"
@@ -72,8 +71,9 @@ static bool allows_unclean(const struct controller *controller, struct str topic
 {
     if (has_bug(BUG_UNCLEAN_IF_SET))
         return image_config(controller->image, RESOURCE_TOPIC, topic, "unclean.leader.election.enable");
-    return topic_setting_bool(&controller->settings, topic, "unclean.leader.election.enable") &&
-           !topic_is_registry_managed(controller->image, topic);
+    const char *why = NULL;
+    policies_ask(why, controller, why_no_unclean_election, topic, NULL);
+    return !why && topic_setting_bool(&controller->settings, topic, "unclean.leader.election.enable");
 }
 
 /* true: a config or a command has chosen a replica that may lack committed records. */

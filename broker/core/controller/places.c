@@ -32,17 +32,15 @@ static const char *recorded_text(const struct image *image, int32_t broker_id)
 
 static void record_place(struct controller *controller, int32_t broker_id, int64_t place)
 {
-    const char *old = recorded_text(controller->image, broker_id);
     char key[NUMBER_TEXT], text[2 * NUMBER_TEXT];
     (void)snprintf(key, sizeof key, "%d", broker_id);
     (void)snprintf(text, sizeof text, "%lld %d", (long long)place, SOLE_OFFSET_UNUSED);
 
-    if (place ? !str_is(str_of(old), text) : old != NULL)
-        controller_set_config(controller, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), str_of(key),
-                              place ? str_of(text) : STR_NULL);
+    controller_update_config(controller, RESOURCE_STORE_HOLDS, STR(PLACES_NAME), str_of(key),
+                             place ? str_of(text) : STR_NULL);
 }
 
-void places_forget(struct controller *controller, int32_t broker_id)
+static void after_unregister(struct controller *controller, int32_t broker_id)
 {
     record_place(controller, broker_id, 0);
 }
@@ -110,7 +108,7 @@ static uint32_t add_listeners(uint32_t crc, const struct meta_broker *broker)
     return crc;
 }
 
-void places_on_registration(struct controller *controller, const struct meta_broker *next)
+static void before_register(struct controller *controller, const struct meta_broker *next)
 {
     const struct meta_broker *old = image_broker(controller->image, next->id);
     struct live_broker *live = map_get_int(&controller->live, next->id);
@@ -140,7 +138,7 @@ static void compare_place(struct controller *controller, const struct live_broke
     controller->holds.has_heartbeat = true;
 }
 
-void places_on_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request)
+static void on_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request)
 {
     const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
     struct live_broker *live = map_get_int(&controller->live, request->broker_id);
@@ -157,3 +155,6 @@ void places_on_heartbeat(struct controller *controller, const struct broker_hear
         compare_place(controller, live);
     review_broker(controller, live);
 }
+
+const struct policy places_policy = {
+    .before_register = before_register, .on_heartbeat = on_heartbeat, .after_unregister = after_unregister};

@@ -14,13 +14,10 @@
 #ifndef BROKER_CONTROLLER_PLACES_H
 #define BROKER_CONTROLLER_PLACES_H
 
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 #define PLACES_NAME "places" /* The key is a broker's id. The text begins with its place. */
 
-void places_on_registration(struct controller *controller, const struct meta_broker *next); /* Before it. */
-void places_on_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request);
 void places_review(struct controller *controller); /* After the first use of a store. */
-void places_forget(struct controller *controller, int32_t broker_id);
 
 #endif

@@ -1,9 +1,13 @@
-/* reachability.c - see reachability.h. */
-#include "broker/core/controller/reachability.h"
-
+/*
+ * reachability.c - records whether other brokers reach a broker; see metadata/reach.h. PURE.
+ *
+ * The fault may be with the broker that checks. So one success is enough, and a broker that was reached
+ * counts as unreachable only after a session without any success.
+ */
 #include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
+#include "broker/core/controller/policies.h"
 
 static void record(struct controller *controller, const struct meta_broker *broker, enum reach result)
 {
@@ -38,8 +42,8 @@ static void take_result(struct controller *controller, const struct meta_broker 
         record(controller, broker, result);
 }
 
-void reachability_on_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request,
-                               int64_t now_ms)
+static void after_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request,
+                            int64_t now_ms)
 {
     for (int32_t i = 0; i < request->reached_brokers.count && i < REACH_CHECKS_MAX; i++) {
         const struct broker_heartbeat_request_reached_broker *item = &request->reached_brokers.items[i];
@@ -52,3 +56,5 @@ void reachability_on_heartbeat(struct controller *controller, const struct broke
             take_result(controller, broker, (enum reach)item->result, now_ms);
     }
 }
+
+const struct policy reachability_policy = {.after_heartbeat = after_heartbeat};

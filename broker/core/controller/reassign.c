@@ -12,6 +12,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/core/controller/default_factor.h"
+#include "broker/core/controller/policy.h"
 #include "common/bugs.h"
 
 static void forget_move(struct meta_partition *next)
@@ -21,21 +22,14 @@ static void forget_move(struct meta_partition *next)
     next->former_count = 0;
 }
 
-static bool may_store_order(const struct controller *controller)
-{
-    struct buf why = {0};
-    bool is_supported = controller_supports_level(controller, CAIRN_BALANCER, &why);
-    buf_free(&why);
-    return is_supported;
-}
-
 /* The targets stand first in `replicas`, so a cancellation needs to be told the order of `origin`. */
 static void store_order(const struct controller *controller, struct meta_partition *next,
                         const struct id_list *origin)
 {
     next->former_count = 0;
     struct id_list natural = meta_origin(next);
-    if (!meta_is_moving(next) || ids_eq(&natural, origin) || !may_store_order(controller))
+    if (!meta_is_moving(next) || ids_eq(&natural, origin) ||
+        !controller_supports_level(controller, CAIRN_BALANCER, NULL))
         return;
 
     for (int32_t i = 0; i < origin->count; i++)
@@ -131,6 +125,11 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
         }
         ids_add(&target, ids[i]);
     }
+    struct next_topic moved = next_topic_of(controller, TOPIC_REASSIGN, str_of(topic->name));
+    moved.replication_factor = count;
+    int16_t error = policies_check_topic(controller, &moved, arena, message);
+    if (error)
+        return error;
     forget_move(next);
     next->replicas = target;
     for (int32_t i = 0; i < old.count; i++)

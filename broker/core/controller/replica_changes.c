@@ -3,7 +3,6 @@
 
 #include "broker/base/metadata/large.h"
 #include "broker/base/metadata/min_isr.h"
-#include "broker/core/controller/settling.h"
 
 #include <stdlib.h>
 
@@ -54,8 +53,7 @@ static void change_partitions(struct pass *pass, const struct topic *topic)
     }
 }
 
-struct leaderless controller_change_replicas(struct controller *controller, int32_t id,
-                                             replica_change *change)
+struct leaderless controller_each_replica(struct controller *controller, int32_t id, replica_change *change)
 {
     struct pass pass = {.controller = controller,
                         .broker_id = id,
@@ -71,9 +69,4 @@ struct leaderless controller_change_replicas(struct controller *controller, int3
 
     vec_free(&pass.indexes);
     return pass.leaderless;
-}
-
-void controller_each_replica(struct controller *controller, int32_t id, replica_change *change)
-{
-    controller_change_replicas(controller, id, change);
 }

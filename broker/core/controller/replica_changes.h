@@ -13,8 +13,7 @@ struct leaderless { /* Those of the partitions that have no leader afterwards. *
 /* Returns whether it has changed `next`. It must not change a config. */
 typedef bool replica_change(struct controller *controller, struct meta_partition *next, int32_t id);
 
-/* Does what controller_each_replica() does. */
-struct leaderless controller_change_replicas(struct controller *controller, int32_t id,
-                                             replica_change *change);
+/* Shows `change` each partition with a replica on the broker, and settles those that it has changed. */
+struct leaderless controller_each_replica(struct controller *controller, int32_t id, replica_change *change);
 
 #endif

@@ -1,8 +1,6 @@
 /* roster.c - see roster.h. */
 #include "broker/core/controller/roster.h"
 
-#include "broker/core/controller/signers.h"
-
 #include <stdio.h>
 
 #define ROSTER STR("listeners")

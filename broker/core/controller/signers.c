@@ -1,5 +1,5 @@
-/* signers.c - see signers.h. */
-#include "broker/core/controller/signers.h"
+/* signers.c - the controller keeps the lists of metadata/signers.h. */
+#include "broker/core/controller/controller.h"
 
 #include "broker/base/metadata/signers.h"
 

@@ -229,3 +229,5 @@ bool holds_end_all(struct controller *controller)
     end_states(controller, (struct ending){INT64_MIN, INT64_MAX, false});
     return had_holds;
 }
+
+const struct policy store_holds_policy = {.tick = holds_review, .deadline = holds_deadline};

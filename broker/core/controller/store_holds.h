@@ -18,7 +18,7 @@
 #define BROKER_CONTROLLER_STORE_HOLDS_H
 
 #include "broker/base/metadata/tables.h"
-#include "broker/core/controller/controller.h"
+#include "broker/core/controller/policies.h"
 
 void holds_on_move(struct controller *controller);
 void holds_take_back_move(struct controller *controller); /* That of this controller: a broker has stayed. */

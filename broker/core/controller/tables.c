@@ -12,8 +12,6 @@
 #include "common/bugs.h"
 #include "common/store_config.h"
 
-#include <stdlib.h>
-
 static void set_claim(struct controller *controller, const char *key, const struct table_claim *claim)
 {
     char text[TABLE_CLAIM_TEXT];
@@ -86,22 +84,6 @@ void controller_review_held_tables(struct controller *controller)
 
 /* ---- configs ---- */
 
-bool controller_is_table_retention(struct str value, struct buf *why)
-{
-    char text[NUMBER_TEXT];
-    text_join(text, sizeof text, value, "");
-
-    int64_t ms = strtoll(text, NULL, 10);
-    if (value.size < 0 || ms < 0)
-        return true;
-
-    if (ms < TABLE_RETENTION_MS_MIN)
-        buf_printf(why,
-                   TABLE_RETENTION ": %lld is less than an hour. Give milliseconds, or -1 to keep all rows.",
-                   (long long)ms);
-    return ms >= TABLE_RETENTION_MS_MIN;
-}
-
 static const char *why_no_table(const struct controller *controller, struct str topic)
 {
     if (topic_is_internal(topic))
@@ -117,25 +99,25 @@ static const char *why_no_table(const struct controller *controller, struct str 
     return NULL;
 }
 
-int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
-                               struct buf *why)
+static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
+                             struct buf *why)
 {
-    if (!str_is_any_case(configs->get(configs, TABLE_ENABLE), "true") ||
-        topic_wants_table(controller->image, configs->topic))
+    if (!str_is_any_case(next_topic_config(next, TABLE_ENABLE), "true") ||
+        topic_wants_table(controller->image, next->name))
         return KE_NONE;
 
-    if (!controller_may(controller, ACL_READ, ACL_TOPIC, configs->topic)) {
+    if (!controller_may(controller, ACL_READ, ACL_TOPIC, next->name)) {
         buf_printf(why, TABLE_ENABLE "=true needs Read on the topic, because the table shows its records.");
         return KE_TOPIC_AUTHORIZATION_FAILED;
     }
 
-    const char *reason = why_no_table(controller, configs->topic);
+    const char *reason = why_no_table(controller, next->name);
     if (reason)
         buf_printf(why, TABLE_ENABLE ": %s", reason);
     return reason ? KE_INVALID_CONFIG : KE_NONE;
 }
 
-void controller_review_table(struct controller *controller, struct str topic)
+static void add_missing_table(struct controller *controller, struct str topic)
 {
     const struct topic *found = image_topic(controller->image, topic);
     struct table_record table;
@@ -409,3 +391,11 @@ struct str controller_drop_topic_table(struct controller *controller, const stru
                              STR_ARG(text), text.size ? " " : "", table.first_name, uuid_print(table.id, id));
     return text;
 }
+
+static int32_t level_in_use(const struct image *image)
+{
+    return image_table_count(image) > 0 ? CAIRN_NODE_CHECKS : 0;
+}
+
+const struct policy tables_policy = {
+    .check_configs = check_configs, .on_topic_configs = add_missing_table, .level_in_use = level_in_use};

@@ -3,14 +3,8 @@
 #define BROKER_CONTROLLER_TABLES_H
 
 #include "broker/base/metadata/tables.h"
-#include "broker/core/controller/tiers.h"
+#include "broker/core/controller/policies.h"
 
-bool controller_is_table_retention(struct str value, struct buf *why);
-/* For a topic that is created or altered. Returns Kafka's error code. */
-int16_t controller_check_table(const struct controller *controller, const struct topic_configs *configs,
-                               struct buf *why);
-/* After a topic's configs are decided: adds its table if it needs one. */
-void controller_review_table(struct controller *controller, struct str topic);
 /* After holds have begun or ended (store_holds.h). */
 void controller_review_held_tables(struct controller *controller);
 

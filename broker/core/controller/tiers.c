@@ -2,7 +2,6 @@
 #include "broker/core/controller/tiers.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "broker/base/metadata/copy_lag.h"
 #include "broker/base/metadata/deleted_topics.h"
@@ -10,52 +9,54 @@
 #include "broker/base/metadata/remote_deletions.h"
 #include "broker/base/metadata/tier_claim.h"
 #include "broker/core/controller/backups.h"
-#include "broker/core/controller/encryption.h"
 #include "broker/core/controller/places.h"
 #include "broker/core/controller/store_holds.h"
 #include "common/bugs.h"
-#include "protocol/kafka_error.h"
 
 enum { UNLIMITED = -1, AS_TOTAL = -2 };
 
 /* ---- a topic's configs ---- */
 
-static struct str value_of(const struct controller *controller, const struct topic_configs *configs,
+static bool is_tiered(const struct controller *controller, struct str topic)
+{
+    return topic_setting_bool(&controller->settings, topic, "remote.storage.enable");
+}
+
+static struct str value_of(const struct controller *controller, const struct next_topic *next,
                            const char *key, char number[NUMBER_TEXT])
 {
-    struct str own = configs->get(configs, key);
+    struct str own = next_topic_config(next, key);
     return own.size >= 0 ? own : str_of(topic_setting(&controller->settings, STR(""), key, number));
 }
 
-static bool is_true(const struct topic_configs *configs, const char *key)
+static bool is_true(const struct next_topic *next, const char *key)
 {
-    return str_is_any_case(configs->get(configs, key), "true");
+    return str_is_any_case(next_topic_config(next, key), "true");
 }
 
-static long long number_of(const struct controller *controller, const struct topic_configs *configs,
+static long long number_of(const struct controller *controller, const struct next_topic *next,
                            const char *key)
 {
-    char number[NUMBER_TEXT], text[NUMBER_TEXT];
-    text_join(text, sizeof text, value_of(controller, configs, key, number), "");
-    return strtoll(text, NULL, 10);
+    char number[NUMBER_TEXT];
+    return config_number(value_of(controller, next, key, number));
 }
 
-static bool is_compacted(const struct controller *controller, const struct topic_configs *configs)
+static bool is_compacted(const struct controller *controller, const struct next_topic *next)
 {
     char number[NUMBER_TEXT];
-    struct str policy = value_of(controller, configs, "cleanup.policy", number), compact = STR("compact");
+    struct str policy = value_of(controller, next, "cleanup.policy", number), compact = STR("compact");
     for (int32_t at = 0; at + compact.size <= policy.size; at++)
         if (str_eq((struct str){policy.data + at, compact.size}, compact))
             return true;
     return false;
 }
 
-static void check_retention(const struct controller *controller, const struct topic_configs *configs,
+static void check_retention(const struct controller *controller, const struct next_topic *next,
                             const char *local_key, struct buf *why)
 {
     const char *total_key = local_key + strlen("local.");
-    long long local = number_of(controller, configs, local_key);
-    long long total = number_of(controller, configs, total_key);
+    long long local = number_of(controller, next, local_key);
+    long long total = number_of(controller, next, total_key);
     if (why->size || local == AS_TOTAL)
         return;
     if (local < AS_TOTAL)
@@ -70,29 +71,30 @@ static void check_retention(const struct controller *controller, const struct to
             why,
             "Invalid value %lld for configuration %s: Value must not be more than %s property value: %lld",
             local, local_key, total_key, total);
-    else if (is_true(configs, "remote.log.copy.disable") && local != total)
+    else if (is_true(next, "remote.log.copy.disable") && local != total)
         buf_printf(why,
                    "When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to the "
                    "identical value because there will be no more logs copied to the remote storage.",
                    local_key, total_key);
 }
 
-static void check_lag(const struct controller *controller, const struct topic_configs *configs,
+static void check_lag(const struct controller *controller, const struct next_topic *next,
                       const struct copy_lag_keys *keys, struct buf *why)
 {
-    struct copy_lag_values values = {.lag = number_of(controller, configs, keys->lag),
-                                     .local = number_of(controller, configs, keys->local),
-                                     .total = number_of(controller, configs, keys->total)};
+    struct copy_lag_values values = {.lag = number_of(controller, next, keys->lag),
+                                     .local = number_of(controller, next, keys->local),
+                                     .total = number_of(controller, next, keys->total)};
     if (!why->size)
         copy_lag_check(keys, &values, why);
 }
 
-int16_t controller_check_tiering(const struct controller *controller, const struct topic_configs *configs,
-                                 struct buf *why)
+/* Kafka's rules for remote.storage.enable and its kin (KIP-405, KIP-950). */
+static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
+                             struct buf *why)
 {
-    bool was = controller_is_tiered(controller, configs->topic);
-    if (!is_true(configs, "remote.storage.enable")) {
-        if (was && !is_true(configs, "remote.log.delete.on.disable"))
+    bool was = is_tiered(controller, next->name);
+    if (!is_true(next, "remote.storage.enable")) {
+        if (was && !is_true(next, "remote.log.delete.on.disable"))
             buf_printf(why,
                        "It is invalid to disable remote storage without deleting remote data. If you want to "
                        "keep the remote data and turn to read only, please set "
@@ -103,35 +105,35 @@ int16_t controller_check_tiering(const struct controller *controller, const stru
         buf_printf(why,
                    "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
                    "remote log storage. Set remote.log.storage.system.enable=true on all nodes.");
-    } else if (topic_is_internal(configs->topic)) {
+    } else if (topic_is_internal(next->name)) {
         buf_printf(why, "Remote log storage is not supported for internal topics.");
-    } else if (is_compacted(controller, configs)) {
+    } else if (is_compacted(controller, next)) {
         buf_printf(why, "Remote log storage only supports topics with cleanup.policy=delete or "
                         "cleanup.policy being an empty list.");
     } else if (controller_supports_level(controller, CAIRN_TIERS, why)) {
-        check_retention(controller, configs, "local.retention.bytes", why);
-        check_retention(controller, configs, "local.retention.ms", why);
+        check_retention(controller, next, "local.retention.bytes", why);
+        check_retention(controller, next, "local.retention.ms", why);
         for (size_t i = 0; i < countof(copy_lag_topic_keys); i++)
-            check_lag(controller, configs, &copy_lag_topic_keys[i], why);
+            check_lag(controller, next, &copy_lag_topic_keys[i], why);
     }
     return why->size ? KE_INVALID_CONFIG : KE_NONE;
 }
 
-static void log_unused(const struct controller *controller, const struct topic_configs *configs)
+static void log_unused(const struct controller *controller, const struct next_topic *next)
 {
     static const char *const keys[] = {"local.retention.bytes", "local.retention.ms", "remote.copy.lag.bytes",
                                        "remote.copy.lag.ms"};
     for (size_t i = 0; i < countof(keys); i++)
-        if (configs->get(configs, keys[i]).size >= 0 && number_of(controller, configs, keys[i]) != AS_TOTAL)
+        if (next_topic_config(next, keys[i]).size >= 0 && number_of(controller, next, keys[i]) != AS_TOTAL)
             log_event(controller->logger, LOG_INFO, "config",
                       "config has no effect without remote.storage.enable=true", "setting=%s of=\"%.*s\"",
-                      keys[i], STR_ARG(configs->topic));
+                      keys[i], STR_ARG(next->name));
 }
 
-void controller_prepare_tiering(struct controller *controller, const struct topic_configs *configs)
+static void prepare_configs(struct controller *controller, const struct next_topic *next)
 {
-    if (!is_true(configs, "remote.storage.enable")) {
-        log_unused(controller, configs);
+    if (!is_true(next, "remote.storage.enable")) {
+        log_unused(controller, next);
         return;
     }
     controller_raise_level(controller, CAIRN_TIERS);
@@ -167,14 +169,9 @@ static void note_deletion(struct controller *controller, struct uuid topic_id, i
                           str_of(text));
 }
 
-bool controller_is_tiered(const struct controller *controller, struct str topic)
+static void before_removal(struct controller *controller, const struct topic *topic)
 {
-    return topic_setting_bool(&controller->settings, topic, "remote.storage.enable");
-}
-
-void controller_delete_remote(struct controller *controller, const struct topic *topic)
-{
-    if (controller_is_tiered(controller, str_of(topic->name)) ||
+    if (is_tiered(controller, str_of(topic->name)) ||
         image_is_backed_up(controller->image, str_of(topic->name)))
         note_deletion(controller, topic->id, INT32_MAX, false);
 }
@@ -210,8 +207,18 @@ void controller_drop_remote(struct controller *controller, struct str name, int3
     note_deletion(controller, id, epoch, resource_type == RESOURCE_BACKUP);
 }
 
-void controller_end_tiering(struct controller *controller, struct str name)
+/* There is a note if the topic was tiered. */
+static void *before_alter(const struct controller *controller, int32_t type, struct str name,
+                          struct arena *arena)
 {
+    return type == RESOURCE_TOPIC && is_tiered(controller, name) ? arena_alloc(arena, 1) : NULL;
+}
+
+static void after_alter(struct controller *controller, int32_t type, struct str name, void *note)
+{
+    if (type != RESOURCE_TOPIC || !note || is_tiered(controller, name))
+        return;
+
     drop_states(controller, name, RESOURCE_BACKUP);
     controller_drop_remote(controller, name, RESOURCE_TIER);
     log_event(controller->logger, LOG_INFO, "tier",
@@ -280,14 +287,6 @@ static void begin_generation(struct controller *controller)
               "generation=%s old_generation=%s", next, before);
 }
 
-static bool supports_claims(const struct controller *controller)
-{
-    struct buf why = {0};
-    bool supports = controller_supports_level(controller, CAIRN_SAFEGUARDS, &why);
-    buf_free(&why);
-    return supports;
-}
-
 static void take_claim(struct controller *controller, const struct update_tier_request *request)
 {
     const struct tier_generations generations = image_tier_generations(controller->image);
@@ -311,7 +310,7 @@ static void take_report(struct controller *controller, int32_t broker_id,
 {
     const struct topic *topic = image_topic_by_id(controller->image, report->topic_id);
     const struct meta_partition *partition = topic_partition(topic, report->index);
-    if (!partition || !controller_is_tiered(controller, str_of(topic->name)) ||
+    if (!partition || !is_tiered(controller, str_of(topic->name)) ||
         ((partition->leader != broker_id || partition->leader_epoch != report->leader_epoch) &&
          !has_bug(BUG_UPLOAD_UNFENCED)))
         return;
@@ -340,7 +339,8 @@ void controller_update_tier(struct controller *controller, const struct update_t
         response->error_code = KE_STALE_BROKER_EPOCH;
         return;
     }
-    response->takes_claims = request->claim.size > 0 && supports_claims(controller);
+    response->takes_claims =
+        request->claim.size > 0 && controller_supports_level(controller, CAIRN_SAFEGUARDS, NULL);
     if (response->takes_claims)
         take_claim(controller, request);
     for (int32_t i = 0; i < request->partitions.count && !controller_is_full(controller); i++)
@@ -356,3 +356,19 @@ void controller_update_tier(struct controller *controller, const struct update_t
     controller_update_encryption(controller, request);
     response->metadata_end_offset = controller->image->next_offset;
 }
+
+static int32_t level_in_use(const struct image *image)
+{
+    bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
+    bool uses_store = image_tier_generations(image).count > 0;
+    if (image_tier_claim(image).number >= 0 || (uses_store && has_safeguards))
+        return CAIRN_SAFEGUARDS;
+    return uses_store ? CAIRN_TIERS : 0;
+}
+
+const struct policy tiers_policy = {.check_configs = check_configs,
+                                    .prepare_configs = prepare_configs,
+                                    .before_alter = before_alter,
+                                    .after_alter = after_alter,
+                                    .before_removal = before_removal,
+                                    .level_in_use = level_in_use};

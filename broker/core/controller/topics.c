@@ -1,22 +1,13 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
-#include "broker/core/controller/backups.h"
 #include "broker/core/controller/controller.h"
 #include "broker/core/controller/maintenance.h"
-#include "broker/core/controller/registry_ids.h"
-#include "broker/core/controller/registry_topic.h"
-#include "broker/core/controller/tables.h"
-#include "broker/core/controller/validation.h"
+#include "broker/core/controller/policy.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
+#include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/min_isr.h"
-#include "broker/base/metadata/mirrors.h"
-#include "broker/core/controller/assignments.h"
 #include "broker/core/controller/created_configs.h"
 #include "broker/core/controller/default_factor.h"
-#include "broker/core/controller/delete_protection.h"
-#include "broker/core/controller/deleted_topics.h"
+#include "common/minmax.h"
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
 enum { PARTITIONS_PER_REQUEST_MAX = 10000 };
@@ -48,7 +39,7 @@ static struct topic *look_alike(const struct controller *controller, struct str 
 }
 
 struct plan {
-    int32_t partitions, replicas;
+    struct next_topic topic;
     struct id_list *placed;
 };
 
@@ -78,12 +69,11 @@ static int16_t plan_manual(const struct controller *controller,
         return refuse(message, KE_INVALID_REQUEST,
                       STR("A manual partition assignment was specified, so the number of partitions and the "
                           "replication factor must be -1."));
-    plan->partitions = asked->assignments.count;
-    plan->placed = arena_zalloc(arena, (size_t)plan->partitions * sizeof *plan->placed);
-    for (int32_t i = 0; i < plan->partitions; i++) {
+    plan->placed = arena_zalloc(arena, (size_t)plan->topic.partition_count * sizeof *plan->placed);
+    for (int32_t i = 0; i < plan->topic.partition_count; i++) {
         const struct create_topics_request_assignment *assignment = &asked->assignments.items[i];
         int32_t index = assignment->partition_index;
-        if (index < 0 || index >= plan->partitions || plan->placed[index].count)
+        if (index < 0 || index >= plan->topic.partition_count || plan->placed[index].count)
             return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
                           STR("Partitions should be a consecutive 0-based integer sequence."));
         int16_t error = check_replicas(controller, assignment->broker_ids.items, assignment->broker_ids.count,
@@ -91,21 +81,28 @@ static int16_t plan_manual(const struct controller *controller,
         if (error)
             return error;
     }
-    plan->replicas = plan->placed[0].count;
-    for (int32_t i = 0; i < plan->partitions; i++)
-        if (plan->placed[i].count != plan->replicas)
+    for (int32_t i = 0; i < plan->topic.partition_count; i++)
+        if (plan->placed[i].count != plan->topic.replication_factor)
             return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
                           STR("All partitions must have the same number of replicas."));
     return KE_NONE;
 }
 
-static int32_t partitions_of(const struct controller *controller,
-                             const struct create_topics_request_topic *asked)
+static struct next_topic asked_topic(const struct controller *controller,
+                                     const struct create_topics_request_topic *asked)
 {
-    if (asked->assignments.count > 0)
-        return asked->assignments.count;
-    return asked->num_partitions == -1 ? (int32_t)broker_setting_int(&controller->settings, "num.partitions")
-                                       : asked->num_partitions;
+    struct next_topic next = next_topic_of(controller, TOPIC_CREATE, asked->name);
+    if (asked->assignments.count > 0) {
+        next.partition_count = asked->assignments.count;
+        next.replication_factor = asked->assignments.items[0].broker_ids.count;
+        return next;
+    }
+    next.partition_count = asked->num_partitions == -1
+                               ? (int32_t)broker_setting_int(&controller->settings, "num.partitions")
+                               : asked->num_partitions;
+    next.replication_factor =
+        asked->replication_factor == -1 ? default_factor(controller) : asked->replication_factor;
+    return next;
 }
 
 static int16_t plan_topic(struct controller *controller, const struct create_topics_request_topic *asked,
@@ -113,16 +110,15 @@ static int16_t plan_topic(struct controller *controller, const struct create_top
 {
     if (asked->assignments.count > 0)
         return plan_manual(controller, asked, arena, plan, message);
-    plan->partitions = partitions_of(controller, asked);
-    plan->replicas = asked->replication_factor == -1 ? default_factor(controller) : asked->replication_factor;
-    if (plan->partitions <= 0)
+    if (plan->topic.partition_count <= 0)
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("Number of partitions was set to an invalid non-positive value."));
-    if (plan->replicas <= 0)
+    if (plan->topic.replication_factor <= 0)
         return refuse(message, KE_INVALID_REPLICATION_FACTOR,
                       STR("Replication factor must be larger than 0, or -1 to use the default value."));
-    plan->placed = arena_zalloc(arena, (size_t)plan->partitions * sizeof *plan->placed);
-    const char *why = controller_place(controller, 0, plan->partitions, plan->replicas, plan->placed, arena);
+    plan->placed = arena_zalloc(arena, (size_t)plan->topic.partition_count * sizeof *plan->placed);
+    const char *why = controller_place(controller, 0, plan->topic.partition_count,
+                                       plan->topic.replication_factor, plan->placed, arena);
     return why ? refuse(message, KE_INVALID_REPLICATION_FACTOR, str_of(why)) : KE_NONE;
 }
 
@@ -164,86 +160,34 @@ static void decide_partition(struct controller *controller, struct uuid topic_id
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = partition});
 }
 
-static int64_t lag_ms(struct str value)
-{
-    char text[NUMBER_TEXT];
-    snprintf(text, sizeof text, "%.*s", STR_ARG(value));
-    return strtoll(text, NULL, 10);
-}
-
-int16_t controller_check_lags(struct str least, struct str most, struct buf *why)
-{
-    if (least.size <= 0 || most.size <= 0 || lag_ms(least) <= lag_ms(most))
-        return KE_NONE;
-    buf_printf(why,
-               "conflict topic config setting min.compaction.lag.ms (%lld) > max.compaction.lag.ms (%lld)",
-               (long long)lag_ms(least), (long long)lag_ms(most));
-    return KE_INVALID_CONFIG;
-}
-
-struct asked_configs {
-    struct topic_configs configs;
-    const struct create_topics_request_topic *asked;
-};
-
-static struct str asked_value(const struct topic_configs *configs, const char *key)
-{
-    const struct create_topics_request_topic *asked =
-        container_of(configs, struct asked_configs, configs)->asked;
-    struct str value = STR_NULL;
-    for (int32_t i = 0; i < asked->configs.count; i++)
-        if (str_is(asked->configs.items[i].name, key) && asked->configs.items[i].value.size >= 0)
-            value = asked->configs.items[i].value;
-    return value;
-}
-
-/* It leaves their values as they are kept. */
+/* It leaves their values as they are kept, also in `next`. */
 static int16_t check_configs(const struct controller *controller,
                              const struct create_topics_request_topic *asked, struct arena *arena,
-                             struct str *message)
+                             struct next_topic *next, struct str *message)
 {
     enum { SPARE = 100 }; /* For those that are there no more, and that are given twice. */
     if (asked->configs.count > (int32_t)topic_option_count + SPARE)
         return refuse(message, KE_INVALID_REQUEST, STR("Too many topic configs."));
-    struct str least = STR_NULL, most = STR_NULL;
+    struct config_edit *edits = arena_alloc(arena, (size_t)max_i64(asked->configs.count, 0) * sizeof *edits);
     struct buf why = {0};
     int16_t error = KE_NONE;
+    next->edits = edits;
     for (int32_t i = 0; i < asked->configs.count && !error; i++) {
         struct create_topics_request_config *config = &asked->configs.items[i];
         config->value = controller_plain_value(RESOURCE_TOPIC, config->name, config->value, arena);
         error = controller_check_topic_config(config->name, config->value, &why);
-        least = str_is(config->name, "min.compaction.lag.ms") ? config->value : least;
-        most = str_is(config->name, "max.compaction.lag.ms") ? config->value : most;
+        edits[next->edit_count++] = (struct config_edit){.key = config->name, .value = config->value};
     }
-    if (!error)
-        error = controller_check_lags(least, most, &why);
-    struct asked_configs own = {{asked->name, asked_value}, asked};
-    if (!error)
-        error = controller_check_tiering(controller, &own.configs, &why);
-    if (!error)
-        error = controller_check_backup(controller, &own.configs, &why);
-    if (!error)
-        error = controller_check_registry(controller, &own.configs, partitions_of(controller, asked), &why);
-    if (!error)
-        error = controller_check_validation(controller, &own.configs, &why);
-    if (!error)
-        error = controller_check_delete_protection(controller, &own.configs, &why);
-    if (!error)
-        error = controller_check_table(controller, &own.configs, &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
-    return error;
+    return error ? error : policies_check_topic(controller, next, arena, message);
 }
 
 static void create(struct controller *controller, const struct create_topics_request_topic *asked,
                    const struct plan *plan, struct create_topics_response_topic *result)
 {
-    struct asked_configs own = {{asked->name, asked_value}, asked};
-    controller_prepare_tiering(controller, &own.configs);
-    controller_prepare_backup(controller, &own.configs);
-    controller_prepare_registry(controller, &own.configs);
-    controller_prepare_validation(controller, &own.configs);
+    policies_call(controller, prepare_configs, &plan->topic);
     struct meta_record record = {.type = META_TOPIC};
     record.topic.id = result->topic_id = controller_new_id(controller);
     record.topic.name = asked->name;
@@ -254,13 +198,14 @@ static void create(struct controller *controller, const struct create_topics_req
         if (config->value.size >= 0 && topic_option(config->name))
             controller_set_config(controller, RESOURCE_TOPIC, asked->name, config->name, config->value);
     }
-    for (int32_t i = 0; i < plan->partitions; i++)
+    for (int32_t i = 0; i < plan->topic.partition_count; i++)
         decide_partition(controller, result->topic_id, i, &plan->placed[i]);
     if (asked->replication_factor == -1 && asked->assignments.count <= 0)
         default_factor_mark(controller, asked->name);
-    controller_review_table(controller, asked->name);
+    policies_call(controller, on_topic_configs, asked->name);
     log_event(controller->logger, LOG_INFO, "controller", "created a topic",
-              "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->partitions, plan->replicas);
+              "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->topic.partition_count,
+              plan->topic.replication_factor);
 }
 
 static bool may_create(const struct controller *controller, struct str name)
@@ -298,14 +243,14 @@ static int16_t create_topic(struct controller *controller, const struct create_t
                             struct create_topics_response_topic *result)
 {
     struct str *message = &result->error_message;
-    struct plan plan = {0};
+    struct plan plan = {.topic = asked_topic(controller, asked)};
     int16_t error = controller_check_topic_name(controller, asked->name, NULL, arena, message);
     if (!error)
-        error = check_configs(controller, asked, arena, message);
+        error = check_configs(controller, asked, arena, &plan.topic, message);
     if (!error)
         error = plan_topic(controller, asked, arena, &plan, message);
     if (!error)
-        error = controller_spend(controller, plan.partitions, message);
+        error = controller_spend(controller, plan.topic.partition_count, message);
     if (error)
         return error;
     if (request->validate_only)
@@ -316,8 +261,8 @@ static int16_t create_topic(struct controller *controller, const struct create_t
         result->topic_config_error_code = KE_TOPIC_AUTHORIZATION_FAILED;
         return KE_NONE;
     }
-    result->num_partitions = plan.partitions;
-    result->replication_factor = (int16_t)plan.replicas;
+    result->num_partitions = plan.topic.partition_count;
+    result->replication_factor = (int16_t)plan.topic.replication_factor;
     return KE_NONE;
 }
 
@@ -381,6 +326,17 @@ static int16_t check_deletion(const struct controller *controller, const struct 
     return KE_TOPIC_AUTHORIZATION_FAILED;
 }
 
+int16_t controller_check_deletable(const struct controller *controller, const struct topic *topic,
+                                   struct str *message)
+{
+    if (!config_bool(controller->settings.config, "delete.topic.enable"))
+        return refuse(message, KE_TOPIC_DELETION_DISABLED,
+                      STR("Topic deletion is disabled (delete.topic.enable)."));
+    const char *why = NULL;
+    policies_ask(why, controller, why_no_deletion, str_of(topic->name));
+    return why ? refuse(message, KE_POLICY_VIOLATION, str_of(why)) : KE_NONE;
+}
+
 /* How often a request names each topic, by what it names it by. */
 struct deletions {
     struct map names, ids;
@@ -423,7 +379,8 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
         return error;
     result->name = arena_str(arena, str_of(topic->name));
     result->topic_id = topic->id;
-    controller_delete_topic(controller, topic);
+    policies_call(controller, delete_topic, topic);
+    verify(!image_topic(controller->image, result->name));
     return KE_NONE;
 }
 
@@ -469,15 +426,16 @@ int16_t controller_add_partitions(struct controller *controller,
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("Cannot add partitions to an internal topic: groups and transactions are mapped to "
                           "coordinators by its partition count, so most of their state would be lost."));
-    if (topic_is_registry_managed(controller->image, asked->name))
-        return refuse(message, KE_INVALID_PARTITIONS,
-                      STR("The schema registry needs exactly one partition."));
+    struct next_topic next = next_topic_of(controller, TOPIC_ADD_PARTITIONS, asked->name);
+    next.partition_count = asked->count;
+    int16_t error = policies_check_topic(controller, &next, arena, message);
+    if (error)
+        return error;
     if (arena_printf(arena, "%s-%d", topic->name, asked->count - 1).size > FILE_NAME_MAX)
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("The topic name is too long for this many partitions: the directory name of the "
                           "last partition would exceed 255 bytes."));
-    int32_t more = asked->count - old;
-    int32_t replicas = topic->partitions[0].replicas.count - topic->partitions[0].removing.count;
+    int32_t more = asked->count - old, replicas = next.replication_factor;
     struct id_list *placed = arena_zalloc(arena, (size_t)more * sizeof *placed);
     if (asked->assignments.count >= 0) {
         if (asked->assignments.count != more)
@@ -487,8 +445,8 @@ int16_t controller_add_partitions(struct controller *controller,
                              more, asked->assignments.count));
         for (int32_t i = 0; i < more; i++) {
             const struct create_partitions_request_assignment *assignment = &asked->assignments.items[i];
-            int16_t error = check_replicas(controller, assignment->broker_ids.items,
-                                           assignment->broker_ids.count, arena, &placed[i], message);
+            error = check_replicas(controller, assignment->broker_ids.items, assignment->broker_ids.count,
+                                   arena, &placed[i], message);
             if (error)
                 return error;
             if (placed[i].count != replicas)
@@ -501,7 +459,7 @@ int16_t controller_add_partitions(struct controller *controller,
         if (why)
             return refuse(message, KE_INVALID_REPLICATION_FACTOR, str_of(why));
     }
-    int16_t error = controller_spend(controller, more, message);
+    error = controller_spend(controller, more, message);
     if (error)
         return error;
     struct uuid id = topic->id;
@@ -516,12 +474,11 @@ static int16_t add_partitions(struct controller *controller, const struct create
 {
     if (!controller_may(controller, ACL_ALTER, ACL_TOPIC, asked->name))
         return KE_TOPIC_AUTHORIZATION_FAILED;
-    struct mirrored_topic mirrored = {0};
+    const char *why = NULL;
     if (image_topic(controller->image, asked->name))
-        mirrored = image_mirrored_topic(controller->image, asked->name);
-    if (mirrored_is_read_only(&mirrored))
-        return refuse(message, KE_POLICY_VIOLATION,
-                      STR("The topic is mirrored. Add the partitions at the source, or promote it first."));
+        policies_ask(why, controller, why_no_create_partitions, asked->name);
+    if (why)
+        return refuse(message, KE_POLICY_VIOLATION, str_of(why));
     return controller_add_partitions(controller, request, asked, arena, message);
 }
 

@@ -16,12 +16,12 @@
 #include "common/marks.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 4, DECIMAL = 10 };
+enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 4 };
 
 struct alteration {
-    struct topic_configs configs; /* Of `topic`, with those of the request. */
+    struct next_topic next; /* That is `topic`, with the name and the configs of the request. */
+    struct config_edit edits[2];
     struct controller *controller;
     const struct alter_deleted_topic_request *request;
     struct arena *arena;
@@ -232,29 +232,11 @@ static int16_t check_new_name(struct alteration *self)
     return check_replacement(self);
 }
 
-static struct str requested_value(const struct alter_deleted_topic_request *request, const char *key)
-{
-    struct str value = STR_NULL;
-    for (int32_t i = 0; i < request->configs.count; i++)
-        if (str_is(request->configs.items[i].name, key))
-            value = request->configs.items[i].value;
-    return value;
-}
-
-static struct str value_after(const struct topic_configs *configs, const char *key)
-{
-    const struct alteration *self = container_of(configs, struct alteration, configs);
-    struct str value = requested_value(self->request, key);
-    return value.size >= 0
-               ? value
-               : str_of(image_config(self->controller->image, RESOURCE_TOPIC, configs->topic, key));
-}
-
 /* The value has passed its checks. A negative one is no limit. */
 static int64_t limit_after(const struct alteration *self, const char *key)
 {
-    struct str value = requested_value(self->request, key);
-    return value.size >= 0 ? strtoll(arena_str(self->arena, value).data, NULL, DECIMAL)
+    struct str value = next_topic_config(&self->next, key);
+    return value.size >= 0 ? config_number(value)
                            : topic_setting_int(&self->controller->settings, str_of(self->topic->name), key);
 }
 
@@ -280,6 +262,9 @@ static int16_t check_configs(struct alteration *self)
     struct buf why = {0};
     int16_t error = KE_NONE;
 
+    self->next = next_topic_of(self->controller, TOPIC_UNDELETE, str_of(self->topic->name));
+    self->next.new_name = self->new_name;
+    self->next.edits = self->edits;
     for (int32_t i = 0; i < request->configs.count && !error; i++) {
         struct alter_deleted_topic_request_config *config = &request->configs.items[i];
         if (i >= 2 || !(str_is(config->name, "retention.ms") || str_is(config->name, "retention.bytes")))
@@ -289,11 +274,12 @@ static int16_t check_configs(struct alteration *self)
 
         config->value = controller_plain_value(RESOURCE_TOPIC, config->name, config->value, self->arena);
         error = controller_check_topic_config(config->name, config->value, &why);
+        self->edits[self->next.edit_count++] =
+            (struct config_edit){.key = config->name, .value = config->value};
     }
 
-    self->configs = (struct topic_configs){str_of(self->topic->name), value_after};
     if (!error && request->configs.count > 0)
-        error = controller_check_tiering(self->controller, &self->configs, &why);
+        error = tiers_policy.check_configs(self->controller, &self->next, &why);
     if (error)
         self->response->error_message =
             arena_str(self->arena, (struct str){(char *)why.data, (int32_t)why.size});
@@ -476,6 +462,9 @@ static int16_t check_undelete(struct alteration *self)
         error = check_keeps_more(self, "retention.ms");
     if (!error)
         error = check_keeps_more(self, "retention.bytes");
+    if (!error)
+        error =
+            policies_check_topic(self->controller, &self->next, self->arena, &self->response->error_message);
     return error ? error : check_retention(self);
 }
 

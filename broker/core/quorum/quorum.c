@@ -330,9 +330,9 @@ static void start_controller(struct quorum *quorum)
     quorum->controller_due = false;
     if (has_lost_cluster(quorum))
         return;
-    quorum->controller = controller_new(spare_image_or_committed(quorum), quorum->runtime->config,
-                                        quorum->runtime->id, &quorum->runtime->logger,
-                                        prng_next(&quorum->runtime->prng), env_now(quorum->runtime->env));
+    quorum->controller = controller_new(
+        controller_policies, spare_image_or_committed(quorum), quorum->runtime->config, quorum->runtime->id,
+        &quorum->runtime->logger, prng_next(&quorum->runtime->prng), env_now(quorum->runtime->env));
     spare_image_drop(quorum);
     clocks_on_controller_start(quorum);
     controller_expects(quorum->controller, quorum->raft.silent_id,

@@ -81,7 +81,8 @@ void world_fail_over(void)
 {
     struct controller *old = cluster.controller;
     balancer_free(world.balancer);
-    cluster.controller = controller_new(old->image, &cluster.config, 0, &cluster.logger, 1, cluster.now_ms);
+    cluster.controller = controller_new(controller_policies, old->image, &cluster.config, 0, &cluster.logger,
+                                        1, cluster.now_ms);
     cluster.controller->wall_ms = old->wall_ms;
     controller_free(old);
     world.balancer = balancer_new(cluster.controller, cluster.now_ms);

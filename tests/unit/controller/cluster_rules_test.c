@@ -5,7 +5,6 @@
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
 #include "broker/core/controller/cluster_rules.h"
-#include "broker/core/controller/reachability.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>
@@ -272,7 +271,7 @@ static enum reach check_of_1(int32_t by, enum reach result)
 {
     struct broker_heartbeat_request_reached_broker item = {1, cluster_epoch(1), (int8_t)result};
     struct broker_heartbeat_request request = {.broker_id = by, .reached_brokers = {&item, 1}};
-    reachability_on_heartbeat(cluster.controller, &request, cluster.now_ms);
+    reachability_policy.after_heartbeat(cluster.controller, &request, cluster.now_ms);
     return broker_reach(cluster.controller->image, 1);
 }
 

@@ -269,7 +269,8 @@ Test(controller, goes_by_its_own_file_and_not_by_that_of_the_last_one)
     cr_assert_eq(cluster_partition(0)->eligible.count, 1);
     set_in_file("min.insync.replicas", "1");
     struct controller *last = cluster.controller;
-    cluster.controller = controller_new(last->image, &cluster.config, 0, &cluster.logger, 43, cluster.now_ms);
+    cluster.controller = controller_new(controller_policies, last->image, &cluster.config, 0, &cluster.logger,
+                                        43, cluster.now_ms);
     controller_tick(cluster.controller, cluster.now_ms);
     cr_expect_eq(cluster_partition(0)->eligible.count, 0);
     controller_free(last);

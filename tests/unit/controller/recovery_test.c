@@ -289,8 +289,8 @@ Test(recovery, goes_on_under_the_next_controller)
 {
     crash_all("2", whole);
     struct controller *before = cluster.controller;
-    cluster.controller =
-        controller_new(before->image, &cluster.config, 0, &cluster.logger, 1, cluster.now_ms);
+    cluster.controller = controller_new(controller_policies, before->image, &cluster.config, 0,
+                                        &cluster.logger, 1, cluster.now_ms);
     controller_free(before);
     cluster_tell_log(3, old);
     cluster_tell_log(1, whole);

@@ -67,7 +67,8 @@ Test(silence, the_next_controller_does_not_let_in_who_has_not_heard_that_he_was_
     struct controller *last = cluster.controller;
     int64_t known = last->image->next_offset - 1;
     cr_assert_eq(keep_silent(20000, false), HANG_MS);
-    cluster.controller = controller_new(last->image, &cluster.config, 2, &cluster.logger, 43, cluster.now_ms);
+    cluster.controller = controller_new(controller_policies, last->image, &cluster.config, 2, &cluster.logger,
+                                        43, cluster.now_ms);
     cr_expect_not(serves_with(known), "it believes that it leads what it did");
     cr_expect(serves_with(last->image->next_offset - 1));
     controller_free(last);
@@ -131,8 +132,8 @@ Test(silence, a_controller_that_slept_itself_accuses_nobody)
 Test(silence, the_last_controller_need_not_be_asked_again)
 {
     begin("1200");
-    struct controller *next =
-        controller_new(cluster.controller->image, &cluster.config, 2, &cluster.logger, 43, cluster.now_ms);
+    struct controller *next = controller_new(controller_policies, cluster.controller->image, &cluster.config,
+                                             2, &cluster.logger, 43, cluster.now_ms);
     controller_misses(next, 1, cluster.now_ms - 2000);
     controller_tick(next, cluster.now_ms);
     cr_assert(!image_broker_alive(next->image, 1));

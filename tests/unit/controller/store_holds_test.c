@@ -38,7 +38,8 @@ static void beat_all(void)
 static void replace_controller(void)
 {
     struct controller *old = cluster.controller;
-    cluster.controller = controller_new(old->image, &cluster.config, 1, &cluster.logger, 1, cluster.now_ms);
+    cluster.controller = controller_new(controller_policies, old->image, &cluster.config, 1, &cluster.logger,
+                                        1, cluster.now_ms);
     cluster.controller->wall_ms = old->wall_ms;
     controller_free(old);
 }

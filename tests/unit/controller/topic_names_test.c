@@ -14,8 +14,8 @@ Test(topic_names, collide_until_the_topic_is_deleted)
     cluster_begin(1, NULL);
     cr_assert_eq(create(STR("a.b")), KE_NONE);
     cr_expect_eq(create(STR("a_b")), KE_INVALID_TOPIC_EXCEPTION);
-    struct controller *next =
-        controller_new(cluster.controller->image, &cluster.config, 1, &cluster.logger, 1, 0);
+    struct controller *next = controller_new(controller_policies, cluster.controller->image, &cluster.config,
+                                             1, &cluster.logger, 1, 0);
     cr_expect_eq(next->looks.count, 1);
     controller_free(next);
 

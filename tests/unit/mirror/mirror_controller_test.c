@@ -154,8 +154,8 @@ static void begin_with_topic(void)
     cluster_begin(2, NULL);
     cluster_create_t(2, 2);
     cr_assert_eq(create("m"), KE_NONE);
-    controller_set_mirror_key(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_MIRROR),
-                              STR("m"));
+    controller_update_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_MIRROR),
+                             STR("m"));
 }
 
 static void update(int32_t broker_id, struct update_mirror_request request)

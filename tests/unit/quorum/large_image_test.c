@@ -510,7 +510,7 @@ Test(large_image, a_change_of_a_broker_goes_by_each_topic_and_counts_the_leaderl
     set_config(RESOURCE_TOPIC, "t1", "min.insync.replicas", "2");
     set_config(RESOURCE_TOPIC, "t2", "min.insync.replicas", "1");
     struct controller *controller = leader()->controller;
-    struct leaderless leaderless = controller_change_replicas(controller, FENCED, leave_isr);
+    struct leaderless leaderless = controller_each_replica(controller, FENCED, leave_isr);
 
     cr_expect_eq(leaderless.count, TOPICS * PARTITIONS);
     cr_expect(uuid_eq(leaderless.first_topic_id, (struct uuid){{1, 0}}) && leaderless.first_index == 0);

@@ -1,6 +1,6 @@
 /* registry_controller_test.c - schema.registry.managed at the controller, and cairn.version. */
 #include "broker/base/metadata/levels.h"
-#include "broker/core/controller/registry_topic.h"
+#include "broker/base/metadata/registry_topic.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

@@ -7,13 +7,11 @@
  */
 #include "broker/core/controller/cluster_rules.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/controller/decommission.h"
 #include "broker/core/controller/deleted_topics.h"
 #include "broker/core/controller/directories.h"
 #include "broker/core/controller/mirrors.h"
 #include "broker/core/controller/node_checks.h"
 #include "broker/core/controller/owners.h"
-#include "broker/core/controller/reachability.h"
 #include "broker/core/controller/roster.h"
 #include "broker/core/controller/store_holds.h"
 #include "broker/core/controller/tables.h"
@@ -285,8 +283,6 @@ void handle_broker_heartbeat(struct controller_api *api, struct request *request
     if (!response->error_code) {
         watch_session(api);
         request->conn->broker_id = asked->broker_id;
-        controller_free_disks(controller, asked);
-        reachability_on_heartbeat(controller, asked, env_now(api->runtime->env));
         response->usage_wanted = balancing_on_heartbeat(api->quorum, asked);
     }
     /* Whoever leaves may be this very controller: those who take over have to know it before he goes. */
