@@ -11,7 +11,7 @@
 #include "broker/base/metadata/balancing.h"
 #include "broker/core/balancer/balancer.h"
 #include "broker/core/balancer/plan.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -52,7 +52,7 @@ COMMON = {"common"}
 WIRE = COMMON | {"protocol", ""}
 DATA = WIRE | folders("storage metadata acl schema")
 CLUSTER = DATA | folders("cluster loop net replica sasl")
-QUORUM = CLUSTER | folders("raft balancer controller quorum")
+QUORUM = CLUSTER | folders("raft balancer controller controller/policies quorum")
 COMPONENTS = QUORUM | folders("config coordinator group lifecycle mirror quota registry replication remote share "
                               "table table/format telemetry tier txn")
 HEALTH = COMPONENTS | folders("diagnosis health operations")
@@ -83,8 +83,10 @@ SEEN_BY = {
     "shell/store": DATA | folders("shell"),
 
     "replica": DATA | folders("loop"),
+    # The controller reaches controller/policies only through the array that controller_new() gets.
     "controller": WIRE | folders("metadata acl config quota sasl telemetry"),
-    "balancer": WIRE | folders("acl controller metadata"),
+    "controller/policies": WIRE | folders("metadata acl controller"),
+    "balancer": WIRE | folders("acl controller controller/policies metadata"),
     "cluster": CLUSTER,
     "quorum": QUORUM,
     "replication": QUORUM,

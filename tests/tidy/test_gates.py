@@ -33,6 +33,8 @@ HEAD = "/* bad.c - planted. */\n"
     ("broker/node/bad.c", HEAD + '#include "broker/shell/shell.h"\n', "broker/node/ must not know"),
     ("broker/core/cluster/bad.c", HEAD + '#include "broker/services/tier/tiers.h"\n', "services/ is above core/"),
     ("broker/front/http/bad.c", HEAD + '#include "broker/shell/shell.h"\n', "only tools/ and node/ include shell/"),
+    ("broker/core/controller/bad.c", HEAD + '#include "broker/core/controller/policies/tiers.h"\n',
+     "broker/core/controller/ must not know broker/core/controller/policies/tiers.h"),
     ("broker/extra/bad.c", HEAD, "does not say what broker/extra/ may include"),
     ("broker/core/replica/bad.c", HEAD + "#include <sys/socket.h>\n", "only broker/shell/"),
     ("raft/bad.c", HEAD + '#include "metadata.pb-c.h"\n', "generated protobuf"),

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_CLUSTER_H
 #define TESTS_UNIT_CLUSTER_H
 
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 enum { CLUSTER_MAX = 16 };
 

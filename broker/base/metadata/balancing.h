@@ -42,9 +42,9 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                           if it is on. */
                        BALANCER_CANCEL_ALL,
                        BALANCER_RESUME,
-                       BALANCER_RELEASE_ID,       /* broker_id: see controller/owners.h. */
+                       BALANCER_RELEASE_ID,       /* broker_id: see policies/owners.h. */
                        BALANCER_CONFIRM_RECOVERY, /* See controller/lost_records.h. */
-                       BALANCER_CONFIRM_STORE,    /* See controller/store_holds.h. */
+                       BALANCER_CONFIRM_STORE,    /* See policies/store_holds.h. */
                        BALANCER_ACTIONS
 };
 

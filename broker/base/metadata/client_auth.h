@@ -17,7 +17,7 @@
  * that a rolling change works.
  *
  * The node without the line may come first. So if just one node lacks a line after a first report, the
- * controller lists its id in the set CLIENT_AUTH_REFUSED of RESOURCE_NODE_CONFIGS (controller/login_rules.h).
+ * controller lists its id in the set CLIENT_AUTH_REFUSED of RESOURCE_NODE_CONFIGS (policies/login_rules.h).
  * That node shuts down, and counts as new until it has the line. An upgraded node never counts as new.
  *
  * PURE.

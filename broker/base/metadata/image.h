@@ -56,15 +56,15 @@ enum resource_type {
     RESOURCE_TIER_DELETED = 112,
     RESOURCE_BALANCER = 113,      /* The same: see balancing.h. */
     RESOURCE_BACKUP = 114,        /* The same: see backups.h. */
-    RESOURCE_LEVEL_HOLD = 115,    /* The same: see controller/node_checks.h. */
+    RESOURCE_LEVEL_HOLD = 115,    /* The same: see policies/node_checks.h. */
     RESOURCE_DIRECTORIES = 116,   /* The same, as are those up to 125: see directories.h. */
     RESOURCE_NODE_CONFIGS = 117,  /* See rules.h and reach.h. */
     RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
-    RESOURCE_NODE_OWNERS = 119,   /* See controller/owners.h. */
+    RESOURCE_NODE_OWNERS = 119,   /* See policies/owners.h. */
     RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
     RESOURCE_DELETED_TOPIC = 121, /* See deleted_topics.h. */
     RESOURCE_TABLE = 122,         /* See tables.h. */
-    RESOURCE_STORE_HOLDS = 123,   /* See store_holds.h and controller/places.h. */
+    RESOURCE_STORE_HOLDS = 123,   /* See store_holds.h and policies/places.h. */
     RESOURCE_GROWING_TOPIC = 125, /* See controller/default_factor.h. */
     RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };

@@ -25,7 +25,7 @@ enum { CAIRN_BACKUP = 7 };
 
 /*
  * The level at which the metadata knows each node's directories, configs and clock, so that no node has to be
- * believed. The controller sets it as soon as all nodes support it: see controller/node_checks.h.
+ * believed. The controller sets it as soon as all nodes support it: see policies/node_checks.h.
  */
 enum { CAIRN_NODE_CHECKS = 8 };
 

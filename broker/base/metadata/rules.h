@@ -2,7 +2,7 @@
  * rules.h - the configs that decide access, deletion and durability, and that all nodes must agree on.
  *
  * Each node reports which of them its file sets. From the reports and the dynamic configs the controller
- * derives one value of each for the cluster (controller/cluster_rules.h). While nodes disagree that is the
+ * derives one value of each for the cluster (policies/cluster_rules.h). While nodes disagree that is the
  * safest value, so a rolling change takes effect when it is complete, and a missing line weakens nothing.
  *
  * All values are in the form that rule_normalize() gives them, so equal values are equal texts.

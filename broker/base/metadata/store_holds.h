@@ -1,7 +1,7 @@
 /*
  * store_holds.h - objects that stay in a store for a while, because this cluster may be a copy of its disks.
  *
- * controller/store_holds.h has the rule. A HOLD says what a partition, a topic or a table had in the store at
+ * policies/store_holds.h has the rule. A HOLD says what a partition, a topic or a table had in the store at
  * each recent move. It is one Config record of RESOURCE_STORE_HOLDS with the name HOLDS_NAME:
  *
  *     key    ID [PARTITION]

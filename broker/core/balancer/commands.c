@@ -12,8 +12,8 @@
 #include "broker/core/controller/default_factor.h"
 #include "broker/core/controller/lost_records.h"
 #include "broker/core/controller/maintenance.h"
-#include "broker/core/controller/owners.h"
-#include "broker/core/controller/store_holds.h"
+#include "broker/core/controller/policies/owners.h"
+#include "broker/core/controller/policies/store_holds.h"
 #include "common/marks.h"
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */

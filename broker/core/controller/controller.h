@@ -33,7 +33,7 @@ struct live_broker {
     bool met;           /* It has registered with this very controller, or reported to it. */
     int64_t reached_ms; /* When another broker last reported that it reaches this one; 0: never. */
     struct uuid rejected_for; /* For restored.c: the topic or directory that was logged last. */
-    int64_t place;            /* See places.h. 0: it has sent this controller no heartbeat. */
+    int64_t place;            /* See policies/places.h. 0: it has sent this controller no heartbeat. */
     bool has_new_listeners;   /* It has registered with others, while the level recorded no places. */
     bool has_full_disk;       /* By its last heartbeat, it has no room for deleted topics. */
     /* In directories.c: */
@@ -81,20 +81,20 @@ struct controller {
     bool wall_is_doubted;   /* Other nodes do not confirm that it is so late. */
     struct id_list voters;  /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct id_list down_voters; /* Those that have not fetched for a while. */
-    struct holding {            /* For store_holds.h. */
+    struct holding {            /* For policies/store_holds.h. */
         bool has_heartbeat;     /* A broker has told this controller its place. */
         int64_t agreed_ms;      /* The nodes agree that this time has come; 0: they agree on none. */
         int64_t move_until_ms;  /* The end of the holds that it can still take back, or 0. */
         int64_t early_until_ms; /* The same for deletions before the first heartbeat. */
         int64_t reviewed_ms;    /* By the monotonic clock. */
     } holds;
-    struct deleting {        /* For deleted_topics.h. */
+    struct deleting {        /* For policies/deleted_topics.h. */
         int64_t stamp_ms;    /* The time of a deletion: no node's clock is known to be later. */
         int64_t expiry_ms;   /* The time by which one expires: the nodes agree that it has come. */
         int64_t reviewed_ms; /* By the monotonic clock. */
         struct str user;     /* Who sent the request in hand. */
 
-        /* For deleted_acls.h. */
+        /* For policies/deleted_acls.h. */
         struct acl_who client;  /* The sender again, with the node's rules. All zero outside a request. */
         bool was_denied;        /* The request in hand lacks a right of the time of a deletion. */
         size_t acl_bytes;       /* How much is stored; 0: it has to be counted. */

@@ -4,7 +4,7 @@
  * A broker registers and follows over its own outgoing connections, so it looks healthy even if its address
  * leads nowhere, or to another broker. Each running broker therefore sends ApiVersions, with the node id that
  * it expects (KIP-1242), to the next few in the order of ids. It connects and logs in as a follower does. Its
- * heartbeats carry the results to controller/reachability.c.
+ * heartbeats carry the results to policies/reachability.c.
  *
  * OWNER: the registration, on the control loop.
  */

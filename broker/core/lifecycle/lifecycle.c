@@ -17,7 +17,7 @@
 #include "broker/core/cluster/dirs.h"
 #include "broker/core/cluster/login_report.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/controller/login_rules.h"
+#include "broker/core/controller/policies/login_rules.h"
 #include "broker/core/lifecycle/disk_space.h"
 #include "broker/core/lifecycle/place.h"
 #include "broker/core/lifecycle/publishing.h"

@@ -1,4 +1,4 @@
-/* place.h - a broker's own part of its place; see controller/places.h. */
+/* place.h - a broker's own part of its place; see policies/places.h. */
 #ifndef BROKER_LIFECYCLE_PLACE_H
 #define BROKER_LIFECYCLE_PLACE_H
 

@@ -5,7 +5,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/core/cluster/limits.h"
 #include "broker/core/cluster/stored_configs.h"
-#include "broker/core/controller/login_rules.h"
+#include "broker/core/controller/policies/login_rules.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/whole_image.h"
 

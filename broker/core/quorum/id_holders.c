@@ -1,7 +1,7 @@
 /* id_holders.c - see id_holders.h. */
 #include "broker/core/quorum/id_holders.h"
 
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policies/owners.h"
 #include "broker/core/quorum/id_claim.h"
 #include "broker/core/quorum/id_contest.h"
 #include "broker/core/quorum/quorum.h"

@@ -6,7 +6,7 @@
  * so only the process id in the fetch tells them apart. id_contest.h has the rule. A fetch that is not
  * accepted does not reach Raft, so a clone confirms no record for a voter.
  *
- * A refusal is recorded in the metadata (controller/owners.h), where `doctor` finds it.
+ * A refusal is recorded in the metadata (policies/owners.h), where `doctor` finds it.
  *
  * LIMITS. The leader tracks 10,000 node ids. Processes with further ids wait until others have gone.
  *

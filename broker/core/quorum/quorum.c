@@ -2,8 +2,8 @@
 #include "broker/core/quorum/quorum.h"
 
 #include "broker/core/cluster/identity.h"
-#include "broker/core/controller/cluster_rules.h"
-#include "broker/core/controller/node_checks.h"
+#include "broker/core/controller/policies/cluster_rules.h"
+#include "broker/core/controller/policies/node_checks.h"
 #include "broker/core/quorum/applying.h"
 #include "broker/core/quorum/balancing.h"
 #include "broker/core/quorum/bootstrap.h"

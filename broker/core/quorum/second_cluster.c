@@ -3,7 +3,7 @@
 
 #include "broker/base/metadata/drill.h"
 #include "broker/core/cluster/identity.h"
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policies/owners.h"
 #include "broker/core/quorum/id_claim.h"
 #include "broker/core/quorum/quorum.h"
 

@@ -2,7 +2,7 @@
 #include "broker/core/quorum/voter_presence.h"
 
 #include "broker/base/metadata/levels.h"
-#include "broker/core/controller/node_checks.h"
+#include "broker/core/controller/policies/node_checks.h"
 #include "broker/core/quorum/quorum.h"
 
 enum { SILENCE_MS = 2000, REGISTRATION_MS = 10000 };

@@ -1,7 +1,7 @@
 /* voter_removal.c - see voter_removal.h. */
 #include "broker/core/quorum/voter_removal.h"
 
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policies/owners.h"
 #include "broker/core/quorum/quorum.h"
 
 enum { WAIT_MS_MAX = 2000 };

@@ -1,7 +1,7 @@
-/* owner_health.c - the findings of `cairn doctor` about node ids: see controller/owners.h. */
+/* owner_health.c - the findings of `cairn doctor` about node ids: see policies/owners.h. */
 #include "broker/front/health/node_health.h"
 
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policies/owners.h"
 #include "broker/core/quorum/committed_batch.h"
 #include "broker/core/quorum/formation_marker.h"
 #include "broker/core/quorum/second_cluster.h"

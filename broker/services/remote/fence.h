@@ -17,7 +17,7 @@
  * deletes nothing until it has seen a claim that was made after its start. It makes that claim itself only if
  * the present one was released by a shutdown, or has not been renewed for three periods.
  *
- * A copy that runs while the original is stopped gets the lease. Only HOLDS (controller/store_holds.h)
+ * A copy that runs while the original is stopped gets the lease. Only HOLDS (policies/store_holds.h)
  * protect that original.
  *
  * A SHUTDOWN may stop the controllers before every broker has the last claim. If that claim's seal shows that

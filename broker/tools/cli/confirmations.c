@@ -32,7 +32,7 @@ int cli_cluster_confirm_recovery(const struct args *args)
                    "The recovery is confirmed: the topics go on with the records that they have.");
 }
 
-/* See controller/store_holds.h. */
+/* See policies/store_holds.h. */
 int cli_cluster_confirm_store(const struct args *args)
 {
     if (!confirm_on_terminal(args,

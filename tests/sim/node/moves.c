@@ -1,7 +1,7 @@
 /* moves.c - see moves.h. */
 #include "tests/sim/node/moves.h"
 
-#include "broker/core/controller/places.h"
+#include "broker/core/controller/policies/places.h"
 #include "broker/core/replica/cluster_time.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"

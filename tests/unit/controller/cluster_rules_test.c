@@ -4,7 +4,7 @@
 #include "broker/base/metadata/min_isr.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
-#include "broker/core/controller/cluster_rules.h"
+#include "broker/core/controller/policies/cluster_rules.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

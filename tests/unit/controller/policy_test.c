@@ -1,6 +1,6 @@
 /* policy_test.c - one more row of the policies sees every action on a topic, and can refuse it. */
 #include "broker/base/metadata/levels.h"
-#include "broker/core/controller/deleted_topics.h"
+#include "broker/core/controller/policies/deleted_topics.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

@@ -2,10 +2,10 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/store_holds.h"
 #include "broker/base/metadata/tiers.h"
-#include "broker/core/controller/places.h"
-#include "broker/core/controller/store_holds.h"
-#include "broker/core/controller/tables.h"
-#include "broker/core/controller/tiers.h"
+#include "broker/core/controller/policies/places.h"
+#include "broker/core/controller/policies/store_holds.h"
+#include "broker/core/controller/policies/tables.h"
+#include "broker/core/controller/policies/tiers.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* mirror_controller_test.c - AlterMirror and UpdateMirror at the controller, and cairn.version. */
-#include "broker/core/controller/mirrors.h"
+#include "broker/core/controller/policies/mirrors.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
 /* mirror_sync_test.c - the topics, configs and ACLs of UpdateMirror at the controller. */
-#include "broker/core/controller/mirrors.h"
+#include "broker/core/controller/policies/mirrors.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

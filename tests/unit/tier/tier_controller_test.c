@@ -2,7 +2,7 @@
 #include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/tiers.h"
-#include "broker/core/controller/tiers.h"
+#include "broker/core/controller/policies/tiers.h"
 #include "tests/unit/cluster.h"
 
 #include <criterion/criterion.h>

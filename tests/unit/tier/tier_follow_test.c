@@ -1,5 +1,5 @@
 /* tier_follow_test.c - when a follower waits to restart its log from the store; see replica/tiered.h. */
-#include "broker/core/controller/tiers.h"
+#include "broker/core/controller/policies/tiers.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
 #include "tests/unit/cluster.h"

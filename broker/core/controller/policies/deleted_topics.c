@@ -1,10 +1,10 @@
 /* deleted_topics.c - deleting a topic, and ending its wait; see deleted_topics.h. */
-#include "broker/core/controller/deleted_topics.h"
+#include "broker/core/controller/policies/deleted_topics.h"
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/registry_topic.h"
-#include "broker/core/controller/backups.h"
-#include "broker/core/controller/deleted_acls.h"
+#include "broker/core/controller/policies/backups.h"
+#include "broker/core/controller/policies/deleted_acls.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 

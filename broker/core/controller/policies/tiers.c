@@ -1,5 +1,5 @@
 /* tiers.c - see tiers.h. */
-#include "broker/core/controller/tiers.h"
+#include "broker/core/controller/policies/tiers.h"
 
 #include <stdio.h>
 
@@ -8,9 +8,9 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/remote_deletions.h"
 #include "broker/base/metadata/tier_claim.h"
-#include "broker/core/controller/backups.h"
-#include "broker/core/controller/places.h"
-#include "broker/core/controller/store_holds.h"
+#include "broker/core/controller/policies/backups.h"
+#include "broker/core/controller/policies/places.h"
+#include "broker/core/controller/policies/store_holds.h"
 #include "common/bugs.h"
 
 enum { UNLIMITED = -1, AS_TOTAL = -2 };

@@ -1,11 +1,11 @@
 /* store_holds.c - see store_holds.h. */
-#include "broker/core/controller/store_holds.h"
+#include "broker/core/controller/policies/store_holds.h"
 
 #include "broker/base/metadata/drill.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/remote_deletions.h"
 #include "broker/base/metadata/store_holds.h"
-#include "broker/core/controller/tables.h"
+#include "broker/core/controller/policies/tables.h"
 #include "common/bugs.h"
 
 enum { REVIEW_MS = 1000 };

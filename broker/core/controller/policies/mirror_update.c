@@ -1,11 +1,11 @@
 /* mirror_update.c - UpdateMirror: leader epochs, notes and the steps of a promotion; see mirrors.h. */
-#include "broker/core/controller/mirrors.h"
+#include "broker/core/controller/policies/mirrors.h"
 
 #include <stdio.h>
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/stale_note.h"
-#include "broker/core/controller/backups.h"
+#include "broker/core/controller/policies/backups.h"
 #include "protocol/kafka_error.h"
 
 enum { CLUSTER_ID_MAX = 256 };

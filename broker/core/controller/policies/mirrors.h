@@ -1,9 +1,9 @@
 /* mirrors.h - the controller's decisions about mirrors; metadata/mirrors.h has the states. PURE. */
-#ifndef BROKER_CONTROLLER_MIRRORS_H
-#define BROKER_CONTROLLER_MIRRORS_H
+#ifndef BROKER_CONTROLLER_POLICIES_MIRRORS_H
+#define BROKER_CONTROLLER_POLICIES_MIRRORS_H
 
 #include "broker/base/metadata/mirrors.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 /* What an operator asks for. The first mirror raises cairn.version, if all nodes support that. */
 void controller_alter_mirror(struct controller *controller, struct voter_ids voters,

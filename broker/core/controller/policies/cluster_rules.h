@@ -10,10 +10,10 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_CLUSTER_RULES_H
-#define BROKER_CONTROLLER_CLUSTER_RULES_H
+#ifndef BROKER_CONTROLLER_POLICIES_CLUSTER_RULES_H
+#define BROKER_CONTROLLER_POLICIES_CLUSTER_RULES_H
 
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 /* Whether a new process would let clients in without the certificate that others require: see client_auth.h.
  */

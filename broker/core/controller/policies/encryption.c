@@ -1,5 +1,5 @@
 /* encryption.c - when the cluster requires encrypted checkpoints; see metadata/encryption.h. PURE. */
-#include "broker/core/controller/backups.h"
+#include "broker/core/controller/policies/backups.h"
 
 #include "broker/base/metadata/encryption.h"
 #include "broker/base/metadata/levels.h"

@@ -1,10 +1,10 @@
 /* places.c - see places.h. */
-#include "broker/core/controller/places.h"
+#include "broker/core/controller/policies/places.h"
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/tiers.h"
-#include "broker/core/controller/store_holds.h"
-#include "broker/core/controller/tables.h"
+#include "broker/core/controller/policies/store_holds.h"
+#include "broker/core/controller/policies/tables.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
 #include "common/minmax.h"

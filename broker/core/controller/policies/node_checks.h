@@ -11,10 +11,10 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_NODE_CHECKS_H
-#define BROKER_CONTROLLER_NODE_CHECKS_H
+#ifndef BROKER_CONTROLLER_POLICIES_NODE_CHECKS_H
+#define BROKER_CONTROLLER_POLICIES_NODE_CHECKS_H
 
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 /* Before any decision, which may replace the last registration that tells an upgrade from a new cluster. */
 void node_checks_note_releases(struct controller *controller);

@@ -1,13 +1,13 @@
 /* cluster_rules.c - see cluster_rules.h. */
-#include "broker/core/controller/cluster_rules.h"
+#include "broker/core/controller/policies/cluster_rules.h"
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
 #include "broker/core/controller/config_request.h"
-#include "broker/core/controller/login_rules.h"
-#include "broker/core/controller/node_checks.h"
+#include "broker/core/controller/policies/login_rules.h"
+#include "broker/core/controller/policies/node_checks.h"
 #include "broker/core/controller/roster.h"
 
 enum { REVIEW_MS = 1000 };

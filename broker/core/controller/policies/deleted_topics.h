@@ -7,11 +7,11 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_DELETED_TOPICS_H
-#define BROKER_CONTROLLER_DELETED_TOPICS_H
+#ifndef BROKER_CONTROLLER_POLICIES_DELETED_TOPICS_H
+#define BROKER_CONTROLLER_POLICIES_DELETED_TOPICS_H
 
 #include "broker/base/metadata/deleted_topics.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 /* ---- deleted_topics.c ---- */
 

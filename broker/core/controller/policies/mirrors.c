@@ -1,5 +1,5 @@
 /* mirrors.c - AlterMirror: create, alter, pause, resume, promote and delete; see mirrors.h. */
-#include "broker/core/controller/mirrors.h"
+#include "broker/core/controller/policies/mirrors.h"
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/mirror_settings.h"

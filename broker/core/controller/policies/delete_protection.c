@@ -1,7 +1,7 @@
 /* delete_protection.c - the controller's part of metadata/delete_protection.h. PURE. */
 #include "broker/base/metadata/delete_protection.h"
 #include "broker/base/metadata/levels.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
                              struct buf *why)

@@ -1,9 +1,9 @@
 /* tiers.h - the controller's decisions about tiered storage; metadata/tiers.h has the records. PURE. */
-#ifndef BROKER_CONTROLLER_TIERS_H
-#define BROKER_CONTROLLER_TIERS_H
+#ifndef BROKER_CONTROLLER_POLICIES_TIERS_H
+#define BROKER_CONTROLLER_POLICIES_TIERS_H
 
 #include "broker/base/metadata/tiers.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 void controller_ensure_generation(struct controller *controller); /* For the first use of the store. */
 /* Removes the topic's states of this resource type, and has the objects that it has so far deleted. */

@@ -1,5 +1,5 @@
 /* deleted_acls.c - see deleted_acls.h. */
-#include "broker/core/controller/deleted_acls.h"
+#include "broker/core/controller/policies/deleted_acls.h"
 
 #include "broker/base/metadata/levels.h"
 #include "common/bugs.h"

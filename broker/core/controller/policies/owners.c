@@ -1,5 +1,5 @@
 /* owners.c - see owners.h. */
-#include "broker/core/controller/owners.h"
+#include "broker/core/controller/policies/owners.h"
 
 #include "broker/base/metadata/levels.h"
 

@@ -12,10 +12,10 @@
  *
  * Nothing is recorded below CAIRN_NODE_CHECKS. PURE.
  */
-#ifndef BROKER_CONTROLLER_OWNERS_H
-#define BROKER_CONTROLLER_OWNERS_H
+#ifndef BROKER_CONTROLLER_POLICIES_OWNERS_H
+#define BROKER_CONTROLLER_POLICIES_OWNERS_H
 
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 enum { OWNERS_ADDRESS_MAX = 300 };
 

@@ -1,7 +1,7 @@
 /* validation.c - schema validation needs CAIRN_SCHEMAS: an older broker would accept any record. PURE. */
 #include "broker/base/metadata/validation.h"
 #include "broker/base/metadata/levels.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 static bool is_used(const struct next_topic *next)
 {

@@ -14,11 +14,11 @@
  *
  * The records need CAIRN_NODE_CHECKS. A restore and a lower level drop them. PURE.
  */
-#ifndef BROKER_CONTROLLER_STORE_HOLDS_H
-#define BROKER_CONTROLLER_STORE_HOLDS_H
+#ifndef BROKER_CONTROLLER_POLICIES_STORE_HOLDS_H
+#define BROKER_CONTROLLER_POLICIES_STORE_HOLDS_H
 
 #include "broker/base/metadata/tables.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 void holds_on_move(struct controller *controller);
 void holds_take_back_move(struct controller *controller); /* That of this controller: a broker has stayed. */

@@ -1,5 +1,5 @@
 /* login_rules.c - see login_rules.h. */
-#include "broker/core/controller/login_rules.h"
+#include "broker/core/controller/policies/login_rules.h"
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/core/controller/roster.h"

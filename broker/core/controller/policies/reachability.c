@@ -7,7 +7,7 @@
 #include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 static void record(struct controller *controller, const struct meta_broker *broker, enum reach result)
 {

@@ -1,5 +1,5 @@
 /* tables.c - see tables.h. */
-#include "broker/core/controller/tables.h"
+#include "broker/core/controller/policies/tables.h"
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/drill.h"
@@ -7,8 +7,8 @@
 #include "broker/base/metadata/store_holds.h"
 #include "broker/base/metadata/table_claim.h"
 #include "broker/base/metadata/table_positions.h"
-#include "broker/core/controller/places.h"
-#include "broker/core/controller/store_holds.h"
+#include "broker/core/controller/policies/places.h"
+#include "broker/core/controller/policies/store_holds.h"
 #include "common/bugs.h"
 #include "common/store_config.h"
 

@@ -11,10 +11,10 @@
  *
  * PURE.
  */
-#ifndef BROKER_CONTROLLER_PLACES_H
-#define BROKER_CONTROLLER_PLACES_H
+#ifndef BROKER_CONTROLLER_POLICIES_PLACES_H
+#define BROKER_CONTROLLER_POLICIES_PLACES_H
 
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 #define PLACES_NAME "places" /* The key is a broker's id. The text begins with its place. */
 

@@ -1,5 +1,5 @@
 /* backups.c - see backups.h. */
-#include "broker/core/controller/backups.h"
+#include "broker/core/controller/policies/backups.h"
 
 #include "broker/base/metadata/levels.h"
 

@@ -1,5 +1,5 @@
 /* policies.c - the order of the policies, and so of their records. */
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 const struct policy *const controller_policies[] = {&registry_ids_policy,   &tiers_policy,
                                                     &backups_policy,        &registry_policy,

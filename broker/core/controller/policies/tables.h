@@ -1,9 +1,9 @@
 /* tables.h - the controller's decisions about Iceberg tables; metadata/tables.h has the records. PURE. */
-#ifndef BROKER_CONTROLLER_TABLES_H
-#define BROKER_CONTROLLER_TABLES_H
+#ifndef BROKER_CONTROLLER_POLICIES_TABLES_H
+#define BROKER_CONTROLLER_POLICIES_TABLES_H
 
 #include "broker/base/metadata/tables.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 /* After holds have begun or ended (store_holds.h). */
 void controller_review_held_tables(struct controller *controller);

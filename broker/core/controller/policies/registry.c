@@ -6,7 +6,7 @@
 #include "broker/base/metadata/registry_ids.h"
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/rules.h"
-#include "broker/core/controller/policies.h"
+#include "broker/core/controller/policies/policies.h"
 
 #include <stdio.h>
 

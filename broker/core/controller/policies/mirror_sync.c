@@ -1,7 +1,7 @@
 /* mirror_sync.c - UpdateMirror: the topics, configs and ACLs that the sync broker sends; see mirrors.h. */
 #include "broker/base/metadata/cordons.h"
 #include "broker/core/controller/default_factor.h"
-#include "broker/core/controller/mirrors.h"
+#include "broker/core/controller/policies/mirrors.h"
 
 #include "broker/base/metadata/deleted_times.h"
 #include "broker/base/metadata/levels.h"

@@ -1,10 +1,10 @@
 /* node_checks.c - see node_checks.h. */
-#include "broker/core/controller/node_checks.h"
+#include "broker/core/controller/policies/node_checks.h"
 
-#include "broker/core/controller/cluster_rules.h"
-#include "broker/core/controller/deleted_topics.h"
 #include "broker/core/controller/directories.h"
-#include "broker/core/controller/login_rules.h"
+#include "broker/core/controller/policies/cluster_rules.h"
+#include "broker/core/controller/policies/deleted_topics.h"
+#include "broker/core/controller/policies/login_rules.h"
 
 #define NODE_CHECKS_HOLD "node.checks"
 #define JOURNAL_HOLD "journal"
