@@ -38,18 +38,13 @@ struct str encoding_skip_mark(struct str utf8)
     return utf8.size >= 3 && memcmp(utf8.data, "\xef\xbb\xbf", 3) == 0 ? str_after(utf8, 3) : utf8;
 }
 
-struct encoding encoding_detect(struct str bytes, enum encoding_evidence evidence)
+struct encoding encoding_of_mark(struct str bytes)
 {
     /* UTF-32 comes first, because its little-endian mark begins with that of UTF-16. */
     static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
-    for (size_t i = 0; i < countof(wide); i++) {
-        bool is_ascii = evidence != ENCODING_MARK_ONLY;
-        for (int32_t index = 0; index < (int32_t)evidence; index++)
-            is_ascii &= encoding_is_ascii_text(unit_at(bytes, index * wide[i].unit_size, wide[i]));
-
-        if (is_ascii || unit_at(bytes, 0, wide[i]) == BYTE_ORDER_MARK)
+    for (size_t i = 0; i < countof(wide); i++)
+        if (unit_at(bytes, 0, wide[i]) == BYTE_ORDER_MARK)
             return wide[i];
-    }
     return (struct encoding){1, false};
 }
 
@@ -71,17 +66,16 @@ int32_t encoding_decode_valid(struct str bytes, struct encoding encoding, struct
     return pos;
 }
 
-void encoding_decode(struct str bytes, struct encoding encoding, struct buf *out)
+void encoding_decode(struct str file, struct buf *out)
 {
+    struct encoding encoding = encoding_of_mark(file);
+    struct str bytes =
+        encoding.unit_size == 1 ? encoding_skip_mark(file) : str_after(file, encoding.unit_size);
     if (encoding.unit_size == 1) {
-        bytes = encoding_skip_mark(bytes);
         if (bytes.size > 0)
             buf_put(out, bytes.data, (size_t)bytes.size);
         return;
     }
-
-    if (unit_at(bytes, 0, encoding) == BYTE_ORDER_MARK)
-        bytes = str_after(bytes, encoding.unit_size);
 
     while (bytes.size >= encoding.unit_size) {
         int32_t size = encoding_decode_valid(bytes, encoding, out);
@@ -89,4 +83,43 @@ void encoding_decode(struct str bytes, struct encoding encoding, struct buf *out
             utf8_put(out, ENCODING_REPLACEMENT);
         bytes = str_after(bytes, size ? size : encoding.unit_size);
     }
+}
+
+/* ASCII that was appended to a UTF-16 file decodes as Chinese characters, but ends with a plain LF. */
+static bool ends_in_ascii(struct str file)
+{
+    enum { EVIDENCE_SIZE = 8 };
+    int32_t size = 0;
+    while (size < file.size && encoding_is_ascii_text((uint8_t)file.data[file.size - 1 - size]))
+        size++;
+    return size >= EVIDENCE_SIZE && file.data[file.size - 1] == '\n';
+}
+
+enum err encoding_check(struct str file, struct buf *why)
+{
+    struct encoding encoding = encoding_of_mark(file);
+    int32_t size = encoding.unit_size, line = 1;
+    bool follows_nul = false; /* NULs after the last line are padding, and hide nothing. */
+
+    for (int32_t pos = 0; file.size - pos >= size; pos += size) {
+        uint32_t unit = unit_at(file, pos, encoding);
+        if (unit && follows_nul) {
+            buf_printf(
+                why,
+                "line %d has a NUL byte, so it is not text, or it is UTF-16 without a byte order mark, "
+                "as PowerShell's >> appends it; save the file as UTF-8",
+                line);
+            return ERR_INVALID;
+        }
+        follows_nul = !unit;
+        line += unit == '\n' || (unit == '\r' && unit_at(file, pos + size, encoding) != '\n');
+    }
+
+    if (size == 1 || (file.size % size == 0 && !ends_in_ascii(file)))
+        return OK;
+    buf_printf(
+        why,
+        "line %d: the file starts in the encoding UTF-%d but does not end in it; save all of it as UTF-8",
+        line, 8 * size);
+    return ERR_INVALID;
 }

@@ -1,29 +1,37 @@
 /*
- * encoding.h - UTF-16, UTF-32 and byte order marks, as editors, spreadsheets and PowerShell write them. PURE.
+ * encoding.h - UTF-16, UTF-32 and byte order marks, as editors, spreadsheets and PowerShell write them.
+ *
+ * Only a byte order mark selects UTF-16 or UTF-32. iconv(3) cannot do the conversion: glibc loads a module
+ * from disk for each of them, which the core must not do and the container image does not have.
+ *
+ * PURE.
  */
 #ifndef COMMON_ENCODING_H
 #define COMMON_ENCODING_H
 
 #include "common/buf.h"
+#include "common/err.h"
 
 struct encoding {
     int32_t unit_size; /* 2: UTF-16; 4: UTF-32; 1: UTF-8 or any other bytes. */
     bool big_endian;
 };
 
-/* What shows that a text without a byte order mark is UTF-16 or UTF-32: how many ASCII characters begin it.
- */
-enum encoding_evidence { ENCODING_MARK_ONLY, ENCODING_ONE_ASCII, ENCODING_TWO_ASCII };
-
 enum { ENCODING_REPLACEMENT = 0xfffd, ENCODING_CHARACTER_SIZE_MAX = 4 };
 
-struct encoding encoding_detect(struct str bytes, enum encoding_evidence evidence);
+struct encoding encoding_of_mark(struct str bytes);
 
 /*
- * Appends a whole text as UTF-8, without its byte order mark. An invalid unit is replaced, and a part of a
+ * ERR_INVALID: `file` has a NUL character, as UTF-16 without a mark has, or it changes its encoding. `why`
+ * gets the line, the cause and the remedy.
+ */
+NODISCARD enum err encoding_check(struct str file, struct buf *why);
+
+/*
+ * Appends a whole file as UTF-8, without its byte order mark. An invalid unit is replaced, and a part of a
  * unit at the end is dropped. Units of one byte are copied unchecked.
  */
-void encoding_decode(struct str bytes, struct encoding encoding, struct buf *out);
+void encoding_decode(struct str file, struct buf *out);
 
 /*
  * Appends a part of a UTF-16 or UTF-32 text as UTF-8, up to the first character that is invalid or

@@ -12,13 +12,18 @@
 
 void properties_init(struct properties *reader, struct str file)
 {
-    struct encoding encoding = encoding_detect(file, ENCODING_TWO_ASCII);
     *reader = (struct properties){.line = 1};
-    if (encoding.unit_size > 1)
-        encoding_decode(file, encoding, &reader->text);
-    else
-        utf8_put_or_latin1(&reader->text, file);
+    struct buf decoded = {0};
+    encoding_decode(file, &decoded);
+
+    /* utf8_code() reads a byte that is not UTF-8 as ISO 8859-1. */
+    for (struct str rest = buf_text(&decoded); rest.size > 0;) {
+        int32_t size = utf8_size(rest);
+        utf8_put(&reader->text, utf8_code(rest));
+        rest = str_after(rest, size ? size : 1);
+    }
     buf_put_u8(&reader->text, 0);
+    buf_free(&decoded);
 }
 
 void properties_deinit(struct properties *reader)
@@ -219,54 +224,4 @@ enum err properties_parse(struct str text, enum err (*each)(void *context, struc
         err = each(context, property.name, property.value);
     properties_deinit(&reader);
     return err;
-}
-
-/* ---- files that are not text ---- */
-
-static enum err check_nul(struct properties *reader, struct buf *why)
-{
-    const uint8_t *text = reader->text.data;
-    while (text[reader->pos])
-        take_line(reader);
-    size_t end = reader->text.size, pos = reader->pos;
-    while (end > pos && !text[end - 1]) /* Padding after the last line hides nothing. */
-        end--;
-    if (end == pos)
-        return OK;
-    if (end - pos > 3 && encoding_is_ascii_text(text[pos + 1]) && !text[pos + 2] &&
-        encoding_is_ascii_text(text[pos + 3]))
-        buf_printf(why, "line %d: the encoding changes to UTF-16 here, as happens with PowerShell's >>",
-                   reader->line);
-    else
-        buf_printf(why, "line %d has a NUL byte, so this is not a text file", reader->line);
-    buf_printf(why, "; use a properties file of KEY=VALUE lines, saved as UTF-8");
-    return ERR_INVALID;
-}
-
-/* ASCII appended to a UTF-16 file decodes as Chinese characters; its line feeds give it away. */
-static enum err check_wide(struct str file, struct encoding encoding, struct buf *why)
-{
-    int32_t line = 1, tail = 0;
-    if (encoding.unit_size == 1)
-        return OK;
-    for (int32_t pos = 0; file.size - pos >= encoding.unit_size; pos += encoding.unit_size)
-        line += encoding_unit(file.data + pos, encoding) == '\n';
-    while (tail < file.size && encoding_is_ascii_text((uint8_t)file.data[file.size - 1 - tail]))
-        tail++;
-    if (file.size % encoding.unit_size == 0 && (tail < 8 || file.data[file.size - 1] != '\n'))
-        return OK;
-    buf_printf(
-        why,
-        "line %d: the file starts in the encoding UTF-%d but does not end in it; save all of it as UTF-8",
-        line, 8 * encoding.unit_size);
-    return ERR_INVALID;
-}
-
-enum err properties_check(struct str file, struct buf *why)
-{
-    struct properties reader;
-    properties_init(&reader, file);
-    enum err err = check_nul(&reader, why);
-    properties_deinit(&reader);
-    return err ? err : check_wide(file, encoding_detect(file, ENCODING_TWO_ASCII), why);
 }

@@ -3,12 +3,13 @@
  *
  * The rules are those of java.util.Properties.load(), with four additions that Java's own files never need:
  *
- *   - UTF-16 and UTF-32 are decoded, and a byte order mark before a key is skipped.
+ *   - A byte order mark selects UTF-16 or UTF-32, and one before a key is skipped.
  *   - Valid UTF-8 is read as UTF-8. Every other byte is ISO 8859-1, as all bytes are in Java.
  *   - A \u without four hex digits is the letter u (C:\users); Java rejects the file.
  *   - The spaces of spaces.h are blanks around a key and a value, but for the end of a directory's name.
  *
- * Keys and values are returned as UTF-8. PURE.
+ * Keys and values are returned as UTF-8. Reading ends at a NUL, so give a file to encoding_check() first.
+ * PURE.
  */
 #ifndef COMMON_PROPERTIES_H
 #define COMMON_PROPERTIES_H
@@ -31,9 +32,6 @@ struct properties {
 void properties_init(struct properties *reader, struct str file);
 void properties_deinit(struct properties *reader);
 bool properties_next(struct properties *reader, struct property *property); /* false: the end, or a NUL. */
-
-/* ERR_INVALID: `file` is not text, so it would be read only in part; `why` gets the line, cause and cure. */
-NODISCARD enum err properties_check(struct str file, struct buf *why);
 
 /* Calls `each` for every property, and stops at the first error that it returns. */
 NODISCARD enum err properties_parse(struct str text,

@@ -1,6 +1,7 @@
 /* providers.c - see providers.h. */
 #include "common/providers.h"
 
+#include "common/encoding.h"
 #include "common/pattern.h"
 
 #define PACKAGE "org.apache.kafka.common.config.provider."
@@ -226,8 +227,9 @@ static enum err note_value(void *context, struct str name, struct str value)
 static bool put_property(struct settling *s, const struct buf *text, struct str key, struct buf *out)
 {
     struct search search = {&s->arena, key, STR_NULL};
-    if (properties_parse((struct str){(char *)text->data, (int32_t)text->size}, note_value, &search) ||
-        !search.value.data)
+    if (encoding_check(buf_text(text), &s->fault))
+        return false;
+    if (properties_parse(buf_text(text), note_value, &search) || !search.value.data)
         return fail(s, "the key was not found in the file");
     buf_put(out, search.value.data, (size_t)search.value.size);
     return true;

@@ -69,12 +69,3 @@ int32_t utf8_valid_size(struct str text)
     }
     return pos;
 }
-
-void utf8_put_or_latin1(struct buf *out, struct str text)
-{
-    while (text.size > 0) {
-        int32_t size = utf8_size(text);
-        utf8_put(out, utf8_code(text));
-        text = str_after(text, size ? size : 1);
-    }
-}

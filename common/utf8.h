@@ -16,8 +16,6 @@ int32_t utf8_valid_size(struct str text);
 struct str utf8_front(struct str text, int32_t most);
 /* Half of a pair of UTF-16 is no character, and becomes a question mark. */
 void utf8_put(struct buf *out, uint32_t code);
-/* Appends `text`. A byte that is not UTF-8 counts as ISO 8859-1, the encoding of Java's properties files. */
-void utf8_put_or_latin1(struct buf *out, struct str text);
 
 static inline bool utf8_is_valid(struct str text)
 {

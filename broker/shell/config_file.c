@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/config_file.h"
 
-#include "common/properties.h"
+#include "common/encoding.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -47,7 +47,7 @@ enum err config_file_read(const char *path, struct buf *text, struct buf *why)
         return ERR_IO;
     }
     struct buf cause = {0};
-    enum err err = properties_check((struct str){(const char *)text->data, (int32_t)text->size}, &cause);
+    enum err err = encoding_check((struct str){(const char *)text->data, (int32_t)text->size}, &cause);
     if (err)
         buf_printf(why, "%s: %.*s", path, (int)cause.size, (char *)cause.data);
     buf_free(&cause);

@@ -496,8 +496,7 @@ void s3_copy_printable(char *out, size_t room, struct str text)
 /* Editors write a byte order mark and CR, PowerShell writes UTF-16, and web pages have no-break spaces. */
 static void normalize(const struct buf *raw, struct buf *out)
 {
-    struct str bytes = {(const char *)raw->data, (int32_t)raw->size};
-    encoding_decode(bytes, encoding_detect(bytes, ENCODING_TWO_ASCII), out);
+    encoding_decode(buf_text(raw), out);
     for (size_t i = 0; i < out->size; i++) {
         if (out->data[i] == '\r')
             out->data[i] = '\n';
@@ -508,7 +507,7 @@ static void normalize(const struct buf *raw, struct buf *out)
 
 enum err s3_read_file(const char *path, struct arena *arena, struct str *text, struct buf *why)
 {
-    struct buf raw = {0}, plain = {0};
+    struct buf raw = {0}, plain = {0}, cause = {0};
     int fd = file_cache_open_briefly(path, O_RDONLY | O_NONBLOCK), error = fd < 0 ? errno : 0;
     for (ssize_t got = 1; !error && got > 0;) {
         buf_reserve(&raw, READ_BYTES);
@@ -519,11 +518,18 @@ enum err s3_read_file(const char *path, struct arena *arena, struct str *text, s
     if (fd >= 0)
         close(fd);
     file_cache_refill();
+
+    if (error)
+        buf_printf(&cause, "%s", strerror(error));
+    else if (encoding_check(buf_text(&raw), &cause))
+        error = EILSEQ;
+    if (error)
+        buf_printf(why, "cannot read %s: %.*s", path, STR_ARG(buf_text(&cause)));
+
     normalize(&raw, &plain);
     *text = arena_str(arena, str_trim((struct str){s3_text(&plain), (int32_t)plain.size}));
     buf_free(&raw);
     buf_free(&plain);
-    if (error)
-        buf_printf(why, "cannot read %s: %s", path, strerror(error));
+    buf_free(&cause);
     return !error ? OK : error == ENOENT || error == ENOTDIR || error == EACCES ? ERR_MISSING : ERR_IO;
 }

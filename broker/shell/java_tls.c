@@ -2,6 +2,7 @@
 #include "broker/shell/java_tls.h"
 
 #include "broker/shell/lookup.h"
+#include "common/encoding.h"
 #include "common/java_options.h"
 
 #include <errno.h>
@@ -133,7 +134,7 @@ static enum err check_security_file(struct tls *tls, struct buf *why)
     enum err err = is_needed ? ERR_INVALID : OK;
 
     struct buf *problem = is_needed ? &review.refused : &review.unapplied;
-    if (lookup_world.read(path, &text, problem) && !properties_check(buf_text(&text), problem))
+    if (lookup_world.read(path, &text, problem) && !encoding_check(buf_text(&text), problem))
         err = properties_parse(buf_text(&text), check_security_property, &review);
     if (err)
         buf_printf(why, "the JVM option -D" SECURITY_FILE "=%s: %.*s; " USE_CONFIGS, path,

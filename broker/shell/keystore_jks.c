@@ -16,8 +16,8 @@
 #include "broker/shell/keystore.h"
 
 #include "common/cursor.h"
-#include "common/utf8.h"
 
+#include <openssl/pkcs12.h>
 #include <openssl/sha.h>
 
 enum { TAG_KEY = 1, TAG_CERTIFICATE = 2, HASH_SIZE = SHA_DIGEST_LENGTH };
@@ -29,20 +29,13 @@ struct reader {
     uint32_t version;
 };
 
-/* A byte that is not UTF-8 counts as ISO 8859-1, the encoding of Java's properties files. */
 static void put_utf16(struct buf *out, const char *password)
 {
-    for (struct str rest = str_of(password); rest.size > 0;) {
-        int32_t size = utf8_size(rest);
-        uint32_t code = utf8_code(rest);
-        if (code >= 0x10000) {
-            buf_put_u16(out, (uint16_t)(0xd800 + ((code - 0x10000) >> 10)));
-            code = 0xdc00 + (code & 0x3ff);
-        }
-        buf_put_u16(out, (uint16_t)code);
-        size = size ? size : 1;
-        rest = (struct str){rest.data + size, rest.size - size};
-    }
+    int size = 0;
+    uint8_t *units = OPENSSL_utf82uni(password ? password : "", -1, NULL, &size);
+    if (units) /* It ends with a NUL unit, which is not hashed. */
+        buf_put(out, units, (size_t)size - 2);
+    OPENSSL_clear_free(units, (size_t)size);
 }
 
 static void wipe(struct buf *secret)

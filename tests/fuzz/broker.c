@@ -7,6 +7,7 @@
 #include "broker/core/cluster/replay.h"
 #include "broker/node/node.h"
 #include "common/duration.h"
+#include "common/encoding.h"
 #include "common/pattern.h"
 #include "common/providers.h"
 #include "tests/fuzz/fuzz.h"
@@ -245,7 +246,7 @@ static void look_up(struct str text)
         verify(written || !strstr(review.findings.items[i].reason, SECRET));
     config_review_deinit(&review);
     why.size = 0;
-    verify((properties_check(text, &why) != OK) == (why.size > 0));
+    verify((encoding_check(text, &why) != OK) == (why.size > 0));
     draft_free(&draft);
     config_free(&config);
     buf_free(&why);

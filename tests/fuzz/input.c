@@ -68,17 +68,9 @@ void fuzz_encoding(const uint8_t *data, size_t size)
     struct str bytes = {(const char *)data, (int32_t)size};
     check_lines(bytes);
 
-    for (int evidence = ENCODING_MARK_ONLY; evidence <= ENCODING_TWO_ASCII; evidence++) {
-        struct encoding encoding = encoding_detect(bytes, (enum encoding_evidence)evidence);
-        struct buf text = {0};
-        encoding_decode(bytes, encoding, &text);
-        verify(text.size <= size * 3 / 2);
-
-        for (size_t pos = 0; encoding.unit_size > 1 && pos < text.size;) {
-            int32_t step = utf8_size((struct str){(char *)text.data + pos, (int32_t)(text.size - pos)});
-            verify(step > 0);
-            pos += (size_t)step;
-        }
-        buf_free(&text);
-    }
+    struct buf text = {0};
+    encoding_decode(bytes, &text);
+    verify(text.size <= size * 3 / 2);
+    verify(encoding_of_mark(bytes).unit_size == 1 || utf8_is_valid(buf_text(&text)));
+    buf_free(&text);
 }

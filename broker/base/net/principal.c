@@ -151,10 +151,14 @@ static enum err read_rules(const char *text, struct principal_rules *rules, stru
 
 enum err principal_rules_new(struct str text, struct principal_rules **out, struct buf *why)
 {
+    if (!utf8_is_valid(text)) {
+        buf_printf(why, "ssl.principal.mapping.rules: the value is not UTF-8");
+        return ERR_INVALID;
+    }
+
     struct principal_rules *rules = mem_zalloc(sizeof *rules);
     struct buf copy = {0};
-    utf8_put_or_latin1(&copy, text);
-    buf_put_u8(&copy, 0);
+    buf_printf(&copy, "%.*s%c", STR_ARG(text), 0);
     enum err err = read_rules((const char *)copy.data, rules, why);
     buf_free(&copy);
     if (err)

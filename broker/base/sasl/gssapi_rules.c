@@ -106,8 +106,7 @@ static struct str trim(struct str text)
 static enum err add_rule(struct gssapi_rules *rules, struct str item, struct buf *why)
 {
     struct buf text = {0}, reason = {0};
-    utf8_put_or_latin1(&text, item);
-    buf_put_u8(&text, 0);
+    buf_printf(&text, "%.*s%c", STR_ARG(item), 0);
     struct rule *rule = vec_add(&rules->list);
     bool good = !str_has_nul(item) && read_rule((const char *)text.data, rule, &reason);
     if (!good && !reason.size)
@@ -123,6 +122,11 @@ static enum err add_rule(struct gssapi_rules *rules, struct str item, struct buf
 
 enum err gssapi_rules_new(struct str text, struct gssapi_rules **out, struct buf *why)
 {
+    if (!utf8_is_valid(text)) {
+        buf_printf(why, GSSAPI_RULES_CONFIG ": the value is not UTF-8");
+        return ERR_INVALID;
+    }
+
     struct gssapi_rules *rules = mem_zalloc(sizeof *rules);
     enum err err = OK;
     text = trim(text);

@@ -115,6 +115,11 @@ static bool peek_line(struct load *load, struct str *line)
     case LINES_TOO_LONG:
         buf_printf(&load->feed->error, "it is longer than the limit of %d bytes", LINE_MAX_SIZE);
         break;
+    case LINES_UNMARKED:
+        buf_printf(&load->feed->error,
+                   "it looks like UTF-16 or UTF-32 without a byte order mark; save the input "
+                   "as UTF-8, or use --raw for binary data");
+        break;
     case LINES_INVALID:
         buf_printf(&load->feed->error,
                    "the input begins as UTF-%d, but this line is not valid in that encoding; save all of it "

@@ -31,20 +31,11 @@ static struct encoding confirm_marked(struct str sample, struct encoding encodin
 /* `is_final`: the sample will not grow. A line that somebody types is never held back. */
 static struct encoding choose_encoding(struct str sample, bool is_final)
 {
-    struct encoding marked = encoding_detect(sample, ENCODING_MARK_ONLY);
+    struct encoding marked = encoding_of_mark(sample);
     if (marked.unit_size > 1)
         return confirm_marked(sample, marked, is_final);
 
-    const char *end = memchr(sample.data, '\n', (size_t)sample.size);
-    if (!end)
-        return is_final ? plain_bytes : undecided;
-
-    int32_t pos = (int32_t)(end - sample.data);
-    struct encoding guess = encoding_detect((struct str){sample.data, pos}, ENCODING_TWO_ASCII);
-    pos -= pos % guess.unit_size;
-    if (sample.size - pos < guess.unit_size)
-        return is_final ? plain_bytes : undecided;
-    return encoding_unit(sample.data + pos, guess) == '\n' ? guess : plain_bytes;
+    return is_final || memchr(sample.data, '\n', (size_t)sample.size) ? plain_bytes : undecided;
 }
 
 static void decode(struct lines *lines)
@@ -88,6 +79,20 @@ static struct str without_mark(struct lines *lines, struct str line)
     return lines->has_mark ? encoding_skip_mark(line) : line;
 }
 
+/* Binary data has NULs too, but hardly two ASCII characters in wide units, and then the line's end in one. */
+static bool lacks_mark(struct str line)
+{
+    static const struct encoding wide[] = {{2, false}, {2, true}, {4, false}, {4, true}};
+    for (size_t i = 0; i < countof(wide); i++) {
+        int32_t size = wide[i].unit_size;
+        if (line.size >= 2 * size && (line.size % size == 0 || !line.data[line.size - 1]) &&
+            encoding_is_ascii_text(encoding_unit(line.data, wide[i])) &&
+            encoding_is_ascii_text(encoding_unit(line.data + size, wide[i])))
+            return true;
+    }
+    return false;
+}
+
 enum lines_result lines_peek(struct lines *lines, struct str *line)
 {
     const char *start = buf_text(&lines->text).data + lines->pos;
@@ -105,6 +110,8 @@ enum lines_result lines_peek(struct lines *lines, struct str *line)
     *line = without_mark(lines, (struct str){start, (int32_t)lines->searched});
     if (!end && line->size == 0)
         return LINES_END;
+    if (!lines->raw && !lines->has_begun && !lines->has_mark && lacks_mark(*line))
+        return LINES_UNMARKED;
     if (!lines->raw && line->size && line->data[line->size - 1] == '\r')
         line->size--;
     return LINES_READY;

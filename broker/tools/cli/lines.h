@@ -1,9 +1,9 @@
 /*
  * lines.h - splits a stream of bytes into lines, wherever its reads end.
  *
- * A line ends at LF, at CRLF, or with the input. A byte order mark is left out, and UTF-16 and UTF-32 become
- * UTF-8. Binary data may begin as they do, so the first line end must be in that encoding too. All other
- * bytes stay as they are. PURE.
+ * A line ends at LF, at CRLF, or with the input. A byte order mark is left out, and the UTF-16 or UTF-32 that
+ * it selects becomes UTF-8. Binary data may begin as a mark does, so the first line end must be in that
+ * encoding too. All other bytes stay as they are. PURE.
  */
 #ifndef BROKER_CLI_LINES_H
 #define BROKER_CLI_LINES_H
@@ -23,7 +23,8 @@ struct lines {
     size_t searched; /* How many bytes after `pos` have no LF. */
 };
 
-enum lines_result { LINES_READY, LINES_NEED_INPUT, LINES_END, LINES_TOO_LONG, LINES_INVALID };
+/* LINES_UNMARKED: the first line is UTF-16 or UTF-32 without a byte order mark. */
+enum lines_result { LINES_READY, LINES_NEED_INPUT, LINES_END, LINES_TOO_LONG, LINES_INVALID, LINES_UNMARKED };
 
 void lines_add(struct lines *lines, struct str bytes); /* No bytes: the input has ended. */
 /* Gives the same line until lines_drop(). It is valid until lines_add(). */

@@ -21,7 +21,8 @@ struct shape {            /* What a line is made into. */
     bool has_timestamp;
     struct moment timestamp;
     struct feed *feed;
-    struct encoder *encoder;           /* NULL without a subject. */
+    struct encoder *encoder; /* NULL without a subject. */
+    bool has_warned_of_nul;
     int64_t seen_count, keyless_count; /* Lines, and those of them that lacked the separator. */
 };
 
@@ -75,29 +76,23 @@ static const char *find_separator(struct shape *shape, struct str line)
     return found;
 }
 
-static void warn_of_format(const struct lines *lines, struct str first)
-{
-    int32_t unit_size = lines->encoding.unit_size;
-    if (unit_size > 1 && !lines->has_mark)
-        fprintf(
-            stderr,
-            "cairn: warning: the input looks like UTF-%d and is converted to UTF-8; --raw keeps its bytes\n",
-            8 * unit_size);
-    if (unit_size == 1 && encoding_detect(first, ENCODING_TWO_ASCII).unit_size > 1)
-        fprintf(stderr, "cairn: warning: line 1 may be UTF-16 or UTF-32, but is produced as it is; save text "
-                        "as UTF-8, or use --raw for binary data\n");
-    if (memchr(first.data, '\r', (size_t)first.size))
-        fprintf(stderr, "cairn: warning: line 1 has a CR without LF, which is not a line end; convert such "
-                        "line ends with tr '\\r' '\\n', or use --raw for binary data\n");
-}
-
 static void warn_of_line(struct shape *shape, struct str line, bool has_key)
 {
     if (shape->seen_count > shape->feed->count) /* It comes again because there was no room. */
         return;
 
-    if (++shape->seen_count == 1 && !shape->feed->lines.raw)
-        warn_of_format(&shape->feed->lines, line);
+    bool is_text = !shape->feed->lines.raw;
+    if (++shape->seen_count == 1 && is_text && memchr(line.data, '\r', (size_t)line.size))
+        fprintf(stderr, "cairn: warning: line 1 has a CR without LF, which is not a line end; convert such "
+                        "line ends with tr '\\r' '\\n', or use --raw for binary data\n");
+    if (is_text && !shape->has_warned_of_nul && str_has_nul(line) &&
+        !str_has_nul(buf_text(&shape->separator))) {
+        shape->has_warned_of_nul = true;
+        fprintf(stderr,
+                "cairn: warning: line %lld has a NUL byte, as UTF-16 without a byte order mark has, and is "
+                "produced as it is; save text as UTF-8, or use --raw for binary data\n",
+                (long long)shape->seen_count);
+    }
     if (shape->option && !has_key && ++shape->keyless_count == 1)
         fprintf(stderr, "cairn: warning: line %lld has no key separator '%s', so its record has no key\n",
                 (long long)shape->seen_count, shape->option);

@@ -57,6 +57,11 @@ static struct str read_text(const char *path, struct arena *arena)
         exit(1);
     }
 
+    /* A comment of Protobuf ends only at an LF, so after a lone CR it would hide the rest of the file. */
+    for (char *at = (char *)text.data; (at = strchr(at, '\r')); at++)
+        if (at[1] != '\n')
+            *at = '\n';
+
     require_utf8(path, text);
     return text;
 }

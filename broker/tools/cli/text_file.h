@@ -12,10 +12,7 @@ enum { TEXT_FILE_SIZE_MAX = 256 * 1024 * 1024 };
 /* Reads a file or a pipe and decodes it. Returns false with the cause in `why`. */
 bool text_file_read(const char *path, struct arena *arena, struct str *text, struct buf *why);
 
-/*
- * UTF-8 without a byte order mark, ended by a NUL. UTF-16 and UTF-32 are recognised by their mark or, without
- * one, by the zero bytes of a first character that is ASCII. Other bytes are left as they are.
- */
+/* As encoding_decode(), and ended by a NUL. */
 struct str text_file_decode(struct arena *arena, struct str bytes);
 
 #endif

@@ -32,13 +32,25 @@ def test_a_bad_entry_is_reported_with_its_number(on):
     assert done.returncode == 1 and '/dev/stdin, entry 2 of "partitions"' in done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_encodings(on, tmp_path, encoding):
     path = tmp_path / "plan"
     path.write_bytes(PLAN.replace("\n", "\r\n").encode(encoding))
     assert "t-1" in on.cairn(*COMMANDS[0].split(), path)
     path.write_bytes("g,t,1,2\r\ng,t,0,0\r\n".encode(encoding))
     assert on.cairn(*RESET, path).split() == ["t,0,0", "t,1,2"]
+
+
+@pytest.mark.parametrize("content, cause", [(PLAN.encode("utf-16-le"), "UTF-16 without a byte order mark"),
+                                            (PLAN.encode("utf-16-be"), "UTF-16 without a byte order mark"),
+                                            (PLAN.encode("utf-16")[:-1], "starts in the encoding UTF-16 but does not end in it")])
+def test_a_file_in_no_clear_encoding_is_rejected_with_its_cause(on, tmp_path, content, cause):
+    path = tmp_path / "plan"
+    path.write_bytes(content)
+    done = on.run(*COMMANDS[0].split(), path)
+    assert done.returncode == 1
+    assert str(path) in done.stdout + done.stderr
+    assert cause in done.stdout + done.stderr
 
 
 def test_the_last_duplicate_key_counts_and_trailing_text_is_named(on):

@@ -87,13 +87,28 @@ def claims(said):
     return written, lines["uncertain"]
 
 
-@pytest.mark.parametrize("mark", ["", "\ufeff"])
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16le", "utf-16be", "utf-32le"])
+@pytest.mark.parametrize("encoding, mark", [("utf-8", ""), ("utf-8", "\ufeff"), ("utf-16le", "\ufeff"), ("utf-16be", "\ufeff"),
+                                            ("utf-32le", "\ufeff")])
 def test_a_file_from_windows_gives_the_same_records(shared, encoding, mark):
     topic = Topic(shared)
     said = topic.load((mark + "id\tZoë\r\n\u4e0a\t\U0001f600\r\nlast\t").encode(encoding), r"--key-separator=\t")
     assert topic.pairs() == [("id", "Zoë"), ("\u4e0a", "\U0001f600"), ("last", "")]
-    assert bool(said) == (not mark and encoding != "utf-8")
+    assert not said
+
+
+@pytest.mark.parametrize("text", ["id\tZoë\r\nlast\n", "no line end"])
+@pytest.mark.parametrize("encoding", ["utf-16le", "utf-16be", "utf-32le", "utf-32be"])
+def test_utf16_without_a_mark_is_rejected(shared, encoding, text):
+    topic = Topic(shared)
+    assert "line 1: it looks like UTF-16 or UTF-32 without a byte order mark" in topic.load(text.encode(encoding), status=1)
+    assert topic.values() == []
+
+
+@pytest.mark.parametrize("text, line", [("1\n2\n", 1), ("\u6771\u4eac\n\u5927\u962a\n", 2)])
+def test_what_may_be_binary_data_or_utf16_causes_one_warning(shared, text, line):
+    said = Topic(shared).load(text.encode("utf-16le"))
+    assert f"line {line} has a NUL byte, as UTF-16 without a byte order mark has" in said
+    assert said.count("warning") == 1
 
 
 @pytest.mark.parametrize("data, options", [

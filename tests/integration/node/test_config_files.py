@@ -67,7 +67,9 @@ def test_a_failed_start_names_the_unknown_key_that_caused_it(clusters):
 
 
 @pytest.mark.parametrize("content, cause", [(None, "Is a directory"), (b"node.id=1\n\nPK\3\4\0\0\x08x", "line 3 has a NUL byte"),
-                                            (b"node.id=1\r\n" + "a.b=1\r\n".encode("utf-16-le"), "line 2: the encoding changes to UTF-16")])
+                                            (b"node.id=1\r\n" + "a.b=1\r\n".encode("utf-16-le"), "line 2 has a NUL byte"),
+                                            ("node.id=1\r\n".encode("utf-16-le"),
+                                             "line 1 has a NUL byte, so it is not text, or it is UTF-16 without a byte order mark")])
 def test_a_file_that_is_not_text_is_rejected_with_its_cause(tmp_path, content, cause):
     path = tmp_path / "server.properties"
     path.mkdir() if content is None else path.write_bytes(content)

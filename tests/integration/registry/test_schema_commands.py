@@ -120,7 +120,8 @@ def test_check_names_the_field_and_the_rule_and_changes_nothing(case, shared):
 def test_files_of_all_editors_are_the_same_schema(case, name):
     text = SCHEMAS[name]
     first = case.register(name, text)
-    for variant in ("\ufeff" + text, text.replace("\n", "\r\n"), text.encode("utf-16"), "// A.\n/* B. */\n" + text):
+    for variant in ("\ufeff" + text, text.replace("\n", "\r\n"), text.encode("utf-16"), "// A.\n/* B. */\n" + text,
+                    ("// A.\n" + text).replace("\n", "\r")):
         assert case.register(name, variant) == first
 
 
@@ -128,6 +129,7 @@ def test_wrong_files_and_options_are_explained(case, shared):
     def refusal(name, content, *options, status=1):
         return shared.cairn("schema", "register", case.subject, case.file(name, content), *options, status=status)
 
+    assert "UTF-16 without a byte order mark" in refusal("a.avsc", '"long"'.encode("utf-16-le"))
     assert "line 2 is not UTF-8" in refusal("a.avsc", b'\n"\xe9"')
     assert "has 0 bytes" in refusal("a.avsc", "")
     assert "--type" in refusal("a.json", "{}", status=2)

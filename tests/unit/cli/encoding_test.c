@@ -45,7 +45,7 @@ Test(encoding, any_text_comes_back)
         struct prng prng = {seed};
         struct encoding encoding = encodings[seed % countof(encodings)];
         struct buf file = {0}, expected = {0}, decoded = {0};
-        if (seed % 2)
+        if (seed % 2 || encoding.unit_size > 1)
             put_character(&file, 0xfeff, encoding);
         for (int i = 0; i < 40; i++) {
             uint32_t code = i < 2 ? 'a' : any_character(&prng);
@@ -53,7 +53,7 @@ Test(encoding, any_text_comes_back)
             utf8_put(&expected, code);
         }
 
-        encoding_decode(text_of(&file), encoding_detect(text_of(&file), ENCODING_TWO_ASCII), &decoded);
+        encoding_decode(text_of(&file), &decoded);
         cr_assert(str_eq(text_of(&decoded), text_of(&expected)), "seed %d", (int)seed);
         buf_free(&file);
         buf_free(&expected);
@@ -63,15 +63,15 @@ Test(encoding, any_text_comes_back)
 
 Test(encoding, an_invalid_unit_is_replaced_or_ends_the_valid_part)
 {
-    const struct str texts[] = {STR("x\0\0\xd8y\0"), STR("\0x\xdc\0\0y"), STR("x\0\0\0\0\0\x11\0y\0\0\0")};
+    const struct str texts[] = {STR("\xff\xfex\0\0\xd8y\0"), STR("\xfe\xff\0x\xdc\0\0y"),
+                                STR("\xff\xfe\0\0x\0\0\0\0\0\x11\0y\0\0\0")};
     for (size_t i = 0; i < countof(texts); i++) {
         struct buf out = {0};
-        struct encoding encoding = encoding_detect(texts[i], ENCODING_ONE_ASCII);
-        cr_expect_eq(encoding_detect(texts[i], ENCODING_MARK_ONLY).unit_size, 1);
+        struct encoding encoding = encoding_of_mark(texts[i]);
 
-        encoding_decode(texts[i], encoding, &out);
+        encoding_decode(texts[i], &out);
         cr_expect(str_is(text_of(&out), "x\xef\xbf\xbdy"), "case %zu", i);
-        cr_expect_eq(encoding_decode_valid(texts[i], encoding, &out), encoding.unit_size);
+        cr_expect_eq(encoding_decode_valid(texts[i], encoding, &out), 2 * encoding.unit_size);
         buf_free(&out);
     }
 }

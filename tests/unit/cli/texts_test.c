@@ -64,16 +64,13 @@ Test(text_file, every_unicode_encoding_becomes_utf8)
         STR("[\xf0\x9f\x98\x80"),
         STR("\xef\xbb\xbf[\xf0\x9f\x98\x80"),
         STR("\xff\xfe[\0\x3d\xd8\0\xde"),
-        STR("[\0\x3d\xd8\0\xde"),
         STR("\xfe\xff\0[\xd8\x3d\xde\0"),
-        STR("\0[\xd8\x3d\xde\0"),
         STR("\xff\xfe\0\0[\0\0\0\0\xf6\x01\0"),
-        STR("\0\0\0[\0\x01\xf6\0"),
+        STR("\0\0\xfe\xff\0\0\0[\0\x01\xf6\0"),
     };
     struct arena arena = {0};
     for (size_t i = 0; i < countof(cases); i++)
         cr_expect(str_is(text_file_decode(&arena, cases[i]), "[\xf0\x9f\x98\x80"), "case %zu", i);
-    cr_expect(str_is(text_file_decode(&arena, STR("\xff\xfe[\0\x3d")), "[\xef\xbf\xbd"), "half a unit");
     cr_expect(str_is(text_file_decode(&arena, STR("\xff\xfe")), ""));
     arena_free(&arena);
 }

@@ -1,6 +1,7 @@
 /* properties_test.c - the syntax and the encodings of properties files. */
 #include "common/properties.h"
 
+#include "common/encoding.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
@@ -10,7 +11,7 @@ static void expect(struct str file, const char *expected)
 {
     struct properties reader;
     struct buf found = {0};
-    cr_expect_eq(properties_check(file, &found), OK, "%s", expected);
+    cr_expect_eq(encoding_check(file, &found), OK, "%s", expected);
     properties_init(&reader, file);
     for (struct property property; properties_next(&reader, &property);)
         buf_printf(&found, "%d:%.*s=%.*s;", property.line, STR_ARG(property.name), STR_ARG(property.value));
@@ -38,16 +39,16 @@ Test(properties, bytes_are_utf8_or_else_latin1)
     expect(STR("a=1\n\0\0\0"), "1:a=1;");
 }
 
-Test(properties, utf16_and_utf32_are_read_with_and_without_a_mark)
+Test(properties, utf16_and_utf32_are_read_by_their_mark)
 {
     static const uint32_t utf16[] = {0xfeff, 'a', '=', 0xe4, '\r', '\n', 'b', '=', 0xd83d, 0xde00, '\n', 0};
     static const uint32_t utf32[] = {0xfeff, 'a', '=', 0xe4, '\r', '\n', 'b', '=', 0x1f600, '\n', 0};
-    for (int variant = 0; variant < 8; variant++) {
+    for (int variant = 0; variant < 4; variant++) {
         int size = variant & 1 ? 4 : 2;
         struct buf file = {0};
-        for (const uint32_t *unit = (size == 4 ? utf32 : utf16) + (variant & 2 ? 1 : 0); *unit; unit++)
+        for (const uint32_t *unit = size == 4 ? utf32 : utf16; *unit; unit++)
             for (int i = 0; i < size; i++)
-                buf_put_u8(&file, (uint8_t)(*unit >> 8 * (variant & 4 ? size - 1 - i : i)));
+                buf_put_u8(&file, (uint8_t)(*unit >> 8 * (variant & 2 ? size - 1 - i : i)));
         expect((struct str){(char *)file.data, (int32_t)file.size}, "1:a=\xc3\xa4;2:b=\xf0\x9f\x98\x80;");
         buf_free(&file);
     }
@@ -61,14 +62,17 @@ Test(properties, a_file_that_would_be_read_in_part_is_rejected_with_its_line)
     } cases[] = {
         {STR("a=1\nb=2\0\nc=3\n"), "line 2 has a NUL byte"},
         {STR("\177ELF\2\1\1\0\0\0\3"), "line 1 has a NUL byte"},
-        {STR("a=1\r\nb\0=\0x\0\r\0\n\0"), "line 2: the encoding changes to UTF-16"},
+        {STR("a=1\r\nb\0=\0x\0\r\0\n\0"), "line 2 has a NUL byte"},
+        {STR("x\0=\0y\0\n\0"), "UTF-16 without a byte order mark"},
+        {STR("\0x\0=\0y\0\n"), "UTF-16 without a byte order mark"},
+        {STR("a=1\rb=2\r\0c=3"), "line 3 has a NUL byte"},
         {STR("\xff\xfex\0=\0y\0\n\0ssl.client.auth=none\r\n"),
          "line 2: the file starts in the encoding UTF-16"},
         {STR("\xff\xfex\0=\0y"), "line 1: the file starts in the encoding UTF-16"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct buf why = {0};
-        cr_expect_eq(properties_check(cases[i].file, &why), ERR_INVALID, "%s", cases[i].cause);
+        cr_expect_eq(encoding_check(cases[i].file, &why), ERR_INVALID, "%s", cases[i].cause);
         buf_put_u8(&why, 0);
         cr_expect(strstr((char *)why.data, cases[i].cause), "%s", (char *)why.data);
         buf_free(&why);

@@ -91,3 +91,12 @@ Test(gssapi_rules, reject_a_name_that_is_too_costly_or_not_text)
     cr_expect_eq(strlen(map("DEFAULT", name, &out)), sizeof name - 9);
     buf_free(&out);
 }
+
+Test(gssapi_rules, must_be_utf8)
+{
+    struct gssapi_rules *rules;
+    struct buf why = {0};
+    cr_expect_eq(gssapi_rules_new(STR("RULE:[1:\xe4$1]"), &rules, &why), ERR_INVALID);
+    cr_expect(str_is(buf_text(&why), GSSAPI_RULES_CONFIG ": the value is not UTF-8"));
+    buf_free(&why);
+}

@@ -44,9 +44,9 @@ Test(principal, goes_by_the_first_rule_that_fits)
 
 Test(principal, refuses_what_is_no_rule)
 {
-    static const char *const cases[] = {"default",      "DEFAUL",         "DEFAULT/L", "rule:a/b/",
-                                        "RULE:CN=a/$1", "RULE:a/b/L/U",   "RULE:a/L",  "RULE:a/b/LU",
-                                        "RULE:(a/b/",   "DEFAULT DEFAULT"};
+    static const char *const cases[] = {"default",      "DEFAUL",          "DEFAULT/L",   "rule:a/b/",
+                                        "RULE:CN=a/$1", "RULE:a/b/L/U",    "RULE:a/L",    "RULE:a/b/LU",
+                                        "RULE:(a/b/",   "DEFAULT DEFAULT", "RULE:\xe4/b/"};
     for (size_t i = 0; i < countof(cases); i++) {
         struct principal_rules *rules;
         struct buf why = {0};
