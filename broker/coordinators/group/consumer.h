@@ -66,7 +66,6 @@ struct consumer {
 };
 
 void consumer_heartbeat(struct groups *groups, struct request *request);
-void consumer_free(struct group *group);
 const char *consumer_state(const struct group *group);
 const char *consumer_assignor(const struct group *group);
 void consumer_add_topics(const struct group *group, struct read_topics *topics);

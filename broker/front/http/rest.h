@@ -201,7 +201,5 @@ struct rest_client *rest_end(struct rest_call *call); /* Returns the client that
 const struct rest_route *rest_find_route(const struct rest_route *const *tables, struct str method,
                                          struct str path, struct str params[REST_PARAMS_MAX],
                                          struct buf *allow);
-/* Of all tables. NULL: there are no more. */
-const struct rest_route *rest_route_at(const struct rest_route *const *tables, size_t index);
 
 #endif

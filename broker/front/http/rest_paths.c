@@ -41,15 +41,6 @@ const struct rest_route *rest_find_route(const struct rest_route *const *tables,
     return NULL;
 }
 
-const struct rest_route *rest_route_at(const struct rest_route *const *tables, size_t index)
-{
-    for (size_t i = 0; tables[i]; i++)
-        for (const struct rest_route *route = tables[i]; route->method; route++)
-            if (index-- == 0)
-                return route;
-    return NULL;
-}
-
 bool rest_has_path(const struct rest_route *const *tables, struct str path)
 {
     struct str params[REST_PARAMS_MAX];

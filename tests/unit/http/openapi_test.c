@@ -77,10 +77,20 @@ static void check_path_parameters(const char *path, const json_t *operation)
     cr_assert_eq(undeclared, 0, "%s", path);
 }
 
+/* Counts through all tables. NULL: there are no more. */
+static const struct rest_route *route_at(const struct rest_route *const *tables, size_t index)
+{
+    for (size_t i = 0; tables[i]; i++)
+        for (const struct rest_route *route = tables[i]; route->method; route++)
+            if (index-- == 0)
+                return route;
+    return NULL;
+}
+
 static bool has_route(const char *method, const char *path)
 {
     const struct rest_route *route;
-    for (size_t i = 0; (route = rest_route_at(rest_route_tables, i)); i++)
+    for (size_t i = 0; (route = route_at(rest_route_tables, i)); i++)
         if (strcasecmp(route->method, method) == 0 && strcmp(route->path, path) == 0)
             return true;
     return false;
@@ -111,8 +121,7 @@ Test(openapi, operations_equal_the_route_tables)
             routed += has_route(method, path);
         }
     }
-    cr_assert_not_null(rest_route_at(rest_route_tables, routed - 1));
-    cr_assert_null(rest_route_at(rest_route_tables, routed),
-                   "a route is missing from broker/front/http/openapi/");
+    cr_assert_not_null(route_at(rest_route_tables, routed - 1));
+    cr_assert_null(route_at(rest_route_tables, routed), "a route is missing from broker/front/http/openapi/");
     json_decref(ids);
 }
