@@ -9,6 +9,7 @@
 #include "broker/base/metadata/delete_protection.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/mirrors.h"
+#include "broker/base/metadata/resources.h"
 #include "broker/base/metadata/share_waits.h"
 #include "broker/core/controller/policy.h"
 #include "broker/core/controller/roster.h"
@@ -171,16 +172,13 @@ static int32_t metadata_then(const struct controller *controller,
 
 static int32_t level_in_use(const struct image *image)
 {
-    const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
     if (image_has_share_waits(image))
         return CAIRN_NODE_CHECKS;
     if (image_has_balancer_marks(image))
         return CAIRN_BALANCER;
-    for (size_t at = 0; map_next(&image->configs, &at, &set);)
-        if (set->type == RESOURCE_MIRROR || set->type == RESOURCE_MIRROR_TOPIC)
-            return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_MIRRORS;
-    return 0;
+    int32_t level = image_level_of_resources(image);
+    return level > 0 && level < CAIRN_SAFEGUARDS && has_safeguards ? CAIRN_SAFEGUARDS : level;
 }
 
 static bool is_below_use(const struct controller *controller, int32_t level)
