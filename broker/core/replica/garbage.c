@@ -1,6 +1,5 @@
 /* garbage.c - renamed segments and replica directories are removed on background threads; see replicas.h. */
 #include "broker/core/replica/replicas.h"
-#include "broker/core/replica/tiered.h"
 #include "storage/plog_changes.h"
 
 #include <stdio.h>
@@ -109,18 +108,4 @@ void replicas_remove_garbage(struct replicas *replicas, int64_t now)
         replicas->env->ops->submit(replicas->env, &removal->job);
     }
     replicas->garbage.count = kept;
-}
-
-void replicas_take_garbage(struct replicas *replicas, struct partition *partition)
-{
-    struct plog *log = partition->log;
-    plog_collect_changes(log);
-    int64_t delay = log->garbage.count ? partition_delete_delay_ms(partition) : 0;
-    for (size_t i = 0; i < log->garbage.count; i++) {
-        /* What compaction has given up nobody ever read, and the disk may be full. */
-        bool unused = text_ends_with(log->garbage.items[i], ".cleaned.deleted");
-        replicas_remove_later(replicas, log->garbage.items[i], unused ? 0 : delay);
-        mem_free(log->garbage.items[i]);
-    }
-    log->garbage.count = 0;
 }

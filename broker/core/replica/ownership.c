@@ -1,7 +1,6 @@
 /* ownership.c - see ownership.h. */
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/visits.h"
-#include "storage/proof.h"
 
 struct partition *replicas_peek(const struct replicas *replicas, struct uuid topic_id, int32_t index)
 {
@@ -113,40 +112,6 @@ void partition_fail_dir(struct partition *partition, enum err err)
     replicas_dir_failed(partition->replicas, partition->dir, err);
     if (!partition->dir->failed)
         partition->failed_dir = partition->dir;
-}
-
-struct failed_proof {
-    struct job job;
-    struct replicas *replicas;
-    struct partition_key key;
-    uint64_t number;
-    struct proof proof; /* Only where it failed, and why. */
-};
-
-static void on_failed_proof(struct job *job)
-{
-    struct failed_proof *failed = container_of(job, struct failed_proof, job);
-    struct partition *partition = replicas_peek(failed->replicas, failed->key.id, failed->key.index);
-    if (partition_defer_job(partition, job))
-        return;
-    if (partition && partition->number == failed->number && partition->log)
-        partition_fail_proof(partition, &failed->proof);
-    mem_free(failed);
-}
-
-void partition_post_failed_proof(struct loop *from, struct partition *partition, const struct proof *proof)
-{
-    if (partition->loop == from->number) {
-        partition_fail_proof(partition, proof);
-        return;
-    }
-    struct failed_proof *failed = mem_alloc(sizeof *failed);
-    *failed = (struct failed_proof){.job = {.done = on_failed_proof},
-                                    .replicas = partition->replicas,
-                                    .key = {partition->topic_id, partition->index},
-                                    .number = partition->number,
-                                    .proof = {.limit = proof->limit, .err = proof->err}};
-    loop_post(from, CONTROL_LOOP, &failed->job);
 }
 
 static void take_report(struct partition *partition)

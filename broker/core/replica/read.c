@@ -172,6 +172,40 @@ int16_t partition_fail_proof(struct partition *partition, const struct proof *pr
     return error;
 }
 
+struct failed_proof {
+    struct job job;
+    struct replicas *replicas;
+    struct partition_key key;
+    uint64_t number;
+    struct proof proof; /* Only where it failed, and why. */
+};
+
+static void on_failed_proof(struct job *job)
+{
+    struct failed_proof *failed = container_of(job, struct failed_proof, job);
+    struct partition *partition = replicas_peek(failed->replicas, failed->key.id, failed->key.index);
+    if (partition_defer_job(partition, job))
+        return;
+    if (partition && partition->number == failed->number && partition->log)
+        partition_fail_proof(partition, &failed->proof);
+    mem_free(failed);
+}
+
+void partition_post_failed_proof(struct loop *from, struct partition *partition, const struct proof *proof)
+{
+    if (partition->loop == from->number) {
+        partition_fail_proof(partition, proof);
+        return;
+    }
+    struct failed_proof *failed = mem_alloc(sizeof *failed);
+    *failed = (struct failed_proof){.job = {.done = on_failed_proof},
+                                    .replicas = partition->replicas,
+                                    .key = {partition->topic_id, partition->index},
+                                    .number = partition->number,
+                                    .proof = {.limit = proof->limit, .err = proof->err}};
+    loop_post(from, CONTROL_LOOP, &failed->job);
+}
+
 enum err partition_aborted(struct partition *partition, int64_t from, int64_t to, aborted_list *found)
 {
     const struct tier_hooks *hooks = partition->replicas->tier_hooks;

@@ -308,32 +308,6 @@ void replicas_broker_back(struct replicas *replicas, int32_t id)
             partition_touch(partition);
 }
 
-void replicas_configure_broker(struct replicas *replicas)
-{
-    replicas_set_rates(replicas);
-    retention_wait_review_groups(replicas);
-    if (timer_is_set(&replicas->compaction)) /* Its pause may have become shorter. */
-        timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
-}
-
-void replicas_configure(struct replicas *replicas, struct str topic)
-{
-    struct partition *partition;
-    struct replica_defaults defaults;
-    replicas_pause_all(replicas);
-    replica_defaults_read(replicas->settings, &defaults);
-    if (topic.size >= 0) {
-        const struct topic *known = image_any_topic(replicas->settings->image, topic);
-        for (int32_t i = 0; known && i < known->partition_count; i++)
-            if ((partition = replicas_find(replicas, known->id, i)))
-                partition_configure_with(partition, &defaults);
-        return;
-    }
-    replicas_configure_broker(replicas);
-    for (size_t at = 0; (partition = replicas_scan(replicas, &at));)
-        partition_configure_with(partition, &defaults);
-}
-
 void replicas_settle(struct replicas *replicas)
 {
     while (!list_empty(&replicas->touched)) {

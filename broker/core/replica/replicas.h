@@ -216,7 +216,6 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
 bool replicas_await_first_flushes(struct replicas *replicas);
 void partition_retain(
     struct partition *partition); /* Applies retention, now or when the disk has answered. */
-void replicas_take_garbage(struct replicas *replicas, struct partition *partition);
 /*
  * Waits for the disk, unlike checkpoint_waits.h. ERR_FULL and others that may pass: some of it is as old as
  * it was. A directory that fails is given up.

@@ -3,7 +3,9 @@
 
 #include "broker/base/metadata/rules.h"
 #include "broker/core/replica/ownership.h"
+#include "broker/core/replica/tiered.h"
 #include "broker/core/replica/wall_clock.h"
+#include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
 
 enum { IDLE_TURNS = 64 };
@@ -107,6 +109,20 @@ static bool applies_retention(const struct partition *partition)
     return !partition->tier || partition->loop == CONTROL_LOOP;
 }
 
+static void take_garbage(struct replicas *replicas, struct partition *partition)
+{
+    struct plog *log = partition->log;
+    plog_collect_changes(log);
+    int64_t delay = log->garbage.count ? partition_delete_delay_ms(partition) : 0;
+    for (size_t i = 0; i < log->garbage.count; i++) {
+        /* What compaction has given up nobody ever read, and the disk may be full. */
+        bool unused = text_ends_with(log->garbage.items[i], ".cleaned.deleted");
+        replicas_remove_later(replicas, log->garbage.items[i], unused ? 0 : delay);
+        mem_free(log->garbage.items[i]);
+    }
+    log->garbage.count = 0;
+}
+
 void partition_visit(struct partition *partition, struct regular_pass *pass, int64_t now)
 {
     struct replicas *replicas = partition->replicas;
@@ -118,7 +134,7 @@ void partition_visit(struct partition *partition, struct regular_pass *pass, int
     }
     look_for_stuck(partition, pass->cut_off);
     lookout_if_written(partition, second);
-    replicas_take_garbage(replicas, partition);
+    take_garbage(replicas, partition);
     journaling_erase_before(partition, partition->log->start_offset);
     journaling_erase_before(partition, partition->log->clean_offset);
     bool late = partition->log->recovery_point < partition->log->end_offset &&

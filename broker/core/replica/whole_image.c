@@ -23,7 +23,8 @@ static inline __attribute__((always_inline)) void prefetch_parts(const struct pa
     __builtin_prefetch(&partition->log->rotten);
 }
 
-struct partition *replicas_scan(const struct replicas *replicas, size_t *at)
+/* Steps through replicas->partitions as map_next() does, and prefetches later ones. */
+static struct partition *replicas_scan(const struct replicas *replicas, size_t *at)
 {
     struct partition *partition;
     size_t far = *at + AHEAD, near = *at + AHEAD / 2;
@@ -117,4 +118,32 @@ void replicas_update_all(struct replicas *replicas, struct assigned *assigned)
         renames_start(replicas);
     apply_all(replicas, assigned, &defaults);
     assigned_free(assigned);
+}
+
+/* ---- configs ---- */
+
+void replicas_configure_broker(struct replicas *replicas)
+{
+    replicas_set_rates(replicas);
+    retention_wait_review_groups(replicas);
+    if (timer_is_set(&replicas->compaction)) /* Its pause may have become shorter. */
+        timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
+}
+
+void replicas_configure(struct replicas *replicas, struct str topic)
+{
+    struct partition *partition;
+    struct replica_defaults defaults;
+    replicas_pause_all(replicas);
+    replica_defaults_read(replicas->settings, &defaults);
+    if (topic.size >= 0) {
+        const struct topic *known = image_any_topic(replicas->settings->image, topic);
+        for (int32_t i = 0; known && i < known->partition_count; i++)
+            if ((partition = replicas_find(replicas, known->id, i)))
+                partition_configure_with(partition, &defaults);
+        return;
+    }
+    replicas_configure_broker(replicas);
+    for (size_t at = 0; (partition = replicas_scan(replicas, &at));)
+        partition_configure_with(partition, &defaults);
 }

@@ -17,16 +17,13 @@
  */
 void replicas_update_all(struct replicas *replicas, struct assigned *assigned);
 
-/* Steps through replicas->partitions as map_next() does, and prefetches later ones. NULL: there are no more.
- */
-struct partition *replicas_scan(const struct replicas *replicas, size_t *at);
+/* The part of replicas_configure() that concerns no single replica. */
+void replicas_configure_broker(struct replicas *replicas);
 
 /* ---- replicas.c ---- */
 
 /* The rest of replicas_update(), with all loops paused. `defaults` may be NULL. */
 void replicas_apply_update(struct replicas *replicas, const struct replica_update *update,
                            const struct replica_defaults *defaults);
-/* The part of replicas_configure() that concerns no single replica. */
-void replicas_configure_broker(struct replicas *replicas);
 
 #endif
