@@ -4,16 +4,18 @@
 
 #include "common/minmax.h"
 
+#include <stdint.h>
+
 /* The delay that follows `last_ms`, which is 0 before the first failure. */
 static inline int64_t backoff_next_ms(int64_t last_ms, int64_t first_ms, int64_t max_ms)
 {
-    return min_i64(last_ms ? 2 * last_ms : first_ms, max_ms);
+    return min_of(last_ms ? 2 * last_ms : first_ms, max_ms);
 }
 
 /* The same, but each delay is also `first_ms` longer: 1, 3, 7 and 15 times the first. */
 static inline int64_t backoff_next_steep_ms(int64_t last_ms, int64_t first_ms, int64_t max_ms)
 {
-    return min_i64(2 * last_ms + first_ms, max_ms);
+    return min_of(2 * last_ms + first_ms, max_ms);
 }
 
 /* For a caller that counts the failures instead of keeping the last delay. */
@@ -21,7 +23,7 @@ static inline int64_t backoff_doubled_ms(int64_t doublings, int64_t first_ms, in
 {
     for (; doublings > 0 && first_ms < max_ms; doublings--)
         first_ms *= 2;
-    return min_i64(first_ms, max_ms);
+    return min_of(first_ms, max_ms);
 }
 
 #endif

@@ -1,10 +1,12 @@
 /* backup_state.c - see backup_state.h. */
 #include "common/backup_state.h"
 
+#include "common/minmax.h"
+
 int64_t backup_end(const struct backup_state *state)
 {
     int64_t base_end = backup_newest_base(state)->end;
-    return state->log.head.end > base_end ? state->log.head.end : base_end;
+    return max_of(state->log.head.end, base_end);
 }
 
 int64_t backup_stable_end(const struct backup_state *state)

@@ -1,14 +1,10 @@
 /* guess.c - "did you mean" for a name that nothing has; see config.h. */
 #include "common/config.h"
+#include "common/minmax.h"
 
 #include <string.h>
 
 enum { NAME_SIZE_MAX = 128 };
-
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* The distance, or some number of at least `limit` as soon as it cannot be below that. */
 static size_t distance_below(const char *a, const char *b, size_t limit)
@@ -23,10 +19,10 @@ static size_t distance_below(const char *a, const char *b, size_t limit)
         const size_t *above = rows[(i + 2) % 3], *two_above = rows[(i + 1) % 3];
         size_t lowest = row[0] = i;
         for (size_t j = 1; j <= width; j++) {
-            row[j] = least(above[j - 1] + (a[i - 1] != b[j - 1]), least(above[j], row[j - 1]) + 1);
+            row[j] = min_of(above[j - 1] + (a[i - 1] != b[j - 1]), min_of(above[j], row[j - 1]) + 1);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                row[j] = least(row[j], two_above[j - 2] + 1);
-            lowest = least(lowest, row[j]);
+                row[j] = min_of(row[j], two_above[j - 2] + 1);
+            lowest = min_of(lowest, row[j]);
         }
         if (lowest >= limit)
             return lowest;

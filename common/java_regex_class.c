@@ -1,6 +1,7 @@
 /* java_regex_class.c - translates what matches one character: literals, escapes, classes; see java_regex.h.
  */
 #include "common/java_regex_parser.h"
+#include "common/minmax.h"
 
 #include <ctype.h>
 
@@ -38,8 +39,8 @@ static void put_range_in_any_case(const struct regex_parser *parser, struct buf 
     put_range(items, first, last);
     if (!parser->flags.ignore_case)
         return;
-    put_range(items, (first > 'a' ? first : 'a') - 32, (last < 'z' ? last : 'z') - 32);
-    put_range(items, (first > 'A' ? first : 'A') + 32, (last < 'Z' ? last : 'Z') + 32);
+    put_range(items, max_of(first, 'a') - 32, min_of(last, 'z') - 32);
+    put_range(items, max_of(first, 'A') + 32, min_of(last, 'Z') + 32);
 }
 
 void regex_put_literal(struct regex_parser *parser, int32_t code)

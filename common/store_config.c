@@ -1,6 +1,7 @@
 /* store_config.c - see store_config.h. */
 #include "common/store_config.h"
 
+#include "common/minmax.h"
 #include "common/printable.h"
 
 #include <ctype.h>
@@ -335,7 +336,7 @@ enum err store_config_check_apart(const struct store_location *remote, const str
     struct buf a = {0}, b = {0};
     store_location_put_url(remote, &a);
     store_location_put_url(tables, &b);
-    bool overlaps = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size) == 0;
+    bool overlaps = memcmp(a.data, b.data, min_of(a.size, b.size)) == 0;
 
     buf_free(&a);
     buf_free(&b);

@@ -9,6 +9,8 @@
 #ifndef PROTOCOL_RECORD_SKIM_H
 #define PROTOCOL_RECORD_SKIM_H
 
+#include "common/minmax.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -46,7 +48,7 @@ static inline bool skim_bytes(const uint8_t **at, const uint8_t *end, int64_t *s
 {
     if (!skim_varint(at, end, size) || *size > end - *at)
         return false;
-    *at += *size > 0 ? *size : 0;
+    *at += max_of(*size, 0);
     return true;
 }
 

@@ -15,6 +15,7 @@
 #include "raft/raft.h"
 
 #include "common/check.h"
+#include "common/minmax.h"
 
 /* The largest delay that is remembered, and how long it takes to halve: 90 s until it has no effect. */
 enum { DELAY_MS_MAX = 500, DELAY_HALF_LIFE_MS = 30000 };
@@ -40,7 +41,7 @@ int64_t raft_probe_interval_ms(const struct raft *raft, int64_t now_ms)
     int64_t delay_ms = recent_delay_ms(&raft->hang, now_ms);
     if (raft->disk_ms > delay_ms) /* The leader's disk may be no faster. */
         delay_ms = raft->disk_ms;
-    return delay_ms > RAFT_PROBE_INTERVAL_MS ? delay_ms : RAFT_PROBE_INTERVAL_MS;
+    return max_of(delay_ms, RAFT_PROBE_INTERVAL_MS);
 }
 
 void raft_on_leader_hung(struct raft *raft, int64_t now_ms, int64_t since_ms)

@@ -4,6 +4,7 @@
 #include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/check.h"
+#include "common/minmax.h"
 
 /* Thesis 3.6.1: a candidate must have all that could have been committed. */
 static bool has_enough(const struct raft *raft, const struct raft_vote *vote)
@@ -116,8 +117,7 @@ static void lead(struct raft *raft, int64_t now_ms)
 static void stand_back(struct raft *raft, int64_t now_ms)
 {
     enum { FIRST_MS = 50 };
-    int64_t limit =
-        backoff_doubled_ms(min_i64(raft->failed_elections, 10), FIRST_MS, raft->config.backoff_ms);
+    int64_t limit = backoff_doubled_ms(min_of(raft->failed_elections, 10), FIRST_MS, raft->config.backoff_ms);
     raft->failed_elections++;
     raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
     raft->deadline_ms = now_ms + 1 + (int64_t)prng_below(&raft->prng, (uint64_t)limit + 1);

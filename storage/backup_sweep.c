@@ -3,6 +3,7 @@
 
 #include "common/arena.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { GARBAGE_MAX = 64 * STORE_REMOVE_MAX }; /* The rest waits for the next sweep. */
 
@@ -100,7 +101,7 @@ static enum err remove_garbage(struct sweeping *self)
     enum err err = OK;
     for (size_t at = 0; !err && at < self->garbage.count; at += STORE_REMOVE_MAX) {
         size_t left = self->garbage.count - at;
-        size_t count = left < STORE_REMOVE_MAX ? left : STORE_REMOVE_MAX;
+        size_t count = min_of(left, STORE_REMOVE_MAX);
         err = store->ops->remove(store, self->garbage.items + at, count, &self->access->why);
         self->sweep->removed += err ? 0 : (int64_t)count;
     }

@@ -50,13 +50,13 @@ static void find_ranges(const struct segment *segment, const struct cold_want *w
     int64_t first = segment_floor(segment, segment_search_from(segment, timestamp)), end = segment->size;
     for (size_t i = segment->index.count; i > 2 && segment->index.items[i - 3].pos > first; i--)
         end = segment->index.items[i - 1].pos; /* It is three entries from there at most. */
-    out[0] = (struct cold_range){segment->base, first, min_i64(end, first + SEARCH_BYTES_MAX) + SCAN_WINDOW};
+    out[0] = (struct cold_range){segment->base, first, min_of(end, first + SEARCH_BYTES_MAX) + SCAN_WINDOW};
 }
 
 static bool is_cold(const struct segment *segment, struct cold_range range, struct cold_range read)
 {
     struct file *file = segment->file;
-    int64_t end = min_i64(range.end, segment->size);
+    int64_t end = min_of(range.end, segment->size);
     if (range.base == read.base && range.pos >= read.pos && end <= read.end)
         return false;
     return range.pos < end && (file->ops->is_cold(file, range.pos) || file->ops->is_cold(file, end - 1));

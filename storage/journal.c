@@ -3,6 +3,7 @@
 
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "storage/segment.h"
 
 #include <stdatomic.h>
@@ -27,7 +28,7 @@ static void check(const struct journal *journal)
 size_t journal_write_max(const struct journal *journal)
 {
     int64_t quarter = journal->capacity / 4;
-    return (size_t)(quarter < JOURNAL_ENTRIES_MAX ? quarter : JOURNAL_ENTRIES_MAX);
+    return (size_t)min_of(quarter, JOURNAL_ENTRIES_MAX);
 }
 
 void journal_hand_in(struct journal *journal, struct journal_write *write)
@@ -262,7 +263,7 @@ static enum err write_round(struct journal *journal, struct buf *scratch, int64_
     if (end > journal->file_size) {
         int64_t ahead = pos + GROWTH, limit = JOURNAL_BLOCK + journal->capacity;
         if (end < ahead)
-            end = ahead < limit ? ahead : limit;
+            end = min_of(ahead, limit);
 
         enum err err = log_dir_take_room(journal->dir, (size_t)(end - journal->file_size));
         if (err)
@@ -282,7 +283,7 @@ static enum err write_round(struct journal *journal, struct buf *scratch, int64_
     if (err)
         return err;
 
-    journal->file_size = end > journal->file_size ? end : journal->file_size;
+    journal->file_size = max_of(end, journal->file_size);
     journal->head = round.position + journal_pad(size);
     journal->tail = round.tail;
     journal->round_count++;

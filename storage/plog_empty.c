@@ -1,6 +1,7 @@
 /* plog_empty.c - see plog_empty.h. */
 #include "storage/plog_empty.h"
 
+#include "common/minmax.h"
 #include "storage/proof.h"
 
 enum { RUNS_MAX = 64 };
@@ -101,8 +102,8 @@ void plog_note_empty_run(struct plog *log, int64_t from, int64_t to)
             log->empty_runs.items[kept++] = run;
             continue;
         }
-        merged.from = run.from < merged.from ? run.from : merged.from;
-        merged.to = run.to > merged.to ? run.to : merged.to;
+        merged.from = min_of(run.from, merged.from);
+        merged.to = max_of(run.to, merged.to);
     }
 
     log->empty_runs.count = kept;

@@ -19,6 +19,7 @@
 
 #include "common/crc32c.h"
 #include "common/cursor.h"
+#include "common/minmax.h"
 #include "storage/epochs_text.h"
 
 #include <stdio.h>
@@ -171,7 +172,7 @@ static enum err write_empty_batch(const struct plog *log, struct segment *segmen
     struct batch_writer writer = {.base_timestamp = -1, .max_timestamp = -1};
     int32_t epoch = epochs_at(&log->epochs, segment->base);
     meta.base_offset = segment->base;
-    meta.leader_epoch = epoch < 0 ? 0 : epoch;
+    meta.leader_epoch = max_of(epoch, 0);
     batch_finish(&writer, &meta, &bytes);
     enum err err = plog_write_safely(log->disk, segment->path, bytes.data, bytes.size);
     segment->size = (int64_t)bytes.size;

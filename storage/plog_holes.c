@@ -1,6 +1,8 @@
 /* plog_holes.c - see plog_holes.h. */
 #include "storage/plog_holes.h"
 
+#include "common/minmax.h"
+
 #include <stdio.h>
 
 #define GIVEN_UP ".removed"
@@ -70,7 +72,7 @@ static int64_t former_start(const struct plog *log, const struct plog_how *how)
 {
     int64_t base = log->segments.items[0]->base;
     int64_t listed = log->epochs.list.count ? log->epochs.list.items[0].offset : -1;
-    int64_t start = listed > how->start_offset ? listed : how->start_offset;
+    int64_t start = max_of(listed, how->start_offset);
     if (log->range.first > start)
         start = log->range.first;
 
@@ -174,7 +176,7 @@ enum err plog_take_back_start(struct plog *log, int64_t *start)
         }
 
         log->lacks_segments = true; /* Perhaps not all of them are back. */
-        *start = range.start > base ? range.start : base;
+        *start = max_of(range.start, base);
         log_event(log->logger, LOG_WARN, "storage",
                   "segments that had been removed are back, and are served again",
                   "dir=%s offset=%lld end=%lld", log->dir, (long long)*start, (long long)range.end);

@@ -6,6 +6,8 @@
 #ifndef STORAGE_RETENTION_HOLDS_H
 #define STORAGE_RETENTION_HOLDS_H
 
+#include "common/minmax.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -45,7 +47,7 @@ static inline struct segment_need retention_holds_on(const struct retention_hold
             continue;
 
         need.readers |= hold->reader;
-        need.offset = hold->offset < need.offset ? hold->offset : need.offset;
+        need.offset = min_of(hold->offset, need.offset);
     }
     return need;
 }

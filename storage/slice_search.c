@@ -2,6 +2,7 @@
 #include "storage/slice_search.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -29,7 +30,7 @@ void match_list_move(struct match_list *from, struct match_list *to, bool revers
 
 static size_t kept_size(int32_t size, int32_t most)
 {
-    return (size_t)(size < 0 ? 0 : size < most ? size : most);
+    return (size_t)(size < 0 ? 0 : min_of(size, most));
 }
 
 static struct match_field copy_field(uint8_t **to, const void *data, int32_t size, int32_t most)
@@ -47,7 +48,7 @@ static struct match *match_new(const struct record *record, int32_t most)
 {
     struct record rest = *record;
     struct record_header header;
-    size_t size = 0, header_bytes_max = (size_t)(most > HEADER_BYTES_MIN ? most : HEADER_BYTES_MIN);
+    size_t size = 0, header_bytes_max = (size_t)max_of(most, HEADER_BYTES_MIN);
     int32_t kept = 0;
     for (; kept < MATCH_HEADERS_MAX && size < header_bytes_max && record_next_header(&rest, &header); kept++)
         size += kept_size(header.key.size, most) + kept_size(header.value.size, most);
@@ -59,14 +60,13 @@ static struct match *match_new(const struct record *record, int32_t most)
     match->offset = record->offset;
     match->timestamp = record->timestamp;
     match->memory = (int64_t)size;
-    match->header_count = record->header_count > kept ? record->header_count : kept;
+    match->header_count = max_of(record->header_count, kept);
     match->headers_kept = kept;
     match->key = copy_field(&to, record->key.data, record->key.size, most);
     match->value = copy_field(&to, record->value.data, record->value.size, most);
     rest = *record;
     for (int32_t i = 0; i < kept && record_next_header(&rest, &header); i++) {
-        match->headers[i].name =
-            copy_field(&to, header.key.data, header.key.size < 0 ? 0 : header.key.size, most);
+        match->headers[i].name = copy_field(&to, header.key.data, max_of(header.key.size, 0), most);
         match->headers[i].value = copy_field(&to, header.value.data, header.value.size, most);
     }
     verify(to == (uint8_t *)match + size);
@@ -151,7 +151,7 @@ static bool search_batch(struct slice_search *search, const struct record_batch 
         return false;
     }
     if (search->bytes == 0 && batch->base_offset < search->from)
-        search->next = search->from = batch->base_offset > search->floor ? batch->base_offset : search->floor;
+        search->next = search->from = max_of(batch->base_offset, search->floor);
     search->bytes += batch->size;
     search->work += batch->size;
     if (!is_hidden(search, batch))
@@ -159,7 +159,7 @@ static bool search_batch(struct slice_search *search, const struct record_batch 
     if (search->err || is_full(search))
         return false;
     if (batch_next_offset(batch) > search->next)
-        search->next = batch_next_offset(batch) < search->end ? batch_next_offset(batch) : search->end;
+        search->next = min_of(batch_next_offset(batch), search->end);
     return search->next < search->end && search->work < search->max_work &&
            !__atomic_load_n(&search->cancelled, __ATOMIC_RELAXED);
 }
@@ -193,8 +193,8 @@ static enum err read_cached(struct file *file, int64_t pos, void *data, size_t s
     struct file *segment = search->slice.file;
     for (size_t at = 0; at < size && !search->missed; at += PEEK_BYTES)
         search->missed =
-            !segment->ops->peek || !segment->ops->peek(segment, pos + (int64_t)at, (char *)data + at,
-                                                       size - at < PEEK_BYTES ? size - at : PEEK_BYTES);
+            !segment->ops->peek ||
+            !segment->ops->peek(segment, pos + (int64_t)at, (char *)data + at, min_of(size - at, PEEK_BYTES));
     *got = search->missed ? 0 : size;
     return search->missed ? ERR_IO : OK;
 }
@@ -218,7 +218,7 @@ static enum err read_uncached(struct file *file, int64_t pos, void *data, size_t
         }
     }
     size_t skipped = (size_t)(pos - reader->ahead_pos);
-    *got = ahead->size - skipped < size ? ahead->size - skipped : size;
+    *got = min_of(ahead->size - skipped, size);
     if (*got)
         memcpy(data, ahead->data + skipped, *got);
     return OK;

@@ -1,12 +1,14 @@
 /* tier_batches.c - see tier_batches.h. */
 #include "storage/tier_batches.h"
 
+#include "common/minmax.h"
+
 enum err tier_get_some_chunks(struct tier_access *access, const struct tier_index *index, size_t first,
                               struct buf *bytes)
 {
     struct iovec parts[TIER_CHUNKS_AT_ONCE];
     size_t left = index->chunks.count - first;
-    size_t count = left < TIER_CHUNKS_AT_ONCE ? left : TIER_CHUNKS_AT_ONCE;
+    size_t count = min_of(left, TIER_CHUNKS_AT_ONCE);
     const struct remote_chunk *chunks = index->chunks.items + first;
     size_t size = (size_t)(chunks[count - 1].pos - chunks[0].pos) + (size_t)chunks[count - 1].size;
 
@@ -25,7 +27,7 @@ enum err tier_each_chunk_from(struct tier_access *access, int64_t offset,
 {
     const struct tier_state *state = &access->state;
     const struct tier_index *index = NULL;
-    struct remote_segment segment = {.end = offset > state->first_base ? offset : state->first_base};
+    struct remote_segment segment = {.end = max_of(offset, state->first_base)};
     struct buf bytes = {0};
     enum err err = OK;
 

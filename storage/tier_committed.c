@@ -39,7 +39,7 @@ static const struct tier_state *find_run(const tier_runs *runs, int64_t *offset)
 {
     for (size_t i = 0; i < runs->count; i++) {
         const struct tier_state *run = &runs->items[i];
-        int64_t first = max_i64(*offset, max_i64(run->start, run->first_base));
+        int64_t first = max_of(*offset, max_of(run->start, run->first_base));
         if (tier_segment_count(run) > 0 && first < run->head.end) {
             *offset = first;
             return run;
@@ -54,7 +54,7 @@ static enum err load_chunks(struct reading *self, struct batch_cursor *cursor)
     struct tier_access *access = &cursor->access;
     const struct tier_index *index = NULL;
     cursor->bytes.size = cursor->pos = 0;
-    cursor->offset = max_i64(cursor->offset, cursor->loaded_end);
+    cursor->offset = max_of(cursor->offset, cursor->loaded_end);
 
     const struct tier_state *run = find_run(&self->range->runs, &cursor->offset);
     if (!run)
@@ -144,7 +144,7 @@ static bool commits_in_time(const struct reading *self, const struct record_batc
 /* Reads ahead to the producer's next marker, unless that is known. */
 static enum err find_outcome(struct reading *self, int64_t producer_id, bool *counts)
 {
-    self->ahead.offset = max_i64(self->ahead.offset, self->main.offset);
+    self->ahead.offset = max_of(self->ahead.offset, self->main.offset);
 
     while (!map_get_int(&self->outcomes, producer_id)) {
         struct record_batch batch;
@@ -264,7 +264,7 @@ static enum err skip_earlier(struct reading *self)
 {
     const struct tier_range *range = self->range;
     struct tier_access *access = &self->main.access;
-    int64_t known_end = max_i64(range->start, range->earlier_end);
+    int64_t known_end = max_of(range->start, range->earlier_end);
     int64_t offset = range->end;
 
     for (size_t i = range->runs.count; i-- > 0;) {
@@ -272,8 +272,8 @@ static enum err skip_earlier(struct reading *self)
         if (tier_segment_count(&access->state) == 0)
             continue;
 
-        offset = access->state.head.end < offset ? access->state.head.end : offset;
-        while (offset > max_i64(known_end, max_i64(access->state.start, access->state.first_base))) {
+        offset = min_of(access->state.head.end, offset);
+        while (offset > max_of(known_end, max_of(access->state.start, access->state.first_base))) {
             struct remote_segment segment = {0};
             enum err err = tier_find_offset(&access->walk, offset - 1, &segment);
             if (err || segment.uploaded_ms < range->at_ms) {

@@ -2,6 +2,7 @@
 #include "storage/tier_cut.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "storage/tier_batches.h"
 
 enum { UNFLUSHED_FILES_MAX = 64 };
@@ -53,7 +54,7 @@ static struct tier_state begin_at(struct tier_state state, const struct remote_s
     state.first_sequence = first ? first->sequence : head->sequence + 1;
     state.first_base = first ? first->base : head->end;
     state.first_bytes_before = first ? first->bytes_before : head->bytes_before + head->size;
-    state.start = state.first_base > state.start ? state.first_base : state.start;
+    state.start = max_of(state.first_base, state.start);
     return state;
 }
 
@@ -340,7 +341,7 @@ static enum err abort_open(struct tier_tail *tail, struct plog *log, int64_t lim
         const struct producer *producer =
             producers_find(&log->producers, log->producers.open.items[i].producer_id);
         size_t start = out.size;
-        int32_t coordinator_epoch = producer->coordinator_epoch > 0 ? producer->coordinator_epoch : 0;
+        int32_t coordinator_epoch = max_of(producer->coordinator_epoch, 0);
         bool commits =
             limit == INT64_MAX && (is_committing(tail, producer->id) || has_bug(BUG_OPEN_COMMITTED));
         txn_marker_write(producer->id, producer->epoch, (struct txn_marker){commits, coordinator_epoch},
@@ -357,7 +358,7 @@ static enum err pass_gap(struct copying *self, int64_t gap_end)
 {
     struct plog *log = self->log;
     int32_t epoch = epochs_last(&log->epochs);
-    enum err err = abort_open(self->tail, log, gap_end, epoch > 0 ? epoch : 0);
+    enum err err = abort_open(self->tail, log, gap_end, max_of(epoch, 0));
     for (size_t i = 0; i < log->producers.open.count; i++)
         map_put_int(&self->undecided, log->producers.open.items[i].producer_id, self);
     return err;

@@ -1,6 +1,7 @@
 /* tier_end.c - see tier_end.h. */
 #include "storage/tier_end.h"
 
+#include "common/minmax.h"
 #include "protocol/record_iter.h"
 
 enum { LAST_OFFSET_DELTA_AT = 23 };
@@ -52,12 +53,12 @@ enum err tier_end_put_rest(const struct tier_end *end, const struct record_batch
 enum err tier_list_span(struct tier_access *access, struct offset_span span, struct tier_state *part)
 {
     const struct tier_state *list = &access->state;
-    int64_t from = list->start > list->first_base ? list->start : list->first_base;
-    int64_t to = span.to < list->head.end ? span.to : list->head.end;
+    int64_t from = max_of(list->start, list->first_base);
+    int64_t to = min_of(span.to, list->head.end);
     struct remote_segment first;
     struct remote_segment last;
 
-    from = span.from > from ? span.from : from;
+    from = max_of(span.from, from);
     *part = (struct tier_state){0};
     if (tier_segment_count(list) == 0 || from >= to)
         return OK;

@@ -1,12 +1,14 @@
 /* tier_epochs.c - see tier_epochs.h. */
 #include "storage/tier_epochs.h"
 
+#include "common/minmax.h"
+
 /* Bisects for the first segment with a later epoch. *before is the last epoch before it, if there is one. */
 static enum err find_later_segment(struct tier_walk *walk, int32_t epoch, struct remote_segment *later,
                                    int32_t *before)
 {
     const struct tier_state *state = walk->state;
-    int64_t low = state->start > state->first_base ? state->start : state->first_base;
+    int64_t low = max_of(state->start, state->first_base);
     *later = state->head;
 
     while (low < later->base) {

@@ -12,6 +12,7 @@
 
 #include "common/bugs.h"
 #include "common/config.h"
+#include "common/minmax.h"
 
 /* ---- retention ---- */
 
@@ -46,7 +47,7 @@ static void drop_segment(struct tier_state *next, const struct remote_segment *s
     next->first_sequence = segment->sequence + 1;
     next->first_base = segment->end;
     next->first_bytes_before = segment->bytes_before + segment->size;
-    next->start = segment->end > next->start ? segment->end : next->start;
+    next->start = max_of(segment->end, next->start);
 }
 
 static int64_t newest_age_ms(const page_list *pages, int64_t first_sequence)
@@ -54,8 +55,8 @@ static int64_t newest_age_ms(const page_list *pages, int64_t first_sequence)
     int64_t newest_ms = -1;
     for (size_t i = pages->count; i-- > 0 && pages->items[i].last.sequence >= first_sequence;) {
         const struct remote_page *page = &pages->items[i];
-        newest_ms = page->max_timestamp > newest_ms ? page->max_timestamp : newest_ms;
-        newest_ms = tier_age_ms(&page->last) > newest_ms ? tier_age_ms(&page->last) : newest_ms;
+        newest_ms = max_of(page->max_timestamp, newest_ms);
+        newest_ms = max_of(tier_age_ms(&page->last), newest_ms);
     }
     return newest_ms;
 }

@@ -6,6 +6,7 @@
 
 #include "common/bugs.h"
 #include "common/crc32c.h"
+#include "common/minmax.h"
 #include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 
@@ -110,8 +111,8 @@ enum err tier_find_offset(struct tier_walk *walk, int64_t offset, struct remote_
 
 static void widen_page(struct remote_page *page, struct remote_page part)
 {
-    page->base = part.base < page->base ? part.base : page->base;
-    page->max_timestamp = part.max_timestamp > page->max_timestamp ? part.max_timestamp : page->max_timestamp;
+    page->base = min_of(part.base, page->base);
+    page->max_timestamp = max_of(part.max_timestamp, page->max_timestamp);
 }
 
 /* Goes back to the first index that seals its page. What a substitute names is part of the substitute's page.

@@ -1,6 +1,8 @@
 /* tier_removed.c - see tier_removed.h. */
 #include "storage/tier_removed.h"
 
+#include "common/minmax.h"
+
 /* Goes back from removed->start to a gap or a lost object. Returns the number of the last segment passed. */
 static size_t pass_complete(const struct tier_survey *survey, size_t count, struct tier_removed *removed)
 {
@@ -54,7 +56,7 @@ enum err tier_find_removed(struct tier_access *access, struct tier_removed *remo
     if (first < count)
         add_runs(&survey.segments.items[first], count - first, runs);
 
-    removed->start = removed->start > removed->from ? removed->start : removed->from;
+    removed->start = max_of(removed->start, removed->from);
     vec_free(&survey.segments);
     return err;
 }

@@ -1,6 +1,7 @@
 /* tier_verify.c - see tier_verify.h. */
 #include "storage/tier_verify.h"
 
+#include "common/minmax.h"
 #include "storage/tier_batches.h"
 
 enum { WINDOW_BYTES = 4 << 20, LENGTH_AT = 8, LENGTH_END = 12 };
@@ -120,8 +121,8 @@ static enum err check_bare_log(struct verifying *self)
 
     while (!err && self->pos < segment->size) {
         size_t left = (size_t)(segment->size - self->pos);
-        size_t size = wanted > WINDOW_BYTES ? wanted : WINDOW_BYTES;
-        size = size < left ? size : left;
+        size_t size = max_of(wanted, WINDOW_BYTES);
+        size = min_of(size, left);
         self->bytes.size = 0;
         buf_put_zero(&self->bytes, size);
 

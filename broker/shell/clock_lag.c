@@ -1,6 +1,8 @@
 /* clock_lag.c - see clock_lag.h. */
 #include "broker/shell/clock_lag.h"
 
+#include "common/minmax.h"
+
 #include <time.h>
 
 /* The agreed time minus the monotonic clock's, so that a corrected clock has no lag at once. 0: no lag. */
@@ -23,5 +25,5 @@ int64_t clock_lag_ms(void)
 {
     int64_t offset_ms = agreed_offset_ms;
     int64_t lag_ms = offset_ms ? offset_ms - own_offset_ms() : 0;
-    return lag_ms > 0 ? lag_ms : 0;
+    return max_of(lag_ms, 0);
 }

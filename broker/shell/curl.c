@@ -11,6 +11,7 @@
 #include "broker/shell/file_cache.h"
 #include "common/crc32c.h"
 #include "common/encoding.h"
+#include "common/minmax.h"
 #include "common/store_config.h"
 #include "common/vec.h"
 #include "common/version.h"
@@ -238,7 +239,7 @@ static size_t on_read(char *data, size_t unit, size_t count, void *context)
 {
     struct transfer *transfer = context;
     const struct store_body *body = transfer->exchange->body;
-    size_t left = (size_t)(body->size - transfer->sent), size = left < unit * count ? left : unit * count;
+    size_t left = (size_t)(body->size - transfer->sent), size = min_of(left, unit * count);
     size_t got = size;
     enum err err = OK;
     if (body->data)
@@ -274,7 +275,7 @@ static size_t fill_parts(struct transfer *transfer, const char *data, size_t siz
     size_t done = 0;
     while (done < size && transfer->part < exchange->part_count) {
         const struct iovec *part = &exchange->parts[transfer->part];
-        size_t room = part->iov_len - transfer->part_pos, piece = size - done < room ? size - done : room;
+        size_t room = part->iov_len - transfer->part_pos, piece = min_of(size - done, room);
         if (piece)
             memcpy((char *)part->iov_base + transfer->part_pos, data + done, piece);
         done += piece;
@@ -322,7 +323,7 @@ static int64_t parse_retry_after(const char *text)
 
     if (seconds < 0)
         return 0;
-    return (seconds < INT32_MAX ? seconds : INT32_MAX) * 1000;
+    return min_of(seconds, INT32_MAX) * 1000;
 }
 
 static size_t on_header(char *data, size_t unit, size_t count, void *context)

@@ -7,6 +7,7 @@
 #include "common/list.h"
 #include "common/map.h"
 #include "common/mem.h"
+#include "common/minmax.h"
 #include "common/vec.h"
 
 #include <errno.h>
@@ -290,8 +291,8 @@ int file_cache_yield_to(int fd)
         int lower = fcntl(fd, F_DUPFD_CLOEXEC, 0); /* Another thread may have been faster. */
         if (lower < 0)
             break;
-        close(lower < fd ? fd : lower);
-        fd = lower < fd ? lower : fd;
+        close(max_of(lower, fd));
+        fd = min_of(lower, fd);
     }
     unlock();
     return fd;

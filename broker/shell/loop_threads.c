@@ -5,6 +5,7 @@
 #include "broker/shell/last_write.h"
 #include "broker/shell/mailbox.h"
 #include "common/mem.h"
+#include "common/minmax.h"
 #include "common/vec.h"
 
 #include <fcntl.h>
@@ -124,7 +125,7 @@ void shell_loop_usage(struct env *env, struct loop_usage *usage)
 
     int64_t longest_ns = __atomic_load_n(&shell->longest_ns, __ATOMIC_RELAXED);
     int64_t before_ns = __atomic_load_n(&shell->longest_before_ns, __ATOMIC_RELAXED);
-    usage->longest_ns = longest_ns > before_ns ? longest_ns : before_ns;
+    usage->longest_ns = max_of(longest_ns, before_ns);
 }
 
 /* ---- pauses ---- */

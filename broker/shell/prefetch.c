@@ -5,6 +5,7 @@
 #include "broker/shell/file_cache.h"
 #include "broker/shell/shell.h"
 #include "common/mem.h"
+#include "common/minmax.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -44,7 +45,7 @@ static int touch_pages(int fd, int64_t pos, int64_t last)
 {
     for (int64_t at = pos; at < last + PAGE; at += PAGE) {
         char byte;
-        ssize_t got = pread(fd, &byte, 1, at < last ? at : last);
+        ssize_t got = pread(fd, &byte, 1, min_of(at, last));
         if (got != 1)
             return got < 0 ? errno : ENODATA;
     }
@@ -95,7 +96,7 @@ void prefetch_on_send(struct job_pool *pool, struct file *file, int64_t pos, siz
     if (end - from < PREFETCH_BYTES_MIN || prefetch->job_count >= JOBS_MAX ||
         file_cache_stat(shell_file_cached(file), &status))
         return;
-    end = end < status.st_size ? end : status.st_size;
+    end = min_of(end, status.st_size);
     if (end - from < PREFETCH_BYTES_MIN)
         return;
     prefetch->pos = pos;

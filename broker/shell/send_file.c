@@ -1,6 +1,8 @@
 /* send_file.c - see send_file.h. */
 #include "broker/shell/send_file.h"
 
+#include "common/minmax.h"
+
 #include <errno.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -14,7 +16,7 @@ static ssize_t copy(int socket, int fd, int64_t pos, size_t size)
     char chunk[COPY_BYTES];
     size_t done = 0;
     while (done < size) {
-        size_t wanted = size - done < sizeof chunk ? size - done : sizeof chunk;
+        size_t wanted = min_of(size - done, sizeof chunk);
         ssize_t got = pread(fd, chunk, wanted, pos + (int64_t)done);
         ssize_t sent = got > 0 ? send(socket, chunk, (size_t)got, MSG_NOSIGNAL) : got;
         if (sent <= 0)

@@ -5,6 +5,8 @@
  * here (--wrap in deploy/dist/dist.mk).
  */
 #define _GNU_SOURCE
+#include "common/minmax.h"
+
 #include <dlfcn.h>
 #include <errno.h>
 #include <link.h>
@@ -55,8 +57,8 @@ static int search_object(struct dl_phdr_info *object, size_t size, void *context
         if (segment->p_type != PT_LOAD)
             continue;
         found |= from <= search->address && search->address < to;
-        start = from < start ? from : start;
-        end = to > end ? to : end;
+        start = min_of(from, start);
+        end = max_of(to, end);
     }
     if (found)
         *search->result = (struct dl_find_object){

@@ -2,6 +2,7 @@
 #include "broker/shell/tls_expiry.h"
 
 #include "broker/shell/clock_lag.h"
+#include "common/minmax.h"
 
 #include <string.h>
 #include <time.h>
@@ -29,7 +30,7 @@ int64_t tls_expiry_of(SSL *ssl)
         struct tm parts;
         bool is_valid = ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &parts) == 1;
         int64_t end_s = is_valid ? timegm(&parts) : 0;
-        first_s = end_s < first_s ? end_s : first_s;
+        first_s = min_of(end_s, first_s);
     }
     return first_s;
 }

@@ -32,6 +32,7 @@
 
 #include "common/env.h"
 #include "common/list.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 enum { ALL_LOOPS = -1, CONTROL_LOOP = 0, DATA_LOOPS_MAX = 64 };
@@ -105,7 +106,7 @@ void loops_start(struct loops *loops);
 /* The data loops that get partitions and connections: those from 1 up to this number. */
 static inline int loops_used(const struct loops *loops)
 {
-    return loops->wanted < loops->started ? loops->wanted : loops->started;
+    return min_of(loops->wanted, loops->started);
 }
 
 /* In the functions from here to loops_resume() `loops` may be NULL, for a node without data loops. */

@@ -2,6 +2,7 @@
 #include "broker/base/loop/loops.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { SINGLE_PAUSES_MAX = 2, WAIT_MS = 10, NO_LIMIT = -1, HOLD_MS_MAX = 10000, NS_PER_MS = 1000000 };
 
@@ -81,7 +82,7 @@ static void on_stopped(struct job *job)
     loops->late_count--;
     if (!loop->paused)
         note_paused(loop, now_ns);
-    loop->held_until_ms = now + (hold_ms < HOLD_MS_MAX ? hold_ms : HOLD_MS_MAX);
+    loop->held_until_ms = now + min_of(hold_ms, HOLD_MS_MAX);
     loop->stalled_ms = 0;
     hold_together(loops);
 

@@ -37,6 +37,6 @@ int64_t deleted_times_delay_ms(const struct image *image, struct str topic, int6
 
     for (struct deleted_time time;
          fields_take(&TIME, &list, &time) && wall_ms - delay_ms - time.end_ms < retention_ms;)
-        delay_ms = min_i64(delay_ms + max_i64(time.end_ms - time.start_ms, 0), wall_ms);
+        delay_ms = min_of(delay_ms + max_of(time.end_ms - time.start_ms, 0), wall_ms);
     return delay_ms;
 }

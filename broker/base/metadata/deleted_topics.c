@@ -4,6 +4,7 @@
 #include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/rules.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 #include <stdio.h>
@@ -20,8 +21,8 @@ struct reserved_name reserved_name_of(struct str name, struct uuid id)
     char text[UUID_TEXT];
     int32_t size = topic_name_is_reserved(name) ? name.size - UUID_TEXT : name.size;
 
-    (void)snprintf(reserved.text, sizeof reserved.text, "%.*s+%s", size < PREFIX_MAX ? size : PREFIX_MAX,
-                   name.data, uuid_print(id, text));
+    (void)snprintf(reserved.text, sizeof reserved.text, "%.*s+%s", min_of(size, PREFIX_MAX), name.data,
+                   uuid_print(id, text));
     return reserved;
 }
 

@@ -5,6 +5,7 @@
 #include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/registry_ids.h"
 #include "broker/base/metadata/registry_topic.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -43,8 +44,7 @@ static int32_t seconds_of(const struct recovery_request *request)
 
 static int32_t next_epoch(const struct recovery_request *request, int32_t epoch)
 {
-    return epoch + PARTITION_EPOCH_GAP > seconds_of(request) ? epoch + PARTITION_EPOCH_GAP
-                                                             : seconds_of(request);
+    return max_of(epoch + PARTITION_EPOCH_GAP, seconds_of(request));
 }
 
 /* Returns whether one of them was in sync or eligible. */
@@ -106,7 +106,7 @@ static void record(struct image *image, const struct recovery *made)
 
 struct image *recovery_make_image(const struct image *old, const struct recovery_request *request)
 {
-    int32_t epoch = request->quorum_epoch > old->epoch ? request->quorum_epoch : old->epoch;
+    int32_t epoch = max_of(request->quorum_epoch, old->epoch);
     int64_t previous_ms = image_recovery(old).ms;
     if (epoch > INT32_MAX / 2 || old->next_offset > (INT64_MAX >> STAMP_EPOCH_SHIFT) / 2 ||
         previous_ms == INT64_MAX)

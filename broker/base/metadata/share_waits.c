@@ -33,12 +33,12 @@ int64_t group_longest_wait_ms(const struct settings *settings, struct str group)
 
     int64_t lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms");
     int64_t deliveries = group_setting_int(settings, group, "share.delivery.count.limit");
-    int64_t backoff_ms_max = max_i64(group_setting_int(settings, group, SHARE_BACKOFF_MAX), backoff_ms);
-    int64_t wait_ms = max_i64(delay_ms, 0) + lock_ms;
+    int64_t backoff_ms_max = max_of(group_setting_int(settings, group, SHARE_BACKOFF_MAX), backoff_ms);
+    int64_t wait_ms = max_of(delay_ms, 0) + lock_ms;
 
     /* Each back-off is counted twice, which covers its random part. */
     for (int64_t i = 1; backoff_ms > 0 && i < deliveries; i++) {
-        backoff_ms = min_i64(2 * backoff_ms, backoff_ms_max);
+        backoff_ms = min_of(2 * backoff_ms, backoff_ms_max);
         wait_ms += backoff_ms + lock_ms;
     }
     return wait_ms;

@@ -85,6 +85,6 @@ int64_t image_oldest_move_ms(const struct image *image)
 
     for (size_t at = 0; holds && map_next_key(&holds->values, &at, &key, (void *)&text);)
         if (uuid_parse(key, &id) && !image_table(image, id, &table))
-            oldest_ms = min_i64(oldest_ms, store_hold_parse(text).states[0].topic.moved_ms);
+            oldest_ms = min_of(oldest_ms, store_hold_parse(text).states[0].topic.moved_ms);
     return oldest_ms == INT64_MAX ? 0 : oldest_ms;
 }

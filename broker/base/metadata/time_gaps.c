@@ -2,6 +2,7 @@
 #include "broker/base/metadata/time_gaps.h"
 
 #include "broker/base/metadata/fields.h"
+#include "common/minmax.h"
 
 /* An election can delay a record. */
 enum { GAP_MS_MIN = CLOCKS_RECORD_INTERVAL_MS + 30 * 1000 };
@@ -53,9 +54,9 @@ static void add_if_open(struct open_gaps *open, struct time_gap gap, int64_t wal
 static struct time_gap part_between(struct time_gap gap, int64_t from_ms, int64_t until_ms)
 {
     int64_t start_ms = gap.end_ms - gap.length_ms;
-    start_ms = start_ms > from_ms ? start_ms : from_ms;
+    start_ms = max_of(start_ms, from_ms);
 
-    int64_t end_ms = gap.end_ms < until_ms ? gap.end_ms : until_ms;
+    int64_t end_ms = min_of(gap.end_ms, until_ms);
     return (struct time_gap){end_ms, end_ms - start_ms};
 }
 

@@ -2,6 +2,8 @@
 #ifndef BROKER_NET_PACE_H
 #define BROKER_NET_PACE_H
 
+#include "common/minmax.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -16,7 +18,7 @@ static inline bool pace_admits(int64_t *paid_until, int64_t now, struct pace pac
 {
     int64_t before = __atomic_load_n(paid_until, __ATOMIC_RELAXED), after;
     do {
-        after = (before > now ? before : now) + pace.interval;
+        after = max_of(before, now) + pace.interval;
         if (after > now + pace.burst * pace.interval)
             return false;
     } while (

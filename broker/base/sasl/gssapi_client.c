@@ -6,6 +6,7 @@
 #include "broker/base/sasl/gssapi_parts.h"
 #include "broker/base/sasl/jaas.h"
 #include "common/logger.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 #include <stdlib.h>
@@ -45,9 +46,9 @@ static int64_t renewal_delay_ms(struct initiator *self)
     uint16_t random;
     self->env->ops->random(self->env, &random, sizeof random);
     double share = self->window_factor + self->jitter * random / UINT16_MAX;
-    double span_ms = (double)(self->lifetime.end_ms - self->lifetime.start_ms) * (share < 1 ? share : 1);
+    double span_ms = (double)(self->lifetime.end_ms - self->lifetime.start_ms) * min_of(share, 1);
     int64_t delay_ms = self->err ? 0 : self->lifetime.start_ms + (int64_t)span_ms - env_wall(self->env);
-    return delay_ms > self->interval_ms_min ? delay_ms : self->interval_ms_min;
+    return max_of(delay_ms, self->interval_ms_min);
 }
 
 static void on_renewal_done(struct job *job)
@@ -145,7 +146,7 @@ static enum err read_configs(struct initiator *self, const struct sasl_provider_
 {
     const char *interval = args->setting(args, "sasl.kerberos.min.time.before.relogin");
     int64_t interval_ms = interval ? span_of(strtoll(interval, NULL, 10)) : 0;
-    self->interval_ms_min = interval_ms > RENEWAL_INTERVAL_MS_MIN ? interval_ms : RENEWAL_INTERVAL_MS_MIN;
+    self->interval_ms_min = max_of(interval_ms, RENEWAL_INTERVAL_MS_MIN);
     if (!read_share(args, "sasl.kerberos.ticket.renew.window.factor", &self->window_factor, why) ||
         !read_share(args, "sasl.kerberos.ticket.renew.jitter", &self->jitter, why))
         return ERR_INVALID;

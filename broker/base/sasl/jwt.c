@@ -4,6 +4,7 @@
 #include "common/config.h"
 #include "common/crypto.h"
 #include "common/map.h"
+#include "common/minmax.h"
 #include "common/printable.h"
 #include "common/utf8.h"
 
@@ -159,7 +160,7 @@ static enum err read_date(const json_t *claims, const char *name, struct date *d
     if (value && !json_is_number(value))
         return reject_claim(why, name, "is not a number");
     double seconds = value ? json_number_value(value) : 0;
-    seconds = seconds > SECONDS_MAX ? SECONDS_MAX : seconds < -SECONDS_MAX ? -SECONDS_MAX : seconds;
+    seconds = seconds > SECONDS_MAX ? SECONDS_MAX : max_of(seconds, -SECONDS_MAX);
     *date = (struct date){value != NULL, (int64_t)(seconds * 1000)};
     return OK;
 }

@@ -132,12 +132,11 @@ static int64_t note_failure(struct oauth_cache *cache, int64_t now_ms)
     cache->problem.size = 0;
     buf_printf(&cache->problem, "%s (%s): %.*s", cache->url, settings->kind->url_config, (int)why->size,
                why->data ? (const char *)why->data : "");
-    cache->backoff_ms =
-        max_i64(DELAY_MS_MIN, backoff_next_ms(cache->backoff_ms, span_of(settings->backoff_ms),
-                                              span_of(settings->backoff_max_ms)));
+    cache->backoff_ms = max_of(DELAY_MS_MIN, backoff_next_ms(cache->backoff_ms, span_of(settings->backoff_ms),
+                                                             span_of(settings->backoff_max_ms)));
     if (!cache->value && settings->first_backoff_max_ms > 0)
-        cache->backoff_ms = min_i64(cache->backoff_ms,
-                                    max_i64(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));
+        cache->backoff_ms =
+            min_of(cache->backoff_ms, max_of(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));
     cache->is_hopeless =
         cache->fetch.is_final || now_ms + cache->backoff_ms - cache->failing_since_ms > settings->retry_ms;
     if (cache->logger && now_ms >= cache->next_warning_ms) {
@@ -177,7 +176,7 @@ static void on_fetched(struct job *job)
     cache->fetch.value = NULL;
     buf_free(&cache->fetch.why);
     cache->is_fetching = false;
-    timer_set(cache->timers, &cache->timer, now_ms + max_i64(delay_ms, DELAY_MS_MIN));
+    timer_set(cache->timers, &cache->timer, now_ms + max_of(delay_ms, DELAY_MS_MIN));
     if (!cache->fetch.err || cache->is_hopeless)
         resume_waiters(cache);
     oauth_cache_check(cache);
@@ -230,7 +229,7 @@ enum err oauth_cache_load(struct oauth_cache *cache, struct buf *why)
 
 void oauth_cache_demand(struct oauth_cache *cache)
 {
-    int64_t at_ms = max_i64(env_now(cache->env), cache->next_demand_ms);
+    int64_t at_ms = max_of(env_now(cache->env), cache->next_demand_ms);
     if (!cache->is_started) {
         oauth_cache_start(cache);
     } else if (!cache->is_fetching && cache->problem.size == 0 && at_ms < cache->timer.at_ms) {

@@ -13,6 +13,7 @@
 #include "broker/base/sasl/oauth_cache.h"
 #include "broker/base/sasl/oauth_message.h"
 #include "common/crypto.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -122,7 +123,7 @@ static int64_t refresh_after_ms(void *owner, const void *value)
         after_ms = left_ms - client->buffer_ms;
     else if (after_ms < client->min_period_ms)
         after_ms = client->min_period_ms;
-    return after_ms > REFRESH_MS_MIN ? after_ms : REFRESH_MS_MIN;
+    return max_of(after_ms, REFRESH_MS_MIN);
 }
 
 #define TOKEN_KIND(parse)                                                                      \

@@ -6,6 +6,7 @@
  */
 #include "broker/base/sasl/strimzi.h"
 #include "common/config.h"
+#include "common/minmax.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -142,7 +143,7 @@ static enum err check_expiry(const json_t *claims, int64_t now_ms, struct jwt_id
     if (seconds < 1)
         return reject(why, "the token's claim 'exp' is missing, or is not a time");
 
-    identity->expires_ms = (int64_t)(seconds < SECONDS_MAX ? seconds : SECONDS_MAX) * 1000;
+    identity->expires_ms = (int64_t)min_of(seconds, SECONDS_MAX) * 1000;
     if (now_ms < identity->expires_ms)
         return OK;
 

@@ -4,6 +4,7 @@
 #include "common/config.h"
 #include "common/crypto.h"
 #include "common/logger.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -154,7 +155,7 @@ static void read_schedule(struct reader *reader, struct strimzi_settings *settin
 
     struct oauth_cache_settings *cache = &settings->cache;
     cache->demand_interval_ms = cache->backoff_ms = pause_ms > 0 ? pause_ms : PAUSE_MS_MIN;
-    cache->backoff_max_ms = pause_ms > BACKOFF_MS_MAX ? pause_ms : BACKOFF_MS_MAX;
+    cache->backoff_max_ms = max_of(pause_ms, BACKOFF_MS_MAX);
 }
 
 static void read_credentials(struct reader *reader, struct oauth_cache_settings *cache)

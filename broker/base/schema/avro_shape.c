@@ -1,6 +1,7 @@
 /* avro_shape.c - the shape of an Avro schema; see shape.h. */
 #include "broker/base/schema/avro_logical.h"
 #include "broker/base/schema/shape.h"
+#include "common/minmax.h"
 
 static void fill(struct shape_builder *builder, const struct avro_type *type, struct shape *shape);
 
@@ -27,7 +28,7 @@ static enum shape_kind kind_of_integer(const struct avro_type *type)
 static void copy_aliases(struct shape_builder *builder, const struct avro_names *aliases, struct shape *shape)
 {
     enum { ALIASES_MAX = 16 };
-    shape->alias_count = aliases->count < ALIASES_MAX ? aliases->count : ALIASES_MAX;
+    shape->alias_count = min_of(aliases->count, ALIASES_MAX);
     if (!shape->alias_count)
         return;
 

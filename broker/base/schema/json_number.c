@@ -1,6 +1,8 @@
 /* json_number.c - see json_number.h. */
 #include "broker/base/schema/json_number.h"
 
+#include "common/minmax.h"
+
 #include <float.h>
 #include <inttypes.h>
 #include <math.h>
@@ -82,8 +84,8 @@ static struct digits shortest_digits(double value, enum precision precision, int
 
 static void put_plain(struct buf *out, const struct digits *digits)
 {
-    int first = digits->exponent < 0 ? digits->exponent : 0;
-    int end = digits->count > digits->exponent + 2 ? digits->count : digits->exponent + 2;
+    int first = min_of(digits->exponent, 0);
+    int end = max_of(digits->count, digits->exponent + 2);
     for (int i = first; i < end; i++) {
         buf_put_u8(out, i >= 0 && i < digits->count ? (uint8_t)digits->text[i] : '0');
         if (i == digits->exponent)

@@ -1,6 +1,8 @@
 /* json_schema_pattern.c - see json_schema_pattern.h. */
 #include "broker/base/schema/json_schema_pattern.h"
 
+#include "common/minmax.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -96,8 +98,8 @@ static bool is_set_escape(const char *at)
 static void copy(struct translation *translation, size_t size)
 {
     size_t left = (size_t)(translation->end - translation->at);
-    buf_put(&translation->out, translation->at, size < left ? size : left);
-    translation->at += size < left ? size : left;
+    buf_put(&translation->out, translation->at, min_of(size, left));
+    translation->at += min_of(size, left);
 }
 
 static void translate_escape(struct translation *translation)
@@ -258,7 +260,7 @@ static int on_step(pcre2_callout_block *block, void *context)
 
     meter->position = position;
     meter->weight = 1 + (int64_t)block->next_item_length / 32;
-    work += (left < meter->pattern->reach ? left : meter->pattern->reach) * meter->weight;
+    work += min_of(left, meter->pattern->reach) * meter->weight;
 
     int64_t steps = meter->weight + work / BYTES_PER_STEP + meter->pattern->group_count / 32;
     return json_spend(meter->budget, steps) ? 0 : PCRE2_ERROR_CALLOUT;

@@ -1,6 +1,7 @@
 /* json_schema_value.c - see json_schema_value.h. */
 #include "broker/base/schema/json_schema_value.h"
 
+#include "common/minmax.h"
 #include "common/printable.h"
 #include "common/sort.h"
 #include "common/utf8.h"
@@ -151,7 +152,7 @@ bool json_decimal_is_multiple(struct str number, struct str divisor, struct json
 
     /* A divisor has fewer than four factors of 2 or 5 for each digit, so more zeros change nothing. */
     int64_t zeros = a.exponent - b.exponent;
-    int64_t count = a.count + (zeros < 4 * b.count ? zeros : 4 * b.count);
+    int64_t count = a.count + min_of(zeros, 4 * b.count);
     return json_spend(budget, count * (1 + b.count / 4)) && divides(&b, &a, count);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/base/schema/visitor_json.h"
 #include "common/map.h"
+#include "common/minmax.h"
 #include "common/utf8.h"
 
 #include <stdarg.h>
@@ -46,7 +47,7 @@ static enum err count_source(struct reference_walk *walk, const struct schema_so
         return ERR_LIMIT;
     }
 
-    walk->size += (size_t)(source->text.size > 0 ? source->text.size : 0);
+    walk->size += (size_t)max_of(source->text.size, 0);
     if (walk->size > SCHEMA_TOTAL_MAX) {
         buf_printf(walk->why, "The schema and its references have more than %d bytes.", SCHEMA_TOTAL_MAX);
         return ERR_LIMIT;

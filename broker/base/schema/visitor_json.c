@@ -5,6 +5,7 @@
 #include "broker/base/schema/json_number.h"
 #include "broker/base/schema/proto_json.h"
 #include "common/crypto.h"
+#include "common/minmax.h"
 #include "common/printable.h"
 
 static struct json_visitor *json_of(struct schema_visitor *visitor)
@@ -34,7 +35,7 @@ static void put_string(const struct json_visitor *json, struct str text)
 
 static bool has_room(struct json_visitor *json, int32_t size)
 {
-    return json->out->size + (size_t)(size > 0 ? size : 0) <= json->out_size_max ||
+    return json->out->size + (size_t)max_of(size, 0) <= json->out_size_max ||
            visitor_refuse(&json->visitor, ERR_LIMIT, "the record has more than %d bytes as JSON",
                           SCHEMA_DECODED_MAX);
 }

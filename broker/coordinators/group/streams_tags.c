@@ -2,6 +2,7 @@
 #include "broker/coordinators/group/streams_tags.h"
 
 #include "broker/coordinators/group/group.h"
+#include "common/minmax.h"
 
 enum { LISTED_BYTES_MAX = 1024 }; /* Of the keys in one status. */
 
@@ -21,7 +22,7 @@ const char *streams_missing_tags(const struct streams_member *member, struct are
     for (struct str key; missing.size < LISTED_BYTES_MAX && list_next(&wanted, &key);) {
         if (map_get_str(&own, key))
             continue;
-        key.size = key.size < LISTED_BYTES_MAX ? key.size : LISTED_BYTES_MAX;
+        key.size = min_of(key.size, LISTED_BYTES_MAX);
         buf_printf(&missing, "%s%.*s", missing.size ? ", " : "", STR_ARG(key));
     }
 

@@ -4,6 +4,7 @@
 #include "broker/coordinators/share/share_waits.h"
 #include "common/bugs.h"
 #include "common/check.h"
+#include "common/minmax.h"
 #include "protocol/record_iter.h"
 
 /* A producer may send any timestamp. This one is never reached, and leaves room for a delay. */
@@ -11,7 +12,7 @@
 
 static int64_t rounded(int64_t timestamp)
 {
-    return wait_round_up(timestamp < TIMESTAMP_MAX ? timestamp : TIMESTAMP_MAX);
+    return wait_round_up(min_of(timestamp, TIMESTAMP_MAX));
 }
 
 bool batch_is_due(const struct record_batch *header, int64_t timestamp_max)
@@ -77,7 +78,7 @@ enum err batch_times_read(const struct record_batch *batch, const struct times_w
     if (!batch_crc_ok(batch))
         return ERR_CORRUPT;
 
-    times->first = want->from > batch->base_offset ? want->from : batch->base_offset;
+    times->first = max_of(want->from, batch->base_offset);
     times->last = batch_last_offset(batch);
     times->ranges.count = 0;
 

@@ -3,6 +3,7 @@
 
 #include "broker/coordinators/share/share_waits.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "protocol/record_iter.h"
 
 /* A batch that is larger, in the file or decompressed, is left to a job. */
@@ -29,7 +30,7 @@ static void add_delayed(struct finder *finder, const struct batch_times *times, 
         if (range.timestamp <= timestamp_max || range.last < from)
             continue;
 
-        range.first = range.first > from ? range.first : from;
+        range.first = max_of(range.first, from);
         vec_push(&finder->sight->delayed, range);
     }
     *finder->looks -= (int32_t)(times->ranges.count * sizeof *times->ranges.items / LOOK_BYTES);
@@ -76,7 +77,7 @@ static enum err examine(struct finder *finder, const struct early_batch *batch, 
     struct share_found *found = &sight->found.items[batch->index];
     const struct batch_times *times;
 
-    from = share_next_from(&finder->leader->share, from > found->first ? from : found->first);
+    from = share_next_from(&finder->leader->share, max_of(from, found->first));
     if (found->hidden || from > found->last)
         return OK;
 

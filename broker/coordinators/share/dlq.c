@@ -9,6 +9,7 @@
 #include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "messages.h"
 #include "storage/proof.h"
 
@@ -346,19 +347,18 @@ static void describe_batch(struct dlq_write *write, const struct partition *sour
     const struct share_leader *leader = write->leader;
     const struct coordinators *coordinators = coordinators_of(leader);
     int32_t limit = (int32_t)topic_setting_int(coordinators->settings, name, "max.message.bytes");
-    int32_t unpacked = limit < BATCH_UNPACKED_MAX ? limit : BATCH_UNPACKED_MAX;
+    int32_t unpacked = min_of(limit, BATCH_UNPACKED_MAX);
     struct share_run *runs = arena_alloc(&write->arena, RUNS_MAX * sizeof *runs);
-    write->spec =
-        (struct dlq_spec){.group = arena_str(&write->arena, leader->id.group),
-                          .topic = arena_str(&write->arena, str_of(source->topic)),
-                          .partition = leader->id.partition,
-                          .timestamp = replicas_stamp(coordinators->replicas),
-                          .runs = runs,
-                          .run_count = share_archiving(&leader->share, runs, RUNS_MAX),
-                          .copy_from = INT64_MAX,
-                          .batch_bytes = limit < BATCH_BYTES ? limit : BATCH_BYTES,
-                          .record_bytes = limit,
-                          .unpacked_max = (size_t)(unpacked > UNPACKED_BYTES ? unpacked : UNPACKED_BYTES)};
+    write->spec = (struct dlq_spec){.group = arena_str(&write->arena, leader->id.group),
+                                    .topic = arena_str(&write->arena, str_of(source->topic)),
+                                    .partition = leader->id.partition,
+                                    .timestamp = replicas_stamp(coordinators->replicas),
+                                    .runs = runs,
+                                    .run_count = share_archiving(&leader->share, runs, RUNS_MAX),
+                                    .copy_from = INT64_MAX,
+                                    .batch_bytes = min_of(limit, BATCH_BYTES),
+                                    .record_bytes = limit,
+                                    .unpacked_max = (size_t)max_of(unpacked, UNPACKED_BYTES)};
     /* The topic's compression.type or segment.bytes can reject a batch within the limit. Then one record is
      * written alone, and if that fails too, without its key and value. */
     if (leader->dlq.too_large > 0)

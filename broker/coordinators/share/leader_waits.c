@@ -4,6 +4,7 @@
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "messages.h"
 
 enum {
@@ -183,7 +184,7 @@ int64_t leader_waits_changed(struct share_leader *leader)
 
     int64_t due_ms = waiting_next_due_ms(&leader->share.waiting);
     int64_t tick_ms = (env_now(coordinators_of(leader)->env) / TICK_MS + 1) * TICK_MS;
-    return due_ms < tick_ms ? due_ms : tick_ms;
+    return min_of(due_ms, tick_ms);
 }
 
 void leader_waits_on_timer(struct share_leader *leader)

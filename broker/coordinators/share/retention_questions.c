@@ -62,8 +62,8 @@ static void on_answer(void *context, int16_t error, const void *result)
     const struct waiting_group *group = &groups->list.items[question->group++];
     int64_t start = is_no_reader ? INT64_MAX : start_of(question, group->name, result);
     if (start < answer->end_offset && !has_bug(BUG_JOBS_EXPIRE)) {
-        answer->start_offset = min_i64(answer->start_offset, start);
-        answer->wait_ms = max_i64(answer->wait_ms, group->wait_ms);
+        answer->start_offset = min_of(answer->start_offset, start);
+        answer->wait_ms = max_of(answer->wait_ms, group->wait_ms);
     }
     go_on(question);
 }

@@ -132,12 +132,12 @@ static void take_in_batch(struct intake *intake, int64_t last)
             intake->delayed++;
 
         int64_t next_delayed = intake->delayed_count > 0 ? intake->delayed->first : INT64_MAX;
-        int64_t count = min_i64(last + 1 - intake->at, intake->room.all);
+        int64_t count = min_of(last + 1 - intake->at, intake->room.all);
         if (next_delayed > intake->at) {
-            count = min_i64(count, next_delayed - intake->at);
+            count = min_of(count, next_delayed - intake->at);
             intake->room.in_flight -= count;
         } else {
-            count = min_i64(min_i64(count, intake->delayed->last + 1 - intake->at), intake->room.waiting);
+            count = min_of(min_of(count, intake->delayed->last + 1 - intake->at), intake->room.waiting);
             intake->room.waiting -= count;
         }
 
@@ -197,7 +197,7 @@ struct share_figures share_figures(const struct share *share)
     for (size_t i = 0; i < share->runs.count && figures.due_since_ms < 0; i++) {
         const struct share_run *run = &share->runs.items[i];
         if (!share_is_finished(&run->batch))
-            figures.lag_offset = min_i64(figures.lag_offset, run->batch.first);
+            figures.lag_offset = min_of(figures.lag_offset, run->batch.first);
         if (run->has_waited)
             figures.due_since_ms = run->until_ms + wall_offset_ms;
     }

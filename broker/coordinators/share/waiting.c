@@ -3,6 +3,7 @@
 
 #include "common/backoff.h"
 #include "common/check.h"
+#include "common/minmax.h"
 
 /* The two clocks are read one after the other, so their difference varies a little without a jump. */
 enum { CLOCK_NOISE_MS = 20 };
@@ -99,7 +100,7 @@ int64_t wait_backoff_ms(const struct wait_rules *rules, int32_t deliveries, uint
 
     int64_t wait_ms = backoff_doubled_ms(deliveries - 1, rules->backoff_ms, rules->backoff_ms_max);
     wait_ms += wait_ms * jitter / UINT8_MAX / 5;
-    return wait_ms < rules->backoff_ms_max ? wait_ms : rules->backoff_ms_max;
+    return min_of(wait_ms, rules->backoff_ms_max);
 }
 
 static int64_t due_time_of(const struct wait_rules *rules, const struct waiting_range *range,

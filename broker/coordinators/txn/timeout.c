@@ -1,6 +1,8 @@
 /* timeout.c - see timeout.h. */
 #include "broker/coordinators/txn/timeout.h"
 
+#include "common/minmax.h"
+
 #define AGE_HEADER "cairn.age"
 
 enum {
@@ -26,7 +28,7 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
 {
     if (value < least)
         return least;
-    return value > most ? most : value;
+    return min_of(value, most);
 }
 
 struct record_header timeout_header(const struct txn *txn, struct buf *bytes)

@@ -18,6 +18,7 @@
 #include "common/bugs.h"
 #include "common/crc32c.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 enum { BUSY_TICK_MS = 100, IDLE_TICK_MS = 500, GRACE_MS_MAX = 60000, INTEREST_MS = 30000 };
 enum { INQUIRY_IDLE_MS = 10000 }; /* After this without a repetition, its command has given up. */
@@ -63,7 +64,7 @@ int64_t balancer_repair_in_ms(const struct balancer *balancer, const struct watc
         return -1;
 
     int64_t left_ms = has_bug(BUG_REPAIR_AT_ONCE) ? 0 : balancer->settings.threshold_ms - (now_ms - since_ms);
-    return left_ms > held_ms(balancer, watched->id) ? left_ms : held_ms(balancer, watched->id);
+    return max_of(left_ms, held_ms(balancer, watched->id));
 }
 
 static enum repair_wait repair_wait_of(const struct balancer *balancer, const struct watched_broker *watched,

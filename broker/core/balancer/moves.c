@@ -9,6 +9,7 @@
 
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 enum { STARTS_MAX = 200 }; /* In one tick. */
 enum { NO_GROUND_MS_MIN = 10000, NO_GROUND_INTERVALS = 4, BATCH_BYTES_MAX = 100 << 20, MS_PER_S = 1000 };
@@ -51,7 +52,7 @@ void moves_take_plan(struct balancer *balancer, int64_t now_ms)
 /* After a batch, a replica pauses until its share of the throttle has paid for that. */
 static int64_t throttle_pause_ms(const struct balancer *balancer, const struct own_move *move)
 {
-    int64_t bytes = move->gained_bytes < BATCH_BYTES_MAX ? move->gained_bytes : BATCH_BYTES_MAX;
+    int64_t bytes = min_of(move->gained_bytes, BATCH_BYTES_MAX);
     int64_t rate = balancer->settings.throttle_bytes;
     return rate > 0 ? bytes * balancer->settings.moves_max * MS_PER_S / rate : 0;
 }

@@ -1,5 +1,6 @@
 /* needed.c - the second goal: lost replicas, brokers that are being removed, replication factors. */
 #include "broker/core/balancer/planner.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -184,7 +185,7 @@ static void add_replicas(struct planner *planner, int32_t index)
     struct stall stall = {.reason = MOVE_REPLICATION, .broker_id = -1};
     while (!meta_is_moving(state) && placed->after.count < planner_topic(planner, index)->wanted_factor &&
            put_replica(planner, index, placed->after.count, stall))
-        done = done < MOVE_REPLICATION ? done : MOVE_REPLICATION;
+        done = min_of(done, MOVE_REPLICATION);
 
     if (!ids_eq(&placed->before, &placed->after))
         planner_add_move(planner, index, done);

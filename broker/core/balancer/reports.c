@@ -1,6 +1,7 @@
 /* reports.c - collects the pages of the brokers' reports; see lifecycle/usage.h for the other end. */
 #include "broker/base/metadata/reach.h"
 #include "broker/core/balancer/state.h"
+#include "common/minmax.h"
 
 /* Of one report. A broker may still have replicas of topics that were deleted. */
 enum { REPORT_REPLICAS_MAX = 1000000, DELETED_REPLICAS_MAX = 100000 };
@@ -35,7 +36,7 @@ static int64_t clamp(int64_t value, int64_t most)
 {
     if (value < 0)
         return 0;
-    return value < most ? value : most;
+    return min_of(value, most);
 }
 
 static struct usage_report *begin_report(const struct broker_heartbeat_request *page, int64_t now_ms)

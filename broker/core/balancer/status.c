@@ -5,6 +5,7 @@
  * Sizes, waiting moves and stalls are those of the last plan, without the repair of a broker that is back.
  */
 #include "broker/core/balancer/state.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -262,7 +263,7 @@ void balancer_describe(const struct balancer *balancer, const struct balancer_ca
     struct status status = {
         .balancer = balancer, .image = controller->image, .plan = plan, .call = call, .response = response};
 
-    status.moves_max = moves_max < LISTED_MOVES_MAX ? moves_max : LISTED_MOVES_MAX;
+    status.moves_max = min_of(moves_max, LISTED_MOVES_MAX);
     status.moves_max = moves_max > 0 ? status.moves_max : 0;
     response->controller_id = controller->settings.node_id;
     response->is_enabled = settings.is_enabled;

@@ -8,6 +8,7 @@
  */
 #include "broker/base/metadata/min_isr.h"
 #include "broker/core/balancer/state.h"
+#include "common/minmax.h"
 #include "common/shell_word.h"
 
 enum { SILENCE_MS = 3000 };   /* A node that was not heard for so long counts as stopped. */
@@ -35,11 +36,6 @@ static bool falls_short(const struct controller *controller, const struct id_lis
     return ids_has(isr, id) && left < needed;
 }
 
-static int32_t least(int32_t a, int32_t b)
-{
-    return a < b ? a : b;
-}
-
 /* A running reassignment may end before the broker is stopped, so the ISR after it counts too. */
 static bool endangers(const struct controller *controller, const struct meta_partition *partition, int32_t id,
                       int64_t since_ms, int32_t min_isr)
@@ -52,8 +48,8 @@ static bool endangers(const struct controller *controller, const struct meta_par
 
     int32_t target = meta_target(partition).count;
     return falls_short(controller, &partition->isr, id, since_ms,
-                       least(min_isr_of(min_isr, partition), partition->replicas.count)) ||
-           falls_short(controller, &later, id, since_ms, least(min_isr_for(min_isr, target), target));
+                       min_of(min_isr_of(min_isr, partition), partition->replicas.count)) ||
+           falls_short(controller, &later, id, since_ms, min_of(min_isr_for(min_isr, target), target));
 }
 
 static const char *remedy_for(const struct topic *topic, const struct meta_partition *partition,

@@ -2,6 +2,7 @@
 #include "broker/core/balancer/planner.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { DOWN_PERCENT_MAX = 40, PERCENT = 100 };
 
@@ -180,7 +181,7 @@ static void read_report(struct planner *planner, const struct map *firsts, int32
             continue;
 
         struct balance_partition *placed = &planner->balance.partitions[index];
-        placed->size = replica->size > placed->size ? replica->size : placed->size;
+        placed->size = max_of(replica->size, placed->size);
         partition->has_size |= replica->is_in_sync;
         if (slot >= 0 && partition->disk[slot] < 0)
             note_replica(own, partition, slot, replica);
@@ -256,8 +257,8 @@ static struct room room_of(const struct planner *planner, int32_t place, double 
                                         planner->plan->settings.disk_load_max - margin);
         if (has_bug(BUG_DISK_OVERFILLED))
             bytes = disk->total_bytes;
-        room.best = bytes > room.best ? bytes : room.best;
-        room.all += bytes > 0 ? bytes : 0;
+        room.best = max_of(bytes, room.best);
+        room.all += max_of(bytes, 0);
         room.capacity += disk->total_bytes;
     }
 

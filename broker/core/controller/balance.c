@@ -256,8 +256,8 @@ static int32_t pick_by_size(const struct balance_work *work, int32_t from, int32
 {
     const struct band *band = &work->bytes;
     int64_t has = bytes_of(work, from), lacks = bytes_of(work, to);
-    int64_t limit = min_i64(has - band->low, band->high - lacks);
-    int64_t wanted = min_i64(limit, max_i64(has - band->high, band->low - lacks));
+    int64_t limit = min_of(has - band->low, band->high - lacks);
+    int64_t wanted = min_of(limit, max_of(has - band->high, band->low - lacks));
     struct choice best = {.index = -1};
     int32_t index;
     for (size_t i = 0; limit > 0 && (index = next_candidate(work, from, i, best.index >= 0)) >= 0; i++) {
@@ -299,7 +299,7 @@ static int32_t pick_by_cost(const struct balance_work *work, int32_t from, int32
 /* How much can go from one to the other before they are further apart than they were, or than they may be? */
 static int64_t leeway(const struct band *band, int64_t from, int64_t to)
 {
-    return min_i64(max_i64(band->high, from) - to, from - min_i64(band->low, to));
+    return min_of(max_of(band->high, from) - to, from - min_of(band->low, to));
 }
 
 /* -1: none can move. */
@@ -416,8 +416,8 @@ void balance_even_load(struct balance_work *work)
 static struct band band_of(int64_t total, int32_t brokers, int32_t percent, int64_t slack)
 {
     int64_t mean = total / brokers, up = total % brokers ? 1 : 0;
-    slack = max_i64(slack, total / brokers * percent / 100);
-    return (struct band){mean - slack, max_i64(mean + up, mean + slack)};
+    slack = max_of(slack, total / brokers * percent / 100);
+    return (struct band){mean - slack, max_of(mean + up, mean + slack)};
 }
 
 static void set_biases(struct balance_work *work)

@@ -5,6 +5,7 @@
  * its neighbour, which gives one to the next. The search runs over brokers, not partitions.
  */
 #include "broker/core/controller/balance_work.h"
+#include "common/minmax.h"
 
 struct link { /* A partition that one broker has led, with another one among its followers. */
     int32_t index;
@@ -108,7 +109,7 @@ static bool pass_leader(struct search *search, int32_t from)
     int64_t has = leaders_of(search, from), fewest = has;
 
     for (int32_t i = 0; i < work->order_count; i++)
-        fewest = leaders_of(search, work->order[i]) < fewest ? leaders_of(search, work->order[i]) : fewest;
+        fewest = min_of(leaders_of(search, work->order[i]), fewest);
     if (!is_worthwhile(&work->leaders, has, fewest))
         return false;
 

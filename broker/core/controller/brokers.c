@@ -513,7 +513,7 @@ int64_t controller_deadline(const struct controller *controller)
             live->heard_ms + controller->session_ms < next)
             next = live->heard_ms + controller->session_ms;
     policies_each(row, controller, deadline)
-        next = min_i64(next, (*row)->deadline(controller));
-    next = min_i64(next, controller_silence_deadline(controller));
-    return min_i64(next, controller_tokens_deadline(controller));
+        next = min_of(next, (*row)->deadline(controller));
+    next = min_of(next, controller_silence_deadline(controller));
+    return min_of(next, controller_tokens_deadline(controller));
 }

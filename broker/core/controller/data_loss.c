@@ -5,6 +5,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/tiers.h"
+#include "common/minmax.h"
 
 const char *data_loss_obstacle(const struct controller *controller, const struct meta_partition *partition)
 {
@@ -77,7 +78,7 @@ struct str data_loss_describe(const struct controller *controller, const struct 
     struct str topic = str_of(image_topic_by_id(controller->image, before->topic_id)->name);
     struct tier_state tier = image_tier_state(controller->image, topic, before->index);
     struct backup_state backup = image_backup_state(controller->image, topic, before->index);
-    long long end = log->end_offset > tier.head.end ? log->end_offset : tier.head.end;
+    long long end = max_of(log->end_offset, tier.head.end);
     long long committed = known_committed(controller, before), backed_up = backup_stable_end(&backup);
 
     struct str text =

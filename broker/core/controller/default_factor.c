@@ -4,6 +4,7 @@
 #include "broker/base/metadata/balancing.h"
 #include "broker/base/metadata/cordons.h"
 #include "broker/base/metadata/levels.h"
+#include "common/minmax.h"
 
 int32_t default_factor(const struct controller *controller)
 {
@@ -14,7 +15,7 @@ int32_t default_factor(const struct controller *controller)
     int32_t open = count_open_brokers(controller->image);
     if (open == 0) /* The placement fails, and says why. */
         return 1;
-    return open < factor ? open : factor;
+    return min_of(open, factor);
 }
 
 int32_t image_growing_factor(const struct image *image, struct str topic)

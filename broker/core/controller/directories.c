@@ -4,6 +4,7 @@
 #include "broker/base/metadata/fields.h"
 #include "broker/base/metadata/recovery.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -199,7 +200,7 @@ void directories_record_stamps(struct controller *controller, int32_t broker_id)
 static int64_t record_interval_ms(const struct controller *controller)
 {
     int64_t ms = (int64_t)controller->image->brokers.count * RECORD_INTERVAL_MS_PER_BROKER;
-    return ms < RECORD_INTERVAL_MS_MAX ? ms : RECORD_INTERVAL_MS_MAX;
+    return min_of(ms, RECORD_INTERVAL_MS_MAX);
 }
 
 void directories_on_heartbeat(struct controller *controller, struct live_broker *live,

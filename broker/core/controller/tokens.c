@@ -18,7 +18,7 @@ static int64_t later(int64_t now_ms, int64_t by_ms)
 static int64_t span(const struct controller *controller, const char *setting, int64_t asked_ms)
 {
     int64_t most = config_int(controller->settings.config, setting);
-    return asked_ms > 0 ? min_i64(asked_ms, most) : most;
+    return asked_ms > 0 ? min_of(asked_ms, most) : most;
 }
 
 /* Why nobody can have tokens here. */
@@ -93,8 +93,7 @@ void controller_create_token(struct controller *controller,
     for (int32_t i = 0; i < info.renewer_count; i++)
         info.renewers[i] = request->renewers.items[i].principal_name;
     info.max_ms = later(now, span(controller, "delegation.token.max.lifetime.ms", request->max_lifetime_ms));
-    info.expires_ms =
-        min_i64(info.max_ms, later(now, span(controller, "delegation.token.expiry.time.ms", 0)));
+    info.expires_ms = min_of(info.max_ms, later(now, span(controller, "delegation.token.expiry.time.ms", 0)));
     response->principal_type = response->token_requester_principal_type = STR("User");
     response->principal_name = info.owner;
     response->token_requester_principal_name = user;
@@ -147,7 +146,7 @@ void controller_renew_token(struct controller *controller,
     if (error)
         return;
     int64_t by_ms = span(controller, "delegation.token.expiry.time.ms", request->renew_period_ms);
-    response->expiry_timestamp_ms = info.expires_ms = min_i64(info.max_ms, later(now, by_ms));
+    response->expiry_timestamp_ms = info.expires_ms = min_of(info.max_ms, later(now, by_ms));
     decide(controller, META_TOKEN, &info);
 }
 
@@ -166,7 +165,7 @@ void controller_expire_token(struct controller *controller,
     if (error)
         return;
     response->expiry_timestamp_ms = info.expires_ms =
-        by_ms < 0 ? now : min_i64(info.max_ms, later(now, by_ms));
+        by_ms < 0 ? now : min_of(info.max_ms, later(now, by_ms));
     decide(controller, by_ms < 0 ? META_TOKEN_GONE : META_TOKEN, &info);
 }
 

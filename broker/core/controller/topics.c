@@ -168,7 +168,7 @@ static int16_t check_configs(const struct controller *controller,
     enum { SPARE = 100 }; /* For those that are there no more, and that are given twice. */
     if (asked->configs.count > (int32_t)topic_option_count + SPARE)
         return refuse(message, KE_INVALID_REQUEST, STR("Too many topic configs."));
-    struct config_edit *edits = arena_alloc(arena, (size_t)max_i64(asked->configs.count, 0) * sizeof *edits);
+    struct config_edit *edits = arena_alloc(arena, (size_t)max_of(asked->configs.count, 0) * sizeof *edits);
     struct buf why = {0};
     int16_t error = KE_NONE;
     next->edits = edits;

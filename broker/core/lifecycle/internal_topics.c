@@ -8,6 +8,7 @@
 #include "broker/core/controller/default_factor.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 #include "messages.h"
 
 enum { CHECK_MS = 1000, RETRY_MS = 60000, TIMEOUT_MS = 10000 };
@@ -96,7 +97,7 @@ struct target {
 static int32_t plan_topic(struct plan *plan, const struct topic *topic, struct target target)
 {
     const struct internal_growth *growth = plan->growth;
-    int32_t wanted = plan->candidates.count < target.factor ? plan->candidates.count : target.factor;
+    int32_t wanted = min_of(plan->candidates.count, target.factor);
     int32_t min_isr = min_isr_for(min_isr_config(&growth->view->settings, str_of(topic->name)), wanted);
     /* With no replica to spare, writes would need every one of these brokers. */
     if (wanted < target.factor && wanted <= min_isr)
@@ -107,7 +108,7 @@ static int32_t plan_topic(struct plan *plan, const struct topic *topic, struct t
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *partition = &topic->partitions[i];
         int32_t has = partition->replicas.count - partition->removing.count;
-        fewest = has < fewest ? has : fewest;
+        fewest = min_of(has, fewest);
         if (wanted <= target.reached || has >= wanted || partition->leader != growth->runtime->id ||
             meta_is_moving(partition) || plan->moving == MOVES_MAX)
             continue;
@@ -146,7 +147,7 @@ static void plan_internal(struct plan *plan, int index)
         return;
 
     int32_t fewest = plan_topic(plan, topic, (struct target){factor, *reached, own->replicas});
-    *reached = fewest > *reached ? fewest : *reached;
+    *reached = max_of(fewest, *reached);
 }
 
 static void plan_marked(struct plan *plan)

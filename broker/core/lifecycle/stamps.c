@@ -3,6 +3,7 @@
 
 #include "broker/core/cluster/dirs.h"
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 
 enum { START_WAIT_MS = 3000, SHUTDOWN_WAIT_MS = 500 };
 
@@ -79,9 +80,8 @@ static void start_jobs(struct registration *registration)
         job->registration = registration;
         job->dir = dir;
         job->syncs_name = !dir->is_stamped;
-        job->stamp = (struct dir_stamp){.stamp = (dir->stamp.stamp > least ? dir->stamp.stamp : least) + 1,
-                                        .number = number,
-                                        .slot = !dir->stamp.slot};
+        job->stamp = (struct dir_stamp){
+            .stamp = max_of(dir->stamp.stamp, least) + 1, .number = number, .slot = !dir->stamp.slot};
         dir->stamping = true;
         registration->stamps.jobs++;
         replicas->env->ops->submit(replicas->env, &job->job);

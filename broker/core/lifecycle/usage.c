@@ -2,6 +2,7 @@
 #include "broker/core/lifecycle/usage.h"
 
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 
 enum { PAGE_REPLICAS = 2000 }; /* About 60 KB. */
 
@@ -76,5 +77,5 @@ void usage_put_page(struct usage_pages *usage, struct replicas *replicas,
     request->usage_disks.items = usage->disks.items;
     request->usage_disks.count = (int32_t)usage->disks.count;
     request->usage_replicas.items = total ? usage->replicas.items + usage->first : NULL;
-    request->usage_replicas.count = left < PAGE_REPLICAS ? left : PAGE_REPLICAS;
+    request->usage_replicas.count = min_of(left, PAGE_REPLICAS);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/core/quorum/quorum.h"
 #include "common/check.h"
+#include "common/minmax.h"
 
 /* Observers can be hundreds and depose nobody: they wait as long, with fewer probes. */
 enum { PROBES = 8, OBSERVER_PROBES = 2 };
@@ -28,7 +29,7 @@ int32_t leader_probe_fetch_wait_ms(const struct quorum *quorum)
     if (raft_is_voter(&quorum->raft) && leader_probe_is_enabled(quorum))
         return FETCH_WAIT_SHORT_MS;
     int32_t most_ms = quorum->raft.config.fetch_ms / 2; /* Or an idle leader would look like a lost one. */
-    return most_ms < FETCH_WAIT_MS ? most_ms : FETCH_WAIT_MS;
+    return min_of(most_ms, FETCH_WAIT_MS);
 }
 
 int64_t leader_probe_early_ms(const struct quorum *quorum, int32_t wait_ms)
@@ -55,7 +56,7 @@ static void schedule_next(struct quorum *quorum, int64_t after_ms)
     int64_t now_ms = env_now(quorum->runtime->env);
     int intervals = raft_is_voter(&quorum->raft) || probe->accepted ? 1 : PROBES - OBSERVER_PROBES + 1;
     int64_t due_ms = after_ms + intervals * raft_probe_interval_ms(&quorum->raft, now_ms);
-    probe->due_ms = due_ms > now_ms ? due_ms : now_ms;
+    probe->due_ms = max_of(due_ms, now_ms);
     timer_set(&quorum->runtime->timers, &probe->timer, probe->due_ms);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/core/controller/policies/owners.h"
 #include "broker/core/quorum/quorum.h"
+#include "common/minmax.h"
 
 enum { WAIT_MS_MAX = 2000 };
 
@@ -120,7 +121,7 @@ static void on_timer(struct timer *timer)
 
 static int64_t wait_ms_of(const struct quorum *quorum, const struct request *request)
 {
-    int64_t wait_ms = quorum->raft.config.fetch_ms < WAIT_MS_MAX ? quorum->raft.config.fetch_ms : WAIT_MS_MAX;
+    int64_t wait_ms = min_of(quorum->raft.config.fetch_ms, WAIT_MS_MAX);
 
     /* Such a request always waits to the end, and the node's heartbeats wait behind it. */
     return is_from_auto_join(request) ? wait_ms / 4 : wait_ms;

@@ -2,6 +2,7 @@
 #include "broker/core/replica/arrivals.h"
 
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -110,7 +111,7 @@ static int64_t end_in_absent_dir(const struct replicas *replicas, const char *na
     intptr_t most = 0;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         intptr_t end_plus_one = (intptr_t)map_get_str(&replicas->dirs.items[i]->ends_elsewhere, str_of(name));
-        most = end_plus_one > most ? end_plus_one : most;
+        most = max_of(end_plus_one, most);
     }
     return most - 1;
 }

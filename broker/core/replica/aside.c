@@ -6,6 +6,7 @@
 #include "broker/core/replica/strays.h"
 #include "broker/core/replica/tiered.h"
 #include "broker/core/replica/wall_clock.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -154,14 +155,14 @@ static struct aside_manifest describe_partition(const struct partition *partitio
     int64_t own_ms = env_wall(partition->replicas->env), believed_ms = replicas_wall(partition->replicas);
     struct aside_manifest manifest = {.topic_id = partition->topic_id,
                                       .partition = partition->index,
-                                      .time_ms = own_ms > believed_ms ? own_ms : believed_ms};
+                                      .time_ms = max_of(own_ms, believed_ms)};
     snprintf(manifest.topic, sizeof manifest.topic, "%s", partition->topic);
     return manifest;
 }
 
 static void describe_committed(struct aside_manifest *manifest, const struct plog *log, int64_t watermark)
 {
-    manifest->high_watermark = watermark < log->end_offset ? watermark : log->end_offset;
+    manifest->high_watermark = min_of(watermark, log->end_offset);
     manifest->committed_epoch = epochs_at(&log->epochs, manifest->high_watermark - 1);
 }
 
@@ -174,7 +175,7 @@ struct aside_manifest aside_describe(const struct partition *partition, int64_t 
     manifest.first_offset = first_offset;
     manifest.end_offset = log->end_offset;
     manifest.last_epoch = epochs_at(&log->epochs, log->end_offset - 1);
-    describe_committed(&manifest, log, current > old ? current : old);
+    describe_committed(&manifest, log, max_of(current, old));
     return manifest;
 }
 

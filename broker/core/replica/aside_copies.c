@@ -11,6 +11,7 @@
 #include "broker/core/replica/strays.h"
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -226,8 +227,7 @@ static bool allows(struct partition *partition, int64_t offset, bool is_passed)
     bool is_follower = partition->role == PARTITION_FOLLOWER;
     verify(!loops_on_data_loop(partition->replicas->loops));
 
-    struct aside_manifest wanted =
-        aside_describe(partition, offset > log->start_offset ? offset : log->start_offset);
+    struct aside_manifest wanted = aside_describe(partition, max_of(offset, log->start_offset));
     enum aside_verdict verdict = aside_judge_truncation(
         &(struct aside_facts){.first_offset = wanted.first_offset,
                               .end_offset = wanted.end_offset,

@@ -6,6 +6,7 @@
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 void backed_up_free(struct partition *partition)
 {
@@ -89,5 +90,5 @@ void backed_up_move_start(struct partition *partition)
 int64_t backed_up_cleanable(const struct partition *partition, int64_t offset)
 {
     int64_t cleanable = partition->backup ? partition->backup->cleanable : offset;
-    return cleanable < offset ? cleanable : offset;
+    return min_of(cleanable, offset);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/core/replica/offset_checkpoints.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 static struct checkpoint_wait *wait_of(struct list *link)
 {
@@ -189,7 +190,7 @@ int64_t follower_limit_value(const struct partition *partition, enum checkpoint 
         return value;
 
     int64_t limit = which == CHECKPOINT_RECOVERY ? self->recovery_limit : self->limit;
-    return value < limit ? value : limit;
+    return min_of(value, limit);
 }
 
 /* A follower that cannot write checkpoints must not hold DeleteRecords up: deleting may be the cure. */

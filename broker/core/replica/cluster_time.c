@@ -2,6 +2,7 @@
 #include "broker/core/replica/cluster_time.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "common/sort.h"
 
 #include <stdlib.h>
@@ -23,7 +24,7 @@ void cluster_time_init(struct cluster_time *time, int64_t now_ms)
 
 struct time_range time_range_of(int64_t *offsets, size_t count, size_t majority)
 {
-    size_t needed = majority > 2 ? majority : 2;
+    size_t needed = max_of(majority, 2);
     if (count < needed)
         return (struct time_range){EARLIEST_UNKNOWN, LATEST_UNKNOWN};
 
@@ -35,7 +36,7 @@ static int64_t move_into(struct time_range range, int64_t offset_ms)
 {
     if (offset_ms < range.earliest_ms)
         return range.earliest_ms;
-    return offset_ms > range.latest_ms ? range.latest_ms : offset_ms;
+    return min_of(offset_ms, range.latest_ms);
 }
 
 void cluster_time_take(struct cluster_time *time, struct time_range range)
@@ -86,7 +87,7 @@ int64_t cluster_time_for_cut(const struct cluster_time *time, struct clock_readi
         return stamp_ms;
 
     /* A time that goes on from the recorded one is late. */
-    return agreed_ms > reached_ms ? agreed_ms : reached_ms;
+    return max_of(agreed_ms, reached_ms);
 }
 
 int64_t cluster_time_error_ms(const struct cluster_time *time, struct clock_reading own)

@@ -4,6 +4,7 @@
 #include "broker/core/replica/backed_up.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
+#include "common/minmax.h"
 
 #define STORE(field, value) __atomic_store_n(&out->field, value, __ATOMIC_RELEASE)
 #define LOAD(field) (figures.field = __atomic_load_n(&published->field, __ATOMIC_ACQUIRE))
@@ -15,7 +16,7 @@ static void store_copy_lag(const struct partition *partition, struct partition_f
     int64_t from = partition->tier ? partition->tier->state.head.end : INT64_MAX, bytes = 0, segments = 0;
     if (partition->backup)
         from = backup_end(&partition->backup->state);
-    from = from > log->start_offset ? from : log->start_offset;
+    from = max_of(from, log->start_offset);
 
     for (size_t next = log->segments.count - 1; next > 0 && log->segments.items[next]->base > from; next--) {
         const struct segment *segment = log->segments.items[next - 1];

@@ -100,8 +100,8 @@ static bool is_current(const struct partition *a, const struct partition *b)
 static int64_t recorded_start(const struct partition *partition, const char *name)
 {
     const struct plog *log = partition->log;
-    int64_t start = max_i64(log_dir_offset(partition->dir, CHECKPOINT_START, name, 0), log->marked_start);
-    return min_i64(start, log->start_offset);
+    int64_t start = max_of(log_dir_offset(partition->dir, CHECKPOINT_START, name, 0), log->marked_start);
+    return min_of(start, log->start_offset);
 }
 
 /*

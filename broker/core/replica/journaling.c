@@ -3,6 +3,7 @@
 
 #include "broker/core/replica/ownership.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 /* To write this much of a partition twice costs more than to sync its segment. */
 enum { LARGE_BYTES = 256 << 10 };
@@ -86,7 +87,7 @@ void journaling_advance(struct partition *partition)
 void journaling_note_sync(struct partition *partition)
 {
     struct journal_run *run = &partition->journal_run;
-    int64_t bytes = run->new_bytes < 4 * LARGE_BYTES ? run->new_bytes : 4 * LARGE_BYTES;
+    int64_t bytes = min_of(run->new_bytes, 4 * LARGE_BYTES);
     run->mean_bytes += (bytes - run->mean_bytes) / 4;
     run->new_bytes = 0;
 }

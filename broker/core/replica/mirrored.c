@@ -5,6 +5,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 /* Offsets in a segment's index are 32 bits wide, so a longer gap is bridged by empty batches: up to 1024. */
@@ -82,9 +83,7 @@ struct log_moment partition_cleanable(const struct partition *partition, int64_t
     if (partition->mirror.phase == PHASE_LOCAL)
         return now;
 
-    return (struct log_moment){then.stable_offset < now.stable_offset ? then.stable_offset
-                                                                      : now.stable_offset,
-                               then.wall_ms < wall_ms ? then.wall_ms : wall_ms};
+    return (struct log_moment){min_of(then.stable_offset, now.stable_offset), min_of(then.wall_ms, wall_ms)};
 }
 
 struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int32_t epoch)
@@ -117,7 +116,7 @@ static int64_t limit_first_fetch(const struct partition *partition, int32_t repl
 {
     const struct isr *isr = &partition->isr;
     int64_t remote_end = partition->tier ? partition->tier->state.head.end : 0;
-    int64_t limit = remote_end > isr->epoch_start ? remote_end : isr->epoch_start;
+    int64_t limit = max_of(remote_end, isr->epoch_start);
     if (partition->mirror.phase != PHASE_COPYING || epoch_end <= limit)
         return epoch_end;
 
@@ -223,8 +222,7 @@ static enum err bridge_gap(struct partition *partition, const struct record_batc
         struct buf bytes = {0};
         int64_t gap = next->base_offset - log->end_offset;
         /* The last epoch here may have ended earlier at the source. */
-        mirrored_put_filler(log->end_offset + (gap < SPAN_MAX ? gap : SPAN_MAX) - 1, next->leader_epoch,
-                            &bytes);
+        mirrored_put_filler(log->end_offset + min_of(gap, SPAN_MAX) - 1, next->leader_epoch, &bytes);
         err = append_run(partition, bytes.data, bytes.size, now_ms);
         buf_free(&bytes);
     }
@@ -253,7 +251,7 @@ static bool next_batch(const struct partition *partition, struct source_batches 
     if (err || batch_next_offset(batch) > batches->limit)
         return false;
     if (batch->leader_epoch < 0) {
-        batch->leader_epoch = end.epoch > 0 ? end.epoch : 0;
+        batch->leader_epoch = max_of(end.epoch, 0);
         batch_stamp(batches->data + at, batch->base_offset, batch->leader_epoch);
     }
     batches->epoch = batch->leader_epoch;
@@ -310,7 +308,7 @@ void mirrored_append(struct partition *partition, struct source_batches *batches
 void mirrored_follow_start(struct partition *partition, int64_t source_start)
 {
     int64_t watermark = partition->isr.high_watermark;
-    int64_t start = source_start < watermark ? source_start : watermark;
+    int64_t start = min_of(source_start, watermark);
     if (partition->tier)
         tiered_want_start(partition, start);
     if (partition->tier || start <= partition->log->start_offset)
@@ -323,7 +321,7 @@ void mirrored_prepare_cut(struct partition *partition, int64_t offset, bool rest
 {
     struct plog *log = partition->log;
     int64_t kept = restart ? 0 : offset;
-    log->recovery_point = kept < log->recovery_point ? kept : log->recovery_point;
+    log->recovery_point = min_of(kept, log->recovery_point);
     partition_publish(partition);
 }
 
@@ -335,7 +333,7 @@ enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart)
     verify(partition->mirror.phase == PHASE_COPYING);
     enum err err = restart || offset <= log->start_offset ? partition_begin_at(partition, offset)
                                                           : plog_cut_end(log, offset);
-    isr->high_watermark = isr->high_watermark < log->end_offset ? isr->high_watermark : log->end_offset;
+    isr->high_watermark = min_of(isr->high_watermark, log->end_offset);
     isr->epoch_start = log->end_offset; /* See limit_first_fetch(). */
     for (int32_t i = 0; i < isr->count; i++)
         isr->followers[i].end_offset = isr->followers[i].start_offset = -1;

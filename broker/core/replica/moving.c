@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/balancing.h"
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 
 /* Unused time is saved up for so long, which lets the fetches grow on a link with a long round trip. */
 enum { SAVED_MS = 200, FETCH_BYTES_MIN = 32 * 1024, LARGE_FETCH_BYTES = 4 * FETCH_BYTES_MIN };
@@ -55,7 +56,7 @@ static double bytes_per_ms(const struct partition *partition)
 static double saved_ms(const struct move_pace *pace, int64_t now_ms)
 {
     double saved = pace->paid_ms > 0 ? (double)now_ms - pace->paid_ms : 0;
-    return saved < SAVED_MS ? saved : SAVED_MS;
+    return min_of(saved, SAVED_MS);
 }
 
 int32_t move_pace_fetch_bytes(const struct move_pace *pace, const struct partition *partition, int32_t most,
@@ -65,7 +66,7 @@ int32_t move_pace_fetch_bytes(const struct move_pace *pace, const struct partiti
         return most;
 
     double bytes = saved_ms(pace, now_ms) * bytes_per_ms(partition);
-    bytes = bytes > FETCH_BYTES_MIN ? bytes : FETCH_BYTES_MIN;
+    bytes = max_of(bytes, FETCH_BYTES_MIN);
     return bytes < most ? (int32_t)bytes : most;
 }
 
@@ -187,8 +188,7 @@ static void add_freed(struct freed_replica *sum, const struct freed_replica *fre
 void moving_note_freed(struct replicas *replicas, const struct log_dir *dir, const struct plog *log)
 {
     int64_t delay_ms = broker_setting_int(replicas->settings, "log.segment.delete.delay.ms");
-    int64_t gone_ms =
-        env_now(replicas->env) + (delay_ms < FOR_EVER_MS ? delay_ms : FOR_EVER_MS) + DELETION_MS;
+    int64_t gone_ms = env_now(replicas->env) + min_of(delay_ms, FOR_EVER_MS) + DELETION_MS;
     struct freed_replica freed = {.dir = dir,
                                   .bytes = plog_size(log),
                                   .gone_ms = gone_ms,

@@ -14,6 +14,7 @@
  */
 #include "broker/core/replica/partition.h"
 
+#include "common/minmax.h"
 #include "storage/plog_empty.h"
 
 enum { STEPS_PER_READ = 8 };
@@ -78,8 +79,8 @@ static void resume(struct partition *partition, const struct read_want *want, in
     if (result->error || !result->more)
         return;
 
-    int64_t last = limit_of(want, result) - 1, offset = run_end < last ? run_end : last;
-    read_after_run(partition, want, offset > want->offset ? offset : want->offset, now_ms, result);
+    int64_t last = limit_of(want, result) - 1, offset = min_of(run_end, last);
+    read_after_run(partition, want, max_of(offset, want->offset), now_ms, result);
 }
 
 static void begin(struct partition *partition, const struct read_want *want, int64_t now_ms,

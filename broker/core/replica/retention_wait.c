@@ -59,7 +59,7 @@ static struct retention_hold group_hold(const struct partition *partition, struc
     int64_t turn_ms = retention_ms < 0 ? EXCESS_TURN_MS : span_of(retention_ms);
 
     hold.since_ms = oldest_within(partition, wait_ms + turn_ms);
-    hold.excess_since_ms = oldest_within(partition, wait_ms + min_i64(turn_ms, EXCESS_TURN_MS));
+    hold.excess_since_ms = oldest_within(partition, wait_ms + min_of(turn_ms, EXCESS_TURN_MS));
     return hold;
 }
 
@@ -103,7 +103,7 @@ static void report_loss(struct partition *partition, struct segment_need need, i
 {
     struct retention_wait *wait = &partition->retention_wait;
     int64_t now_ms = env_now(partition->replicas->env);
-    int64_t first = max_i64(need.offset, partition_start_offset(partition));
+    int64_t first = max_of(need.offset, partition_start_offset(partition));
     bool is_recent = wait->lost_readers && now_ms - wait->lost_ms < RETENTION_LOSS_KEPT_MS;
     if (first >= end || (is_recent && end <= wait->lost_end))
         return;
@@ -170,7 +170,7 @@ static int64_t find_needed(struct partition *partition, int64_t wanted, struct s
             break;
 
         if (need->readers)
-            lost = (struct segment_need){lost.readers | need->readers, min_i64(lost.offset, need->offset)};
+            lost = (struct segment_need){lost.readers | need->readers, min_of(lost.offset, need->offset)};
         permitted = end;
     }
 
@@ -272,7 +272,7 @@ void retention_wait_review_groups(struct replicas *replicas)
             set->type == RESOURCE_GROUP ? group_longest_wait_ms(replicas->settings, str_of(set->name)) : 0;
         if (wait_ms > 0)
             vec_push(&groups->list, ((struct waiting_group){mem_copy_str(str_of(set->name)), wait_ms}));
-        groups->wait_ms_max = max_i64(groups->wait_ms_max, wait_ms);
+        groups->wait_ms_max = max_of(groups->wait_ms_max, wait_ms);
     }
 }
 

@@ -1,6 +1,8 @@
 /* shared_rate.c - see shared_rate.h. */
 #include "broker/core/replica/shared_rate.h"
 
+#include "common/minmax.h"
+
 enum { MS_PER_S = 1000, WAIT_MS_MAX = 1000000000 };
 
 static const double PER_MS_MIN = 1e-6; /* Stands for a rate of 0. */
@@ -10,7 +12,7 @@ static double clamp(const struct shared_rate *rate, double paid_ms, int64_t now_
     double least = (double)now_ms - rate->saved_ms, most = (double)now_ms + rate->debt_ms_max;
     if (paid_ms < least)
         return least;
-    return paid_ms < most ? paid_ms : most;
+    return min_of(paid_ms, most);
 }
 
 void shared_rate_set(struct shared_rate *rate, const struct shared_rate_limit *limit, int64_t now_ms)
@@ -18,7 +20,7 @@ void shared_rate_set(struct shared_rate *rate, const struct shared_rate_limit *l
     bool first = rate->per_ms <= PER_MS_MIN;
     double debt = (clamp(rate, rate->paid_ms, now_ms) - (double)now_ms) * rate->per_ms;
     rate->per_ms = limit->per_second / MS_PER_S;
-    rate->per_ms = rate->per_ms > PER_MS_MIN ? rate->per_ms : PER_MS_MIN;
+    rate->per_ms = max_of(rate->per_ms, PER_MS_MIN);
     rate->saved_ms = limit->saved_s * MS_PER_S;
     rate->debt_ms_max = limit->debt_max / rate->per_ms;
     rate->paid_ms = clamp(rate, (double)now_ms + (first ? -rate->saved_ms : debt / rate->per_ms), now_ms);

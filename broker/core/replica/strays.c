@@ -3,6 +3,7 @@
 
 #include "broker/core/replica/aside.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "common/prng.h"
 #include "storage/partition_metadata.h"
 
@@ -58,8 +59,7 @@ void strays_path(const struct replicas *replicas, const struct log_dir *dir, con
     replicas->env->ops->random(replicas->env, &prng.state, sizeof prng.state);
     unsigned long long high = prng_next(&prng), low = prng_next(&prng);
     int size = snprintf(path, SEGMENT_PATH_MAX, "%s/%.*s%.*s.%016llx%016llx-%s", dir->path,
-                        topic_size < room ? topic_size : room, name, index_size, name + topic_size, high, low,
-                        ending);
+                        min_of(topic_size, room), name, index_size, name + topic_size, high, low, ending);
     verify(size > 0 && size < SEGMENT_PATH_MAX);
 }
 

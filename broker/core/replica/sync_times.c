@@ -3,6 +3,7 @@
 
 #include "common/check.h"
 #include "common/mem.h"
+#include "common/minmax.h"
 
 #include <stdatomic.h>
 
@@ -38,7 +39,7 @@ static void extend(struct sync_streak *streak, int64_t elapsed_ms, bool is_slow,
     if (!is_slow)
         streak->total_ms -= elapsed_ms;
     else
-        streak->total_ms += elapsed_ms < step_ms ? elapsed_ms : step_ms;
+        streak->total_ms += min_of(elapsed_ms, step_ms);
 
     if (streak->total_ms <= 0)
         *streak = (struct sync_streak){0};

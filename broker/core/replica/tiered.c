@@ -7,6 +7,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/replicas.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 #include "storage/plog_tiered.h"
@@ -67,8 +68,8 @@ static int64_t local_limit(const struct partition *partition, const char *name, 
 static void limit_segments(const struct partition *partition, struct plog_config *config)
 {
     int64_t bytes = config->retention_bytes / SEGMENTS_IN_LOCAL;
-    bytes = bytes > partition->max_message_bytes ? bytes : partition->max_message_bytes;
-    bytes = bytes > SEGMENT_BYTES_MIN ? bytes : SEGMENT_BYTES_MIN;
+    bytes = max_of(bytes, partition->max_message_bytes);
+    bytes = max_of(bytes, SEGMENT_BYTES_MIN);
     if (config->retention_bytes >= 0 && bytes < config->segment_bytes)
         config->segment_bytes = bytes;
 }
@@ -150,7 +151,7 @@ static bool skips_uploaded(const struct partition *partition)
 static void follow_start(struct partition *partition)
 {
     int64_t start = partition->tier->state.start, watermark = partition->isr.high_watermark;
-    start = start < watermark ? start : watermark;
+    start = min_of(start, watermark);
     if (start > partition->log->start_offset)
         plog_cut_start(partition->log, start);
 }
@@ -187,14 +188,14 @@ int64_t tiered_retention_limit(const struct partition *partition)
     const struct tiered *tier = partition->tier;
     if (!tier || (!tier->copies && tier_segment_count(&tier->state) == 0) || has_bug(BUG_LOCAL_GOES_EARLY))
         return INT64_MAX;
-    return tier->state.head.end > tier->state.start ? tier->state.head.end : tier->state.start;
+    return max_of(tier->state.head.end, tier->state.start);
 }
 
 int64_t tiered_permit_cut(struct partition *partition, int64_t wanted)
 {
     struct tiered *tier = partition->tier;
-    int64_t permitted = tier->readable_end > tier->state.start ? tier->readable_end : tier->state.start;
-    permitted = partition->log->start_offset > permitted ? partition->log->start_offset : permitted;
+    int64_t permitted = max_of(tier->readable_end, tier->state.start);
+    permitted = max_of(partition->log->start_offset, permitted);
     if (wanted <= permitted || !tier_covers(&tier->state, wanted - 1))
         return wanted;
 
@@ -231,7 +232,7 @@ static int64_t end_of_damage(const struct partition *partition)
     for (size_t i = 0; i < log->rotten.count; i++) {
         size_t next = plog_segment_at(log, log->rotten.items[i].base) + 1;
         int64_t end = next < log->segments.count ? log->segments.items[next]->base : log->end_offset;
-        end = end < state->head.end ? end : state->head.end;
+        end = min_of(end, state->head.end);
         if (end > log->rotten.items[i].offset && end <= partition->isr.high_watermark && end > found &&
             tier_covers(state, end - 1))
             found = end;
@@ -245,8 +246,8 @@ static void retain_future(struct partition *partition)
     if (!replicas_are_informed(partition->replicas))
         return;
 
-    int64_t end = plog_future_end(partition->log, replicas_wall(partition->replicas),
-                                  limit < watermark ? limit : watermark);
+    int64_t end =
+        plog_future_end(partition->log, replicas_wall(partition->replicas), min_of(limit, watermark));
     if (end > partition->log->start_offset && tiered_permit_cut(partition, end) == end)
         plog_cut_start(partition->log, end);
 }
@@ -297,13 +298,13 @@ static int64_t end_shared_with(const struct partition *partition, const struct e
         const struct epoch_start *own = &log->epochs.list.items[i];
         struct epoch_start theirs = epochs_end_of(remote, own->epoch, remote_end);
         int64_t own_end = epochs_end_of(&log->epochs, own->epoch, log->end_offset).offset;
-        int64_t end = theirs.offset < own_end ? theirs.offset : own_end;
+        int64_t end = min_of(theirs.offset, own_end);
 
         /* The list may begin later. Without an unclean election since, that part is the same history. */
         int32_t listed = epochs_at(remote, end - 1);
         bool is_shared = listed == own->epoch || (listed < 0 && partition->state.unclean_epoch <= own->epoch);
         if (end > own->offset && is_shared)
-            return end < remote_end ? end : remote_end;
+            return min_of(end, remote_end);
     }
     return log->start_offset;
 }
@@ -369,7 +370,7 @@ static bool end_oldest_transaction(struct partition *partition, const aborted_li
     const struct remote_segment *head = &partition->tier->state.head;
     const struct producer producer = *find_lost_marker(partition);
     struct txn_marker marker = {was_committed(head, &producer, aborted),
-                                producer.coordinator_epoch > 0 ? producer.coordinator_epoch : 0};
+                                max_of(producer.coordinator_epoch, 0)};
 
     /* `cairn restore` goes by a marker's timestamp, and the decision was made before the upload. */
     struct append_how how = {
@@ -513,6 +514,6 @@ struct plog_time tiered_offset(const struct partition *partition, int64_t which)
     if (which == OFFSET_TIERED)
         return (struct plog_time){state->head.end - 1, -1, state->head.last_epoch};
     int64_t start = partition_start_offset(partition);
-    int64_t next = state->head.end > start ? state->head.end : start;
+    int64_t next = max_of(state->head.end, start);
     return (struct plog_time){next, -1, epochs_at(&partition->log->epochs, next)};
 }

@@ -12,6 +12,7 @@
 #include "broker/base/metadata/time_gaps.h"
 #include "broker/core/replica/replicas.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -125,7 +126,7 @@ int64_t wall_clock_if_full(const struct replicas *replicas, const struct plog *l
         return replicas_wall(replicas);
 
     int64_t known_ms = newest_timestamp(log), confirmed = confirmed_ms(replicas, own.wall_ms);
-    known_ms = confirmed > known_ms ? confirmed : known_ms;
+    known_ms = max_of(confirmed, known_ms);
     return own.wall_ms - up_ms - DAY_MS <= known_ms ? own.wall_ms : known_ms + up_ms;
 }
 
@@ -168,7 +169,7 @@ struct cut_times wall_clock_cut_times(const struct replicas *replicas)
             bound_ms = cut_clock_bound(&replicas->time.cut, own.now_ms);
 
     return (struct cut_times){.wall_ms = replicas->time.source == TIME_OWN ? own.wall_ms : free_ms,
-                              .cut_ms = bound_ms > free_ms ? bound_ms : free_ms};
+                              .cut_ms = max_of(bound_ms, free_ms)};
 }
 
 int64_t replicas_cut_time(const struct replicas *replicas)
@@ -190,7 +191,7 @@ struct time_span wall_clock_expired_ahead(const struct replicas *replicas, int64
         return (struct time_span){0};
 
     /* A timestamp that is nearer to the clocks may be a producer's choice. */
-    return (struct time_span){.after_ms = wall_ms + (ahead_ms / 2 > DAY_MS ? ahead_ms / 2 : DAY_MS),
+    return (struct time_span){.after_ms = wall_ms + max_of(ahead_ms / 2, DAY_MS),
                               .before_ms = wall_ms + ahead_ms - retention_ms};
 }
 

@@ -13,6 +13,7 @@
  */
 #include "broker/base/net/conn.h"
 #include "broker/core/replication/fetcher.h"
+#include "common/minmax.h"
 
 struct kept_response {
     struct list link; /* In fetcher->kept. */
@@ -29,7 +30,7 @@ static struct bulk *bulk_of(const struct fetcher *fetcher)
 
 static int64_t records_bytes(const struct fetch_response_partition *answer)
 {
-    return answer->records.size > 0 ? answer->records.size : 0;
+    return max_of(answer->records.size, 0);
 }
 
 static bool is_large(const struct fetcher *fetcher, const struct fetch_response *response)

@@ -13,6 +13,7 @@
  */
 #include "broker/core/replica/throttle.h"
 #include "broker/core/replication/fetcher.h"
+#include "common/minmax.h"
 
 /* A fetcher that waits looks again after PAUSE_MS, since the rate may change and bytes may be returned. */
 enum { PAUSE_MS = 100, BLOCKING_WAIT_MS = 20 };
@@ -51,10 +52,10 @@ static struct demand demand_of(const struct fetcher *fetcher, int64_t now)
 
     int64_t total = count * config_int(config, "replica.fetch.max.bytes");
     int64_t bytes = config_int(config, "replica.fetch.response.max.bytes");
-    bytes = bytes < total ? bytes : total;
-    bytes = bytes < THROTTLE_DEBT_BYTES ? bytes : THROTTLE_DEBT_BYTES;
+    bytes = min_of(bytes, total);
+    bytes = min_of(bytes, THROTTLE_DEBT_BYTES);
     bytes = bytes > 0 ? bytes : 1;
-    return (struct demand){bytes, total / bytes < count ? total / bytes : count};
+    return (struct demand){bytes, min_of(total / bytes, count)};
 }
 
 static bool is_queued(int64_t tried_ms, int64_t now)
@@ -128,7 +129,7 @@ int64_t fetched_throttle_ms(const struct fetched *fetched, bool needs_reservatio
         return fetcher->yields_until_ms - now;
     if (wait_ms == 0 && needs_reservation) /* It is another fetcher's turn. */
         return TURN_RETRY_MS;
-    return wait_ms < PAUSE_MS ? wait_ms : PAUSE_MS;
+    return min_of(wait_ms, PAUSE_MS);
 }
 
 void fetched_count(struct fetched *fetched, int64_t bytes)

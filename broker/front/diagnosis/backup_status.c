@@ -1,6 +1,7 @@
 /* backup_status.c - the rule and its words; see backup_status.h. */
 #include "broker/front/diagnosis/backup_status.h"
 
+#include "common/minmax.h"
 #include "common/shell_word.h"
 #include "common/timers.h"
 
@@ -111,14 +112,14 @@ static void compare_nodes(struct judging *self)
     }
 
     int64_t ms = BACKUP_INTERVALS_BEHIND * bounded(interval_ms);
-    self->status->max_age_ms = ms > BACKUP_BEHIND_MS_MIN ? ms : BACKUP_BEHIND_MS_MIN;
+    self->status->max_age_ms = max_of(ms, BACKUP_BEHIND_MS_MIN);
 }
 
 /* A point from a clock that is ahead would look current until the other clocks have caught up. */
 static bool is_from_future(const struct judging *self)
 {
     const struct describe_node_response_backup *facts = &self->latest->backup;
-    int64_t newest_ms = facts->cut_ms > facts->examined_ms ? facts->cut_ms : facts->examined_ms;
+    int64_t newest_ms = max_of(facts->cut_ms, facts->examined_ms);
     return ms_between(self->now_ms, newest_ms) > self->status->max_age_ms;
 }
 
@@ -167,7 +168,7 @@ static struct backup_window window_of(const struct judging *self)
     }
 
     int64_t start_ms = ms_between(window.length_ms, self->now_ms);
-    start_ms = start_ms > facts->since_ms ? start_ms : facts->since_ms;
+    start_ms = max_of(start_ms, facts->since_ms);
     if (window.length_ms >= 0 && start_ms <= facts->cut_ms) {
         window.start_ms = start_ms;
         window.end_ms = facts->cut_ms;

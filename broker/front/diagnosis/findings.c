@@ -1,6 +1,7 @@
 /* findings.c - see findings.h. */
 #include "broker/front/diagnosis/findings.h"
 #include "broker/base/metadata/min_isr.h"
+#include "common/minmax.h"
 #include "common/shell_word.h"
 
 enum { LATE_MS = 1000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
@@ -469,7 +470,7 @@ static struct str largest_topic(const struct describe_log_dirs_response_result *
             size += dir->topics.items[t].partitions.items[p].partition_size;
         if (size > most)
             name = dir->topics.items[t].name;
-        most = size > most ? size : most;
+        most = max_of(size, most);
     }
     return name;
 }

@@ -6,6 +6,7 @@
  * written to before the first, and was known to no coordinator in the first.
  */
 #include "broker/front/diagnosis/findings.h"
+#include "common/minmax.h"
 
 enum { TXN_MARGIN_MS = 1000, TXN_FINDINGS_MAX = 20, DAY_MS = 86400000 };
 
@@ -179,8 +180,7 @@ static void report_txn(struct diagnosis *diagnosis, const struct describe_node_r
             "No coordinator knows it, so it never ends. read_committed consumers and compaction stop at that "
             "offset.",
             TEXT("cairn txn abort %s --partition %d --producer %lld --epoch %d --coordinator-epoch %d", topic,
-                 txn->partition, producer, txn->producer_epoch,
-                 txn->coordinator_epoch > 0 ? txn->coordinator_epoch : 0));
+                 txn->partition, producer, txn->producer_epoch, max_of(txn->coordinator_epoch, 0)));
     else
         diagnosis_add(diagnosis,
                       TEXT("%s-%d has a transaction of producer %lld at offset %lld that is open beyond "

@@ -7,6 +7,7 @@
 #include "broker/coordinators/coordinator/owners.h"
 #include "broker/coordinators/txn/txn.h"
 #include "broker/core/replica/ownership.h"
+#include "common/minmax.h"
 
 /* The time that a coordinator gets to abort a transaction that has timed out, as in KIP-664. */
 enum { LATE_MARGIN_MS = 300000 };
@@ -18,7 +19,7 @@ enum { FINDINGS_MAX = 100 };
 static int64_t late_after_ms(const struct health *health)
 {
     int64_t timeout_ms = broker_setting_int(&health->view->settings, "transaction.max.timeout.ms");
-    return timeout_ms + (timeout_ms < LATE_MARGIN_MS ? timeout_ms : LATE_MARGIN_MS);
+    return timeout_ms + min_of(timeout_ms, LATE_MARGIN_MS);
 }
 
 /* The client's timestamp counts only for a batch that this process did not append. */
@@ -29,7 +30,7 @@ static int64_t idle_ms(const struct health *health, int64_t heard_ms, int64_t ti
         return env_now(env) - heard_ms;
 
     int64_t age_ms = timestamp > 0 ? env_wall(env) - timestamp : 0, uptime_ms = health_uptime_ms(health);
-    return age_ms > uptime_ms ? age_ms : uptime_ms;
+    return max_of(age_ms, uptime_ms);
 }
 
 /* Finds a leader's oldest. The open transactions of a mirrored partition are ended by the source. */
@@ -179,7 +180,7 @@ static void put_broker_metrics(const struct health *health, struct buf *out)
     for (size_t at = 0; map_next(&health->replicas->partitions, &at, &partition);)
         if (find_open_txn(health, partition, &txn)) {
             late += txn.is_late;
-            longest_ms = txn.idle_ms > longest_ms ? txn.idle_ms : longest_ms;
+            longest_ms = max_of(txn.idle_ms, longest_ms);
         }
 
     metric_gauge(

@@ -8,6 +8,7 @@
 #include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
+#include "common/minmax.h"
 
 enum { SHOWN_VALUE_MAX = 300, SHOWN_VALUES_MAX = 8 };
 
@@ -191,9 +192,9 @@ static void report_address(const struct rule_survey *survey, const struct meta_b
         int32_t other = broker_sharing_address(survey->image, broker->id, endpoint);
         if (other >= 0)
             add(survey,
-                TEXT("brokers %d and %d both advertise %.*s://%.*s:%d",
-                     other < broker->id ? other : broker->id, other < broker->id ? broker->id : other,
-                     STR_ARG(endpoint->listener), STR_ARG(endpoint->host), endpoint->port),
+                TEXT("brokers %d and %d both advertise %.*s://%.*s:%d", min_of(other, broker->id),
+                     max_of(other, broker->id), STR_ARG(endpoint->listener), STR_ARG(endpoint->host),
+                     endpoint->port),
                 STR("Clients of that listener reach only one of them. The balancer gives nothing to it or to "
                     "both."),
                 STR("give each broker its own address in advertised.listeners, and restart it"));

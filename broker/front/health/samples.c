@@ -3,6 +3,7 @@
 
 #include "broker/front/health/health.h"
 #include "broker/front/health/metrics_loops.h"
+#include "common/minmax.h"
 
 #define LOAD(counter) __atomic_load_n(&(counter), __ATOMIC_RELAXED)
 
@@ -108,7 +109,7 @@ void samples_free(struct samples *samples)
 void samples_describe(const struct samples *samples, struct arena *arena,
                       struct describe_node_response *response)
 {
-    uint64_t kept = samples->count < SAMPLES_KEPT ? samples->count : SAMPLES_KEPT;
+    uint64_t kept = min_of(samples->count, SAMPLES_KEPT);
     wire_array(arena, &response->samples, describe_node_response_sample, (int32_t)kept);
     for (uint64_t i = 0; i < kept; i++)
         response->samples.items[i] = samples->list[(samples->count - kept + i) % SAMPLES_KEPT];

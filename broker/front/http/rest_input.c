@@ -2,6 +2,7 @@
 #include "broker/front/http/rest.h"
 
 #include "common/config.h"
+#include "common/minmax.h"
 #include "protocol/wire.h"
 
 #include <jansson.h>
@@ -10,7 +11,7 @@
 
 bool rest_decode(struct arena *arena, struct str text, bool is_query, struct str *decoded)
 {
-    char *bytes = arena_alloc(arena, (size_t)(text.size > 0 ? text.size : 0) + 1);
+    char *bytes = arena_alloc(arena, (size_t)max_of(text.size, 0) + 1);
     int32_t size = 0;
     for (int32_t i = 0; i < text.size; i++) {
         if (text.data[i] != '%') {
@@ -73,7 +74,7 @@ int rest_allow_parameters(struct rest_call *call, const char *names)
         if (list_has(names, name))
             count++;
         else if (name.size > 0)
-            INVALID(call, "unknown parameter \"%.*s\"; %s%s", name.size < 100 ? name.size : 100, name.data,
+            INVALID(call, "unknown parameter \"%.*s\"; %s%s", min_of(name.size, 100), name.data,
                     *names ? "the parameters are: " : "this route takes none in the URL", names);
         while (at < call->query.size && query[at] != '&')
             at++;

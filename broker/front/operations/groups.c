@@ -2,6 +2,7 @@
 #include "broker/front/operations/groups.h"
 
 #include "common/map.h"
+#include "common/minmax.h"
 #include "common/sort.h"
 
 const char *const group_type_names[GROUP_TYPES] = {"classic", "consumer", "share", "streams"};
@@ -165,7 +166,7 @@ int64_t group_lag(const struct described_group *group, struct str topic)
             continue;
         if (partition->lag < 0)
             return -1;
-        sum = sum_capped(sum < 0 ? 0 : sum, partition->lag);
+        sum = sum_capped(max_of(sum, 0), partition->lag);
     }
     return sum;
 }

@@ -15,6 +15,7 @@
 #define BROKER_OPERATIONS_GROUPS_H
 
 #include "broker/front/operations/offsets.h"
+#include "common/minmax.h"
 #include "common/vec.h"
 
 enum { GROUPS_AT_ONCE = 100 }; /* The most groups that one request should name. */
@@ -43,7 +44,7 @@ struct described_partition {
 /* The offset of the record whose age is the time lag. */
 static inline int64_t first_lagging_offset(const struct described_partition *partition)
 {
-    return partition->lag_offset > partition->committed ? partition->lag_offset : partition->committed;
+    return max_of(partition->lag_offset, partition->committed);
 }
 
 struct member_partitions { /* It is a VEC, in the order of the response. */

@@ -1,6 +1,7 @@
 /* reset.c - see reset.h. */
 #include "broker/front/operations/reset.h"
 
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 struct reset_partition *reset_add(struct reset *reset, struct topic_partition_id id, int64_t committed)
@@ -21,7 +22,7 @@ const struct reset_partition *reset_find_unshiftable(const struct reset *reset)
 bool reset_needs(const struct reset *reset, enum reset_lookup lookup, int64_t *timestamp)
 {
     /* A negative time would have one of the special meanings. */
-    const int64_t timestamps[] = {OFFSET_EARLIEST, OFFSET_LATEST, reset->value < 0 ? 0 : reset->value};
+    const int64_t timestamps[] = {OFFSET_EARLIEST, OFFSET_LATEST, max_of(reset->value, 0)};
     *timestamp = timestamps[lookup];
 
     switch (lookup) {

@@ -90,8 +90,8 @@ static bool is_restart_over(const struct backup_work *work)
 {
     const struct backup_state *state = backup_state_of(work);
     int64_t latest_ms = state->restarted_ms + DAY_MS;
-    int64_t replaced_ms = state->base.stored_ms < latest_ms ? state->base.stored_ms : latest_ms;
-    return state->restarted_ms && delay_has_passed(work, max_i64(replaced_ms, state->restarted_ms));
+    int64_t replaced_ms = min_of(state->base.stored_ms, latest_ms);
+    return state->restarted_ms && delay_has_passed(work, max_of(replaced_ms, state->restarted_ms));
 }
 
 /* Records are uploaded well before retention could delete them. */
@@ -100,7 +100,7 @@ static int64_t upload_wait_ms(const struct backup_work *work)
     const struct plog_config *config = &work->base.partition->log->config;
     int64_t ms = setting(work, "remote.log.upload.interval.ms");
     if (config->remove && config->retention_ms >= 0 && config->retention_ms / 2 < ms)
-        ms = max_i64(config->retention_ms / 2, ms < UPLOAD_MS_MIN ? ms : UPLOAD_MS_MIN);
+        ms = max_of(config->retention_ms / 2, min_of(ms, UPLOAD_MS_MIN));
     return ms - ms / TIER_PASSES; /* The next pass would be too late. */
 }
 
@@ -128,7 +128,7 @@ static bool is_base_outdated(const struct backup_work *work, const struct partit
     const struct backup_base *base = &state->base;
     int64_t base_start = tier_segment_count(&base->segments) ? base->segments.start : base->end;
 
-    bool was_compacted = figures->clean_offset > max_i64(base->clean_offset, figures->local_start_offset);
+    bool was_compacted = figures->clean_offset > max_of(base->clean_offset, figures->local_start_offset);
     return !backup_has_next(state) && (was_compacted || figures->local_start_offset > base_start);
 }
 
@@ -291,10 +291,10 @@ static int64_t draft_target(const struct backup_work *work)
     const struct plog *log = partition->log;
     if (work->must_restart) {
         bool may_have_gaps = log->config.compact || log->clean_offset > log->start_offset;
-        return may_have_gaps ? max_i64(partition->isr.high_watermark, log->start_offset) : log->start_offset;
+        return may_have_gaps ? max_of(partition->isr.high_watermark, log->start_offset) : log->start_offset;
     }
 
-    int64_t end = max_i64(log->clean_offset, backup_state_of(work)->base.end);
+    int64_t end = max_of(log->clean_offset, backup_state_of(work)->base.end);
     return end > log->start_offset ? segment_boundary(log, end) : log->start_offset;
 }
 
@@ -302,8 +302,7 @@ static int64_t draft_target(const struct backup_work *work)
 static bool may_begin_draft(const struct backup_work *work, int64_t target)
 {
     const struct partition *partition = work->base.partition;
-    if (partition->compaction ||
-        target > max_i64(partition->isr.high_watermark, partition->log->start_offset))
+    if (partition->compaction || target > max_of(partition->isr.high_watermark, partition->log->start_offset))
         return false;
     return work->must_restart ? target >= partition->log->clean_offset
                               : target <= backup_end(backup_state_of(work));
@@ -379,7 +378,7 @@ void backup_finish_draft(struct backup_work *work)
 {
     struct backup_draft *draft = &work->draft;
     struct backup_state next = *backup_state_of(work);
-    draft->base.stored_ms = max_i64(backup_wall(work), draft->base.taken_ms);
+    draft->base.stored_ms = max_of(backup_wall(work), draft->base.taken_ms);
 
     if (draft->restarts) {
         next = restarted_state(work);
@@ -462,7 +461,7 @@ static void plan_sweep(struct backup_work *work, struct backup_task *task)
 
     int32_t delayed_epoch = deletions_delayed_epoch(work->base.remote, work->base.partition->topic_id,
                                                     work->base.partition->index);
-    task->sweep.state.kept_epoch = max_i64(task->sweep.state.kept_epoch, delayed_epoch);
+    task->sweep.state.kept_epoch = max_of(task->sweep.state.kept_epoch, delayed_epoch);
 }
 
 static void plan_promotion(const struct backup_work *work, struct backup_task *task)
@@ -470,7 +469,7 @@ static void plan_promotion(const struct backup_work *work, struct backup_task *t
     const struct backup_state *state = backup_state_of(work);
     task->kind = BACKUP_PROMOTE;
     task->base.access.state = state->log;
-    task->base.access.state.start = max_i64(state->log.start, state->next.end);
+    task->base.access.state.start = max_of(state->log.start, state->next.end);
     task->retention = (struct tier_retention){.before_ms = INT64_MIN};
 }
 

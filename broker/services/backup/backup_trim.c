@@ -43,7 +43,7 @@ void backup_trim_review(struct backup_work *work)
         trim->swept_start = 0;
 
         /* No sweep may take the trimmed objects before a checkpoint has this state. */
-        work->settled_ms = max_i64(work->settled_ms, trim->seen_ms + 1);
+        work->settled_ms = max_of(work->settled_ms, trim->seen_ms + 1);
     }
 
     if (trim->start <= trim->base_start || trim->start > state->start) {
@@ -75,15 +75,15 @@ bool backup_trim_is_due(const struct backup_work *work)
 
     /* A first upload holds the point's time back at once, so a short delay alone does not show a standstill.
      */
-    int64_t wait_ms = max_i64(delay_ms + delay_ms / DELAYS_IN_SLACK + interval_ms(work),
-                              CUT_INTERVALS_RECENT * interval_ms(work));
+    int64_t wait_ms = max_of(delay_ms + delay_ms / DELAYS_IN_SLACK + interval_ms(work),
+                             CUT_INTERVALS_RECENT * interval_ms(work));
     return backup_now(work) - work->trim.noted_ms >= wait_ms && may_trim(work);
 }
 
 int64_t backup_trim_garbage_end(const struct backup_work *work)
 {
     const struct backup_trim *trim = &work->trim;
-    bool is_written = work->backups->checkpoints.written_ms > max_i64(trim->seen_ms, work->settled_ms);
+    bool is_written = work->backups->checkpoints.written_ms > max_of(trim->seen_ms, work->settled_ms);
     return trim->base_start > trim->swept_start && is_written && may_trim(work) ? trim->base_start : 0;
 }
 
@@ -112,7 +112,7 @@ static enum err expire(struct tier_access *access, struct tier_retention rule, i
         return OK;
 
     access->state = *list;
-    access->state.start = max_i64(list->start, start);
+    access->state.start = max_of(list->start, start);
     enum err err = tier_plan_retention(access, &rule);
     *list = rule.next;
     return err;
@@ -128,7 +128,7 @@ static enum err find_expired_end(struct backup_task *task, int64_t *end)
         return err;
 
     err = expire(&task->base.access, task->retention, left.base.end, &left.log);
-    *end = max_i64(*end, left.log.start);
+    *end = max_of(*end, left.log.start);
     return err;
 }
 
@@ -137,7 +137,7 @@ static enum err trim_base(struct tier_access *access, int64_t start, struct back
     enum err err = expire(access, (struct tier_retention){.before_ms = INT64_MIN}, start, &base->segments);
     if (!tier_segment_count(&base->segments))
         base->segments = (struct tier_state){0};
-    base->end = max_i64(base->end, start);
+    base->end = max_of(base->end, start);
     return err;
 }
 
@@ -148,7 +148,7 @@ enum err backup_trim_run(struct backup_task *task)
     int64_t start;
 
     enum err err = find_expired_end(task, &start);
-    start = min_i64(start, state->start);
+    start = min_of(start, state->start);
     if (start >= state->next.end)
         state->next = (struct backup_base){0};
 

@@ -6,6 +6,7 @@
 #include "broker/core/replica/ownership.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -62,13 +63,13 @@ void backup_propose(struct backup_work *work, struct backup_state next)
 static int64_t hold_period_ms(const struct backup_work *work)
 {
     int64_t ms = broker_setting_int(&work->backups->view->settings, "remote.log.upload.interval.ms");
-    return ms > HOLD_PERIOD_MS_MIN ? ms : HOLD_PERIOD_MS_MIN;
+    return max_of(ms, HOLD_PERIOD_MS_MIN);
 }
 
 void backup_hold_compaction(struct backup_work *work)
 {
     int64_t end = backup_end(backup_state_of(work));
-    int64_t cleanable = end > work->hold.released ? end : work->hold.released;
+    int64_t cleanable = max_of(end, work->hold.released);
     bool is_drafting = work->draft.phase != DRAFT_NONE &&
                        backup_now(work) - work->draft.progress_ms < 2 * hold_period_ms(work);
 

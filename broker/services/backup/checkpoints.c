@@ -30,7 +30,7 @@ static int64_t interval_ms(const struct backups *backups)
 static int64_t wall_ms(const struct backups *backups)
 {
     int64_t ms = replicas_cut_time(backups->replicas);
-    return ms > 0 ? ms : 0;
+    return max_of(ms, 0);
 }
 
 /* ---- coverage ---- */
@@ -43,7 +43,7 @@ static void advance_coverage(struct remote_work *work, int64_t asked_ms)
     if (partition->log) {
         int64_t start = partition_figures(partition).start_offset;
         int64_t stable_end = partition->tier->state.head.stable_end;
-        proof.stable_end = stable_end > start ? stable_end : start;
+        proof.stable_end = max_of(stable_end, start);
     }
     coverage_advance(&work->coverage, proof);
 }
@@ -366,7 +366,7 @@ static void ask_controller(struct backups *backups)
 static int64_t tick_ms(const struct backups *backups)
 {
     int64_t ms = interval_ms(backups) / TICKS;
-    return ms > TICK_MS_MIN ? ms : TICK_MS_MIN;
+    return max_of(ms, TICK_MS_MIN);
 }
 
 void checkpoints_review_point(struct backups *backups)
@@ -377,7 +377,7 @@ void checkpoints_review_point(struct backups *backups)
         return;
 
     int64_t since_ms = image_backup_since_ms(image);
-    int64_t age_ms = wall_ms(backups) - max_i64(image_restore_point(image).cut_ms, since_ms);
+    int64_t age_ms = wall_ms(backups) - max_of(image_restore_point(image).cut_ms, since_ms);
     bool is_outdated = since_ms && age_ms > INTERVALS_OUTDATED * interval_ms(backups);
     if (!is_outdated || !fence_may_write(backups->remote)) {
         self->outdated_ms = 0;
@@ -397,7 +397,7 @@ static int64_t pause_ms(const struct backups *backups)
         return tick_ms(backups);
 
     int64_t waited_ms = env_now(backups->runtime->env) - outdated_ms;
-    return min_i64(EXTRA_MS + waited_ms / PAUSES_IN_OUTDATED_TIME, tick_ms(backups));
+    return min_of(EXTRA_MS + waited_ms / PAUSES_IN_OUTDATED_TIME, tick_ms(backups));
 }
 
 /*
@@ -421,7 +421,7 @@ static bool has_restored_tail(const struct backups *backups)
             return true;
 
         int64_t next = partition->tier->state.head.end;
-        next = next > log->start_offset ? next : log->start_offset;
+        next = max_of(next, log->start_offset);
         if (next < log->end_offset && epochs_at(&log->epochs, next) < image->fresh_epoch)
             return true;
     }
@@ -557,7 +557,7 @@ void checkpoints_refresh(struct backups *backups)
         !image_tier_generations(backups->view->image).count)
         return;
     int64_t now = env_now(backups->runtime->env), latest_ms = now + interval_ms(backups) / ROUNDS;
-    self->due_ms = self->due_ms < latest_ms ? self->due_ms : latest_ms;
+    self->due_ms = min_of(self->due_ms, latest_ms);
     self->tick.fire = on_tick;
     self->applied.fire = on_applied;
     timer_set(&backups->runtime->timers, &self->tick, now);

@@ -9,6 +9,7 @@
 #include "broker/services/restore/cut.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 enum { METADATA_WAIT_MS = 500, STALL_MS = 10000 };
 
@@ -131,7 +132,7 @@ static void start_part(struct backups *backups, struct closing_part *part)
 static void start_parts(struct backups *backups)
 {
     enum { THREADS_MIN = 16 };
-    int threads = backups->remote->slot_limit > THREADS_MIN ? backups->remote->slot_limit : THREADS_MIN;
+    int threads = max_of(backups->remote->slot_limit, THREADS_MIN);
 
     list_each_safe(&backups->closing.waiting, link) {
         if (backups->remote->slots.count >= threads || !fence_may_write(backups->remote))

@@ -4,6 +4,7 @@
 #include "broker/coordinators/coordinator/coordinator.h"
 #include "broker/coordinators/txn/txn.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 /* Small parts show progress, by which a closing tells a slow store from one that is down. */
 enum { PART_BYTES_MAX = 16 << 20, ATTEMPTS_MAX = 4, RETRY_MS = 250 };
@@ -91,7 +92,7 @@ static int64_t tail_start(struct closing_part *part, const struct partition *par
     const struct plog *log = partition->log;
     if (partition->tier) {
         int64_t end = partition->tier->state.head.end;
-        return end > log->start_offset ? end : log->start_offset;
+        return max_of(end, log->start_offset);
     }
 
     part->tail.is_whole_log =
@@ -174,8 +175,7 @@ enum part_step closing_part_step(struct closing_part *part, struct partition *pa
 
     struct tier_upload *upload = &part->upload;
     int32_t bytes_max = remote_upload_bytes_max(part->backups->remote);
-    struct plog_want want = {part->next, part->tail.end,
-                             bytes_max < PART_BYTES_MAX ? bytes_max : PART_BYTES_MAX, true, false};
+    struct plog_want want = {part->next, part->tail.end, min_of(bytes_max, PART_BYTES_MAX), true, false};
     if (want.offset < want.limit && partition_upload_is_cold(partition, want.offset))
         return PART_WAITS;
     if (want.offset < want.limit && plog_read(partition->log, &want, &upload->slice))

@@ -5,6 +5,7 @@
 #include "broker/services/registry/snapshot.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -37,7 +38,7 @@ static bool note_object(void *context, const struct store_object *object)
     if (!checkpoint_key_parse(writer->prefix, object->key, &name))
         return true;
     vec_push(&writer->names, name);
-    writer->sequence = name.sequence > writer->sequence ? name.sequence : writer->sequence;
+    writer->sequence = max_of(name.sequence, writer->sequence);
     if (name.kind == CHECKPOINT_STATE) {
         listing->state = name;
         listing->state_size = object->size;

@@ -13,6 +13,7 @@
 
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 
@@ -83,7 +84,7 @@ static int64_t common_end(const struct mirror_copy *copy)
         return log->end_offset;
     struct epoch_start ours = epochs_end_of(&log->epochs, theirs.epoch, log->end_offset);
     int64_t end = ours.epoch >= 0 && ours.offset < theirs.offset ? ours.offset : theirs.offset;
-    return end < log->end_offset ? end : log->end_offset;
+    return min_of(end, log->end_offset);
 }
 
 static void judge(struct mirror_copy *copy)

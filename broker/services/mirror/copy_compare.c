@@ -14,6 +14,7 @@
 
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { COMPARED_MAX = 16, FIRST_STEP = 16 };
 
@@ -109,7 +110,7 @@ int64_t copy_compare_offset(const struct mirror_copy *copy)
 
     verify(search->low < search->high);
     int64_t half = (search->high - search->low + 1) / 2;
-    return search->high - (search->step < half ? search->step : half);
+    return search->high - min_of(search->step, half);
 }
 
 static void end_search_if_done(struct mirror_copy *copy)
@@ -125,7 +126,7 @@ static void end_search_if_done(struct mirror_copy *copy)
 static void begin_search(struct mirror_copy *copy, int64_t high)
 {
     int64_t start = copy->partition->log->start_offset;
-    int64_t low = copy->source_start > start ? copy->source_start : start;
+    int64_t low = max_of(copy->source_start, start);
     copy->earlier = (struct compare_search){.low = low, .high = high, .step = FIRST_STEP};
     end_search_if_done(copy);
 }

@@ -7,6 +7,7 @@
 #include "broker/services/mirror/copy.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { FETCH_BY_NAME = 12, FETCH_BY_ID = 13 }; /* The highest versions used. */
@@ -161,7 +162,7 @@ static int64_t take_response(struct lane *lane, const struct fetch_response *res
             const struct fetch_response_partition *answer = &topic->partitions.items[p];
             struct mirror_copy *copy =
                 copy_find(lane->copier, lane->round, topic->topic, topic->topic_id, answer->partition_index);
-            bytes += answer->records.size > 0 ? answer->records.size : 0;
+            bytes += max_of(answer->records.size, 0);
             if (copy)
                 take_partition(copy, answer, bytes == 0, source_withholds(response));
         }
@@ -199,8 +200,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         lane->next_ms += now - lane->asked_ms < HELD_WAIT_MS ? pause_ms : 0;
     }
     if (response->throttle_time_ms > 0)
-        lane->next_ms +=
-            response->throttle_time_ms < THROTTLE_MS_MAX ? response->throttle_time_ms : THROTTLE_MS_MAX;
+        lane->next_ms += min_of(response->throttle_time_ms, THROTTLE_MS_MAX);
     lane_end_call(lane);
 }
 
@@ -232,13 +232,13 @@ static bool is_ready(struct mirror_copy *copy, int64_t now, bool *held)
 static int32_t request_bytes(const struct mirror *mirror, bool reserves)
 {
     int64_t lanes = __atomic_load_n(&mirror->lane_count, __ATOMIC_RELAXED);
-    int64_t bytes = mirror->fetch_bytes / (lanes > 4 ? lanes : 4);
-    int64_t saved = mirror->rate_limit / 4, share = saved / (lanes > 1 ? lanes : 1);
+    int64_t bytes = mirror->fetch_bytes / max_of(lanes, 4);
+    int64_t saved = mirror->rate_limit / 4, share = saved / max_of(lanes, 1);
     if (reserves && share < PARTITION_BYTES) /* Not all lanes can ask at once. */
-        share = saved < PARTITION_BYTES ? saved : PARTITION_BYTES;
+        share = min_of(saved, PARTITION_BYTES);
     if (mirror->rate_limit >= 0 && share < bytes)
         bytes = share;
-    return (int32_t)(bytes > BYTES_MIN ? bytes : BYTES_MIN);
+    return (int32_t)max_of(bytes, BYTES_MIN);
 }
 
 static void put_partition(struct mirror_copy *copy, struct fetch_request_partition *out, int32_t max_bytes)
@@ -261,8 +261,7 @@ static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *ar
 {
     struct fetch_request_partition *next = wire_make(arena, &fetch_request_partition_schema, count);
     struct fetch_request_topic *topic = NULL;
-    int32_t share =
-        request->max_bytes / count > PARTITION_BYTES ? request->max_bytes / count : PARTITION_BYTES;
+    int32_t share = max_of(request->max_bytes / count, PARTITION_BYTES);
     int16_t version = FETCH_BY_ID;
     wire_array(arena, &request->topics, fetch_request_topic, count);
     request->topics.count = 0;
@@ -278,7 +277,7 @@ static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *ar
             topic->partitions.count = 0;
         }
         topic->partitions.count++;
-        put_partition(copy, next++, share < request->max_bytes ? share : request->max_bytes);
+        put_partition(copy, next++, min_of(share, request->max_bytes));
         if (uuid_is_zero(copy->source_id))
             version = FETCH_BY_NAME;
     }
@@ -306,7 +305,7 @@ static bool may_ask(struct lane *lane, int64_t now)
     }
 
     int32_t bytes = request_bytes(mirror, true);
-    if (lane_reserve(lane, bytes > PARTITION_BYTES ? bytes : PARTITION_BYTES, now))
+    if (lane_reserve(lane, max_of(bytes, PARTITION_BYTES), now))
         return true;
     lane_wake(lane, now + RESERVE_RETRY_MS);
     return false;
@@ -341,7 +340,7 @@ bool lane_fetch(struct lane *lane)
     if (count == 0 && searched && lane_search(lane))
         return lane->searched = true;
     if (count == 0) {
-        lane_wake(lane, now + (wait_ms > COLD_MS ? wait_ms : COLD_MS));
+        lane_wake(lane, now + max_of(wait_ms, COLD_MS));
         return false;
     }
     struct arena arena = {0};

@@ -13,6 +13,7 @@
 
 #include "broker/base/metadata/stale_note.h"
 #include "broker/core/replica/replicas.h"
+#include "common/minmax.h"
 
 enum { CONFIGS_MS = 60000 };  /* After a pause, the source's configs arrive later than its records. */
 enum { FILE_CLOCK_MS = 100 }; /* A file system's clock may be this far ahead of the broker's. */
@@ -55,12 +56,12 @@ static int64_t absence_ms(const struct mirror_copy *copy)
     if (written_ms > latest_ms || (current_ms != INT64_MAX && current_ms > latest_ms))
         return INT64_MAX;
 
-    current_ms = last->max_timestamp > current_ms ? last->max_timestamp : current_ms;
+    current_ms = max_of(last->max_timestamp, current_ms);
     if (last->max_timestamp < 0 || written_ms < current_ms)
         current_ms = written_ms;
 
     int64_t agreed_ms = replicas_stamp(copy->partition->replicas);
-    return (agreed_ms > wall_ms ? agreed_ms : wall_ms) - current_ms;
+    return max_of(agreed_ms, wall_ms) - current_ms;
 }
 
 static int64_t delay_ms(const struct mirror_copy *copy)
@@ -85,7 +86,7 @@ static void report_stale(struct mirror_copy *copy, int64_t source_end)
     struct arena arena = {0};
     struct stale_note note = {.first = log->start_offset,
                               .last = log->end_offset > 0 ? log->end_offset - 1 : 0,
-                              .end = source_end > log->end_offset ? source_end : log->end_offset};
+                              .end = max_of(source_end, log->end_offset)};
     note.end += note.end == 0;
 
     copy_note(copy, NOTE_STALE, stale_note_print(&note, &arena));
@@ -192,7 +193,7 @@ int64_t copy_append_limit(struct mirror_copy *copy, const struct fetch_response_
 static int32_t final_epoch(const struct mirror_copy *copy)
 {
     int32_t last = epochs_last(&copy->partition->log->epochs);
-    return copy->source_epoch > last ? copy->source_epoch : last;
+    return max_of(copy->source_epoch, last);
 }
 
 void copy_close_final_gap(struct mirror_copy *copy)

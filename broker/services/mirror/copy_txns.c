@@ -6,6 +6,7 @@
 #include "broker/services/mirror/copy.h"
 
 #include "broker/services/mirror/txn_search.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "storage/offset_ranges.h"
 
@@ -47,7 +48,7 @@ static void track_batch(struct tracker *tracker, const struct record_batch *batc
     offset_ranges_add(&tracker->gaps, end, batch->base_offset);
 
     if (txn && batch_is_emptied_marker(batch)) {
-        tracker->limit = end < tracker->limit ? end : tracker->limit;
+        tracker->limit = min_of(end, tracker->limit);
     } else if (txn && is_marker) {
         if (!txn->is_new)
             stop_at_gap(tracker, txn);
@@ -116,7 +117,7 @@ static void give_up(struct mirror_copy *copy)
     const struct plog *log = copy->partition->log;
     int64_t first = log->producers.open.items[0].first_offset;
     if (copy->mirror->may_truncate)
-        copy_want_cut(copy, CUT_OPEN_TXNS, first > log->start_offset ? first : log->start_offset);
+        copy_want_cut(copy, CUT_OPEN_TXNS, max_of(first, log->start_offset));
     else
         copy_fail(
             copy,
@@ -157,7 +158,7 @@ static bool is_gap_passable(struct mirror_copy *copy, int64_t gap_end, int32_t e
 
     bool has_all_markers = copy->search->is_uncompacted || (lacks_offset && !copy_is_overdue(copy));
     if (has_all_markers)
-        copy->safe_end = gap_end < copy->search_gap_end ? gap_end : copy->search_gap_end;
+        copy->safe_end = min_of(gap_end, copy->search_gap_end);
     else if (lacks_offset)
         give_up(copy);
     else if (first->marker_offset < gap_end)
@@ -270,7 +271,7 @@ bool lane_search(struct lane *lane)
                                    .index = copy->partition->index,
                                    .leader_epoch = copy->source_epoch,
                                    .offset = gap_probe_offset(&copy->search_probe, copy->search->next),
-                                   .max_bytes = copy->search_bytes < most ? copy->search_bytes : most,
+                                   .max_bytes = min_of(copy->search_bytes, most),
                                    .wait_ms = SEARCH_WAIT_MS,
                                    .committed_only = copy->search->phase == SEARCH_OUTCOMES};
         copy->search_bytes = 2 * read.max_bytes;

@@ -1,6 +1,8 @@
 /* gap_probe.c - see gap_probe.h. */
 #include "broker/services/mirror/gap_probe.h"
 
+#include "common/minmax.h"
+
 enum { BACK_GROWTH = 8 };
 
 bool gap_probe_is_due(const struct gap_probe *probe, int64_t offset)
@@ -26,11 +28,11 @@ static void look_further_back(struct gap_probe *probe)
 void gap_probe_take_control(struct gap_probe *probe, const struct fetch_response_partition *answer)
 {
     verify(probe->state == PROBE_CONTROL_DUE);
-    struct bytes rest = {answer->records.data, answer->records.size > 0 ? answer->records.size : 0};
+    struct bytes rest = {answer->records.data, max_of(answer->records.size, 0)};
     struct record_batch batch;
     int64_t asked = probe->gap - probe->back, next = asked;
     while (source_next_batch(&rest, INT64_MAX, &batch))
-        next = batch_next_offset(&batch) > next ? batch_next_offset(&batch) : next;
+        next = max_of(batch_next_offset(&batch), next);
 
     if (next > asked && next <= probe->gap && rest.size == 0) {
         probe->state = PROBE_CONTROL_SERVED;
@@ -49,7 +51,7 @@ void gap_probe_take_control(struct gap_probe *probe, const struct fetch_response
 bool gap_probe_take_empty(struct gap_probe *probe, int64_t offset,
                           const struct fetch_response_partition *answer, int64_t now_ms)
 {
-    int64_t start = answer->log_start_offset > 0 ? answer->log_start_offset : 0;
+    int64_t start = max_of(answer->log_start_offset, 0);
     if (probe->gap != offset || probe->start != start || probe->back == 0)
         *probe = (struct gap_probe){.gap = offset, .start = start, .back = 1};
 

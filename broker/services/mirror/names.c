@@ -2,6 +2,7 @@
 #include "broker/services/mirror/names.h"
 
 #include "broker/services/mirror/selection.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { METADATA_MIN = 4, METADATA_MAX = 12 }; /* From 4 on, asking creates no topic. */
@@ -169,7 +170,7 @@ static enum name_state state_of(struct mirrors *mirrors, struct str topic)
 
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);) {
         enum name_state state = state_in(mirror, topic);
-        highest = state > highest ? state : highest;
+        highest = max_of(state, highest);
     }
     return highest;
 }

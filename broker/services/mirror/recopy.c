@@ -6,6 +6,7 @@
 #include "broker/core/replica/mirrored.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/services/mirror/gap_probe.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 
@@ -118,8 +119,8 @@ static void submit(struct recopy *self, struct job job)
 
 static void note_absent(struct recopy *self, int64_t to)
 {
-    offset_ranges_add(&self->absent, self->read.offset, to < self->end ? to : self->end);
-    self->read.offset = to > self->read.offset ? to : self->read.offset;
+    offset_ranges_add(&self->absent, self->read.offset, min_of(to, self->end));
+    self->read.offset = max_of(to, self->read.offset);
 }
 
 static enum err note_records(struct recopy *self, const struct record_batch *batch, size_t *work)
@@ -227,7 +228,7 @@ static void on_start(void *context, enum err err, void *body, struct arena *aren
         retry(self, kafka_error_name(start.error_code));
         return;
     }
-    self->read.offset = start.offset > self->read.offset ? start.offset : self->read.offset;
+    self->read.offset = max_of(start.offset, self->read.offset);
     self->located = true;
     go_on_in(self, 0);
 }
@@ -258,7 +259,7 @@ static void read_source(struct recopy *self)
         set_step(self, RECOPY_CATCH_UP);
         go_on_in(self, 0);
     } else if (wait_ms > 0) {
-        go_on_in(self, wait_ms < RETRY_MS ? wait_ms : RETRY_MS);
+        go_on_in(self, min_of(wait_ms, RETRY_MS));
     } else if (self->located) {
         struct source_read read = self->read;
         read.offset = gap_probe_offset(&self->probe, read.offset);

@@ -6,6 +6,7 @@
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/net/login.h"
 #include "common/mem.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { PORT_MAX = 65535 };
@@ -198,7 +199,7 @@ static void on_reply(void *context, enum err err, void *response, struct arena *
 static bool choose_version(struct source_pending *pending)
 {
     const struct version_range *theirs = &pending->conn->versions[pending->call.key];
-    int16_t version = theirs->max < pending->call.version ? theirs->max : pending->call.version;
+    int16_t version = (int16_t)min_of(theirs->max, pending->call.version);
     if (version < theirs->min || version < pending->min_version ||
         version < wire_apis[pending->call.key].request->min_version)
         return false;
@@ -260,7 +261,7 @@ static void on_versions(void *context, enum err err, void *response, struct aren
     conn->ready = true;
     if (conn->source->login && !conn->peer.login) {
         int16_t version = conn->versions[API_SASL_AUTHENTICATE].max;
-        conn->peer.authenticate_version = (int16_t)(version < 0 ? 0 : version < 2 ? version : 2);
+        conn->peer.authenticate_version = (int16_t)(version < 0 ? 0 : min_of(version, 2));
         conn->peer.login = conn->source->login;
         conn->peer.greet_again_ms = 0; /* Before the next call. */
     }

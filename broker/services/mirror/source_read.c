@@ -1,6 +1,7 @@
 /* source_read.c - see source_read.h. */
 #include "broker/services/mirror/source_read.h"
 
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 
@@ -137,9 +138,8 @@ int64_t source_throttle(struct mirror *mirror, const struct fetch_response *resp
         own_ms = shared_rate_wait_ms(&mirror->rate, now_ms);
     }
 
-    int64_t their_ms =
-        response->throttle_time_ms < THROTTLE_MS_MAX ? response->throttle_time_ms : THROTTLE_MS_MAX;
-    return own_ms > their_ms ? own_ms : their_ms;
+    int64_t their_ms = min_of(response->throttle_time_ms, THROTTLE_MS_MAX);
+    return max_of(own_ms, their_ms);
 }
 
 int32_t source_chunk_bytes(const struct mirror *mirror)

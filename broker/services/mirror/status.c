@@ -7,6 +7,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { SILENT_MS = 3 * POLL_MS }; /* Without a response for so long, the source may be ahead. */
@@ -69,7 +70,7 @@ bool mirror_status(const struct mirrors *mirrors, const struct partition *partit
         .state = recorded && copying ? MIRROR_FAILED : mirrored_state(mirrors->view->image, &topic),
         .problem = problem_of(copy, &topic),
         .source_end = copy->source_end,
-        .lag_records = copy->source_end < 0 ? -1 : (behind > 0 ? behind : 0),
+        .lag_records = copy->source_end < 0 ? -1 : max_of(behind, 0),
         .lag_ms = current || !copying ? 0 : now - copy->caught_up_ms,
         .verified = copy->step == STEP_FETCH && !copy_is_stopped(copy) && !copy->stale_end,
         .settled = partition->isr.high_watermark == log->end_offset &&

@@ -2,6 +2,7 @@
 #include "broker/services/mirror/sync.h"
 
 #include "broker/core/quorum/channel.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { METADATA_MIN = 4, METADATA_MAX = 12 }; /* From 4 on, asking creates no topic. */
@@ -189,7 +190,7 @@ static bool is_our_source(struct sync_task *task, struct str id)
 static void take_topic(struct sync_task *task, const struct metadata_response_topic *told)
 {
     struct source_topic *topic = arena_alloc(&task->arena, sizeof *topic);
-    int32_t count = told->partitions.count > 0 ? told->partitions.count : 0;
+    int32_t count = max_of(told->partitions.count, 0);
     *topic = (struct source_topic){.name = arena_str(&task->arena, told->name),
                                    .id = told->topic_id,
                                    .error = told->error_code,

@@ -4,6 +4,7 @@
 #include "broker/coordinators/coordinator/coordinator.h"
 #include "common/bugs.h"
 #include "common/crc32c.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { WAVE_GROUPS = 1000, WAVE_BYTES = 512 * 1024, OFFSET_BYTES = 48 };
@@ -126,20 +127,18 @@ static bool put_offset(struct sync_task *task, const struct source_offset *offse
                        index);
         return false;
     }
-    int64_t end = status->high_watermark < status->copied_end_offset ? status->high_watermark
-                                                                     : status->copied_end_offset;
+    int64_t end = min_of(status->high_watermark, status->copied_end_offset);
     if (has_bug(BUG_OFFSET_UNCOPIED))
         end = offset->offset;
     /* A Java consumer ignores metadata with a lower epoch than the one that its group has committed. */
     bool exact = offset->offset <= end && offset->leader_epoch <= status->leader_epoch;
-    *out =
-        (struct commit_mirror_offsets_request_offset){.topic_id = topic->id,
-                                                      .index = index,
-                                                      .offset = offset->offset < end ? offset->offset : end,
-                                                      .leader_epoch = exact ? offset->leader_epoch : -1,
-                                                      .metadata = str_of(offset->metadata),
-                                                      .change = (int8_t)offset->change,
-                                                      .source_offset = offset->offset};
+    *out = (struct commit_mirror_offsets_request_offset){.topic_id = topic->id,
+                                                         .index = index,
+                                                         .offset = min_of(offset->offset, end),
+                                                         .leader_epoch = exact ? offset->leader_epoch : -1,
+                                                         .metadata = str_of(offset->metadata),
+                                                         .change = (int8_t)offset->change,
+                                                         .source_offset = offset->offset};
     return true;
 }
 

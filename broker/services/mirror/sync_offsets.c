@@ -1,6 +1,7 @@
 /* sync_offsets.c - reading the source's groups and their offsets; see sync_offsets.h. */
 #include "broker/services/mirror/sync_offsets.h"
 
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { LIST_GROUPS_MAX = 5, DESCRIBE_ACLS_MIN = 1, DESCRIBE_ACLS_MAX = 3 };
@@ -204,7 +205,7 @@ static void fetch_batch(struct sync_task *task, struct listing *listing, int32_t
     struct arena arena = {0};
     struct offset_fetch_request *request = wire_new(&arena, offset_fetch_request);
     int32_t left = listing->count - listing->next;
-    *batch = (struct batch){listing, listing->next, left < most ? left : most};
+    *batch = (struct batch){listing, listing->next, min_of(left, most)};
     listing->next += batch->count;
     listing->open_calls++;
     wire_array(&arena, &request->groups, offset_fetch_request_group, batch->count);

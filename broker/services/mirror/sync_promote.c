@@ -13,6 +13,7 @@
  */
 #include "broker/services/mirror/sync.h"
 
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { LIST_OFFSETS_MIN = 2, LIST_OFFSETS_MAX = 7, CREATE_ACLS_MIN = 1, CREATE_ACLS_MAX = 3 };
@@ -324,7 +325,7 @@ static void put_partitions(const struct subject *subject, int32_t broker_id, str
 {
     const struct source_topic *source = subject->source;
     int32_t both = subject->topic->partition_count, count = 0;
-    both = source->partition_count < both ? source->partition_count : both;
+    both = min_of(source->partition_count, both);
     for (int32_t i = 0; i < both; i++)
         count += source->leaders[i] == broker_id;
     if (count == 0)

@@ -19,6 +19,7 @@
 #include "broker/base/metadata/validation.h"
 #include "broker/core/controller/controller.h"
 #include "broker/services/mirror/foreign_configs.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { CONFIGS_MIN = 1, CONFIGS_MAX = 4 };
@@ -294,7 +295,7 @@ static void add_item(struct sync_task *task, const struct source_topic *source, 
     struct topics_work *work = task->work;
     int32_t old = own ? own->partition_count : 0;
     int32_t more = task->job == SYNC_TOPICS ? source->partition_count - old : 0;
-    more = more < SLICE_PARTITIONS ? more : SLICE_PARTITIONS;
+    more = min_of(more, SLICE_PARTITIONS);
     work->items[work->count++] = (struct item){.update = {.name = source->name,
                                                           .topic_id = own ? own->id : UUID_ZERO,
                                                           .source_topic_id = source->id,

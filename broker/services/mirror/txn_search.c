@@ -1,6 +1,8 @@
 /* txn_search.c - see txn_search.h. */
 #include "broker/services/mirror/txn_search.h"
 
+#include "common/minmax.h"
+
 #include <stdlib.h>
 
 static void begin_txn(struct txn_search *search, size_t index)
@@ -13,7 +15,7 @@ static void begin_txn(struct txn_search *search, size_t index)
     }
 
     int64_t first = search->txns.items[index].first_offset;
-    search->next = first > search->start ? first : search->start;
+    search->next = max_of(first, search->start);
 }
 
 static void index_txns(struct txn_search *search)

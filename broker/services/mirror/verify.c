@@ -7,6 +7,7 @@
 #include "broker/services/mirror/selection.h"
 #include "broker/services/mirror/source_read.h"
 #include "broker/services/mirror/verify_compare.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 enum { BUSY_MS = 50, COLD_MS = 10, SOURCE_WAIT_MS = 2000, NAMED_TOPICS_MAX = 20 };
@@ -165,8 +166,7 @@ static void on_compared(struct job *job)
 static void skip_to(struct verification *self, int64_t start)
 {
     struct verify_mirror_response *response = self->response;
-    response->first_offset = response->next_offset =
-        start < response->end_offset ? start : response->end_offset;
+    response->first_offset = response->next_offset = min_of(start, response->end_offset);
     finish(self);
 }
 
@@ -198,7 +198,7 @@ static void on_start(void *context, enum err err, void *body, struct arena *aren
     if (theirs.error_code)
         fail_at_source(self, theirs.error_code);
     else if (theirs.offset > self->read.offset || self->read.offset >= self->response->end_offset)
-        skip_to(self, theirs.offset > self->read.offset ? theirs.offset : self->read.offset);
+        skip_to(self, max_of(theirs.offset, self->read.offset));
     else
         differ(self, self->read.offset, SOURCE_ENDS);
 }
@@ -214,7 +214,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     struct fetch_response_partition theirs = source_records_in(body);
     int64_t from = self->read.offset,
             wait_ms = source_throttle(self->mirror, body, env_now(self->mirrors->runtime->env));
-    response->wait_ms = (int32_t)(wait_ms < INT32_MAX ? wait_ms : INT32_MAX);
+    response->wait_ms = (int32_t)min_of(wait_ms, INT32_MAX);
     if (!theirs.error_code)
         response->source_end_offset = theirs.high_watermark;
 
@@ -372,14 +372,12 @@ static void begin(struct verification *self, struct partition *partition, const 
     struct verify_mirror_response *response = self->response;
     const struct verify_mirror_request *asked = self->asked;
     bool was_mirrored = !topic->promoted_epoch || partition->index < topic->promoted_partitions;
-    int64_t end = was_mirrored ? mirrored_end(partition, topic) : 0,
-            from = asked->offset > 0 ? asked->offset : 0;
+    int64_t end = was_mirrored ? mirrored_end(partition, topic) : 0, from = max_of(asked->offset, 0);
 
     response->start_offset = partition_start_offset(partition);
     response->high_watermark = partition->isr.high_watermark;
     response->end_offset = asked->end_offset >= 0 && asked->end_offset < end ? asked->end_offset : end;
-    response->first_offset = response->next_offset =
-        from < response->end_offset ? from : response->end_offset;
+    response->first_offset = response->next_offset = min_of(from, response->end_offset);
     self->own_epoch = topic->detached_epoch;
     self->leader_epoch = partition->state.leader_epoch;
     self->cuts = partition->log->cuts;

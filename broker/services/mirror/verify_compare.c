@@ -103,8 +103,8 @@ static void list_key(struct comparison *self, const struct reader *reader, enum 
 /* Takes the lowest record that is left. */
 static void compare_record(struct comparison *self, struct reader *ours, struct reader *theirs, int64_t to)
 {
-    int64_t offset = min_i64(ours->has_record ? ours->record.offset : INT64_MAX,
-                             theirs->has_record ? theirs->record.offset : INT64_MAX);
+    int64_t offset = min_of(ours->has_record ? ours->record.offset : INT64_MAX,
+                            theirs->has_record ? theirs->record.offset : INT64_MAX);
     bool here = ours->has_record && ours->record.offset == offset;
     bool there = theirs->has_record && theirs->record.offset == offset;
     self->next = offset;
@@ -164,7 +164,7 @@ static int64_t boundary(const struct comparison *self, const struct side *side)
 
 static size_t step(struct comparison *self, const struct side *ours, const struct side *theirs)
 {
-    int64_t from = self->next, to = min_i64(self->to, min_i64(boundary(self, ours), boundary(self, theirs)));
+    int64_t from = self->next, to = min_of(self->to, min_of(boundary(self, ours), boundary(self, theirs)));
     bool here = ours->has_batch && ours->batch.base_offset <= from;
     bool there = theirs->has_batch && theirs->batch.base_offset <= from;
     bool identical = here && there && is_identical(&ours->batch, &theirs->batch);

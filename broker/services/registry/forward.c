@@ -7,6 +7,7 @@
 #include "broker/services/registry/parts.h"
 
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "messages.h"
 
 /* The leader gives up this much sooner than this broker, so that its reason arrives in time. */
@@ -107,13 +108,13 @@ void forward_send(struct registry_task *task)
     /* Responses come in order, so each request gets as long as any before it can take. */
     peer_call(link,
               &(struct call){on_response, task, API_SCHEMA_REGISTRY, 0, REGISTRY_TIMEOUT_MS + RESPONSE_MS},
-              &(struct schema_registry_request){.method = request->method,
-                                                .target = {(const char *)target.data, (int32_t)target.size},
-                                                .body = {(const uint8_t *)request->body.data,
-                                                         request->body.size > 0 ? request->body.size : 0},
-                                                .forwarded = true,
-                                                .timeout_ms = left_ms > 1 ? (int32_t)left_ms : 1,
-                                                .topic_id = registry->topic.id});
+              &(struct schema_registry_request){
+                  .method = request->method,
+                  .target = {(const char *)target.data, (int32_t)target.size},
+                  .body = {(const uint8_t *)request->body.data, max_of(request->body.size, 0)},
+                  .forwarded = true,
+                  .timeout_ms = left_ms > 1 ? (int32_t)left_ms : 1,
+                  .topic_id = registry->topic.id});
     buf_free(&target);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/core/replica/ownership.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -169,7 +170,7 @@ void registry_wake_at(struct registry *registry, int64_t at_ms)
 {
     int64_t now = registry_now(registry);
 
-    at_ms = at_ms > now ? at_ms : now; /* A timer in the past looks as if the process had been paused. */
+    at_ms = max_of(at_ms, now); /* A timer in the past looks as if the process had been paused. */
     if (!timer_is_set(&registry->wake_timer) || at_ms < registry->wake_timer.at_ms)
         timer_set(&registry->parts.runtime->timers, &registry->wake_timer, at_ms);
 }

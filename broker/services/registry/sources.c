@@ -2,6 +2,7 @@
 #include "broker/services/registry/state_parts.h"
 
 #include "broker/services/registry/text.h"
+#include "common/minmax.h"
 #include "common/utf8.h"
 
 struct weighed_source {
@@ -109,7 +110,7 @@ static const struct schema_source *add_version(struct source_walk *walk,
     /* The sum counts a shared reference several times, but parsing reads it once. */
     added = arena_alloc(&sources->arena, sizeof *added);
     added->source = (struct schema_source){schema->type, schema->text, references, schema->reference_count};
-    added->weight = weight < sources->bytes ? weight : sources->bytes;
+    added->weight = min_of(weight, sources->bytes);
     map_put_int(&sources->known, (intptr_t)version, added);
     return &added->source;
 }

@@ -2,6 +2,7 @@
 #include "broker/services/registry/state_parts.h"
 
 #include "broker/services/registry/text.h"
+#include "common/minmax.h"
 
 struct registry_state *registry_state_new(void)
 {
@@ -184,8 +185,8 @@ static void apply_entry(struct registry_state *state, const struct entry *entry,
 
     if (entry->id > 0) {
         struct stored_context *context = state_add_context(state, key->subject.context);
-        context->highest_id = entry->id > context->highest_id ? entry->id : context->highest_id;
-        state->highest_id = entry->id > state->highest_id ? entry->id : state->highest_id;
+        context->highest_id = max_of(entry->id, context->highest_id);
+        state->highest_id = max_of(entry->id, state->highest_id);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "broker/services/registry/state_ids.h"
 
 #include "broker/services/registry/state_parts.h"
+#include "common/minmax.h"
 
 static struct state_holders holders_of(const struct registry_state *state, struct str context,
                                        const struct schema_id *id)
@@ -56,7 +57,7 @@ int32_t registry_state_last_id(const struct registry_state *state, struct str co
 int32_t registry_id_after_gap(int32_t last_id, int32_t count)
 {
     int32_t half = (INT32_MAX - last_id) / 2;
-    return last_id + (count < half ? count : half);
+    return last_id + min_of(count, half);
 }
 
 void registry_state_skip_ids(struct registry_state *state, int32_t count)

@@ -7,6 +7,7 @@
 #include "broker/services/remote/task.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 #define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
@@ -22,8 +23,8 @@ static int64_t configured_period_ms(const struct remote_store *remote)
 {
     int64_t ms =
         broker_setting_int(&remote->view->settings, "remote.log.upload.interval.ms") / PERIODS_IN_INTERVAL;
-    ms = ms > PERIOD_MS_MIN ? ms : PERIOD_MS_MIN;
-    return ms < CLAIM_PERIOD_MS_MAX ? ms : CLAIM_PERIOD_MS_MAX;
+    ms = max_of(ms, PERIOD_MS_MIN);
+    return min_of(ms, CLAIM_PERIOD_MS_MAX);
 }
 
 static int64_t period_ms(const struct remote_store *remote)
@@ -34,12 +35,12 @@ static int64_t period_ms(const struct remote_store *remote)
 
 static int64_t soon_ms(const struct remote_store *remote)
 {
-    return period_ms(remote) < SOON_MS ? period_ms(remote) : SOON_MS;
+    return min_of(period_ms(remote), SOON_MS);
 }
 
 static int64_t lease_ms(int64_t period)
 {
-    return PERIODS_IN_LEASE * period > LEASE_MS_MIN ? PERIODS_IN_LEASE * period : LEASE_MS_MIN;
+    return max_of(PERIODS_IN_LEASE * period, LEASE_MS_MIN);
 }
 
 static bool deletes_inherited(const struct remote_store *remote)
@@ -462,7 +463,7 @@ void fence_refresh(struct remote_store *remote)
     struct tier_claim claim = image_tier_claim(remote->view->image);
     if (!self->tick.fire || generations.ids[0] != view->generation)
         *view = (struct fence_view){.generation = generations.ids[0],
-                                    .first_number = claim.number > 0 ? claim.number : 0,
+                                    .first_number = max_of(claim.number, 0),
                                     .proposed = CLAIM_NONE,
                                     .found = CLAIM_NONE};
     else if (claim_eq(&claim, &view->claim))

@@ -2,6 +2,7 @@
 #include "broker/services/remote/remote.h"
 #include "broker/base/metadata/drill.h"
 #include "broker/base/metadata/store_holds.h"
+#include "common/minmax.h"
 
 enum { PASS_MS_MIN = 50, PASS_MS_MAX = 1000, COPIERS = 4, COMPLAIN_MS = 30000 };
 
@@ -106,11 +107,11 @@ void remote_arm_pass(struct remote_store *remote)
     int64_t ms = config_int(remote->runtime->config, "remote.log.manager.task.interval.ms");
     int64_t upload_ms =
         broker_setting_int(&remote->view->settings, "remote.log.upload.interval.ms") / TIER_PASSES;
-    ms = ms < upload_ms ? ms : upload_ms;
-    ms = ms < PASS_MS_MAX ? ms : PASS_MS_MAX;
+    ms = min_of(ms, upload_ms);
+    ms = min_of(ms, PASS_MS_MAX);
     if (!timer_is_set(&remote->pass) && !remote->runtime->closing)
         timer_set(&remote->runtime->timers, &remote->pass,
-                  env_now(remote->runtime->env) + (ms > PASS_MS_MIN ? ms : PASS_MS_MIN));
+                  env_now(remote->runtime->env) + max_of(ms, PASS_MS_MIN));
 }
 
 /* ---- the whole ---- */
@@ -126,7 +127,7 @@ int remote_thread_count(const struct remote_store *remote, const char *name, int
 void remote_set_rate(const struct remote_store *remote, struct shared_rate *rate, const char *name)
 {
     double per_second = (double)broker_setting_int(&remote->view->settings, name);
-    shared_rate_set(rate, &(struct shared_rate_limit){per_second > 1 ? per_second : 1, 1, INT32_MAX},
+    shared_rate_set(rate, &(struct shared_rate_limit){max_of(per_second, 1), 1, INT32_MAX},
                     env_now(remote->runtime->env));
 }
 

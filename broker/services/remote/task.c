@@ -6,6 +6,7 @@
 #include "broker/core/replica/tiered.h"
 #include "common/backoff.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 enum { UNFINISHED_MS = 300000 };
 
@@ -166,7 +167,7 @@ static int64_t next_backoff_ms(const struct remote_store *remote, int64_t last_m
     const struct config *config = remote->runtime->config;
     int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
     int64_t first = span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
-    return max_i64(backoff_next_ms(last_ms, first, most), 1);
+    return max_of(backoff_next_ms(last_ms, first, most), 1);
 }
 
 void task_note_failure(struct remote_work *work, int purpose, struct str why)

@@ -3,6 +3,7 @@
 
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/wall_clock.h"
+#include "common/minmax.h"
 
 enum { TURN_SECONDS = 2, TURN_BYTES_MIN = 1 << 20 };
 
@@ -16,7 +17,7 @@ int32_t remote_upload_bytes_max(const struct remote_store *remote)
 {
     int64_t most = setting(remote, "remote.log.segment.bytes");
     int64_t quota = setting(remote, "remote.log.manager.copy.max.bytes.per.second");
-    quota = quota > TURN_BYTES_MIN / TURN_SECONDS ? quota : TURN_BYTES_MIN / TURN_SECONDS;
+    quota = max_of(quota, TURN_BYTES_MIN / TURN_SECONDS);
     return (int32_t)(quota < most / TURN_SECONDS ? quota * TURN_SECONDS : most);
 }
 
@@ -39,7 +40,7 @@ void remote_describe_upload(const struct remote_store *remote, const struct part
     int64_t stamp_ms = replicas_stamp(partition->replicas);
     upload->name.generation = image_tier_generations(remote->view->image).ids[0];
     upload->name.leader_epoch = partition->state.leader_epoch;
-    upload->name.uploaded_ms = stamp_ms > 0 ? stamp_ms : 0;
+    upload->name.uploaded_ms = max_of(stamp_ms, 0);
     env->ops->random(env, &upload->name.id, sizeof upload->name.id);
 }
 

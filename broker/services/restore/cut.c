@@ -5,6 +5,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/remote_deletions.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -32,7 +33,7 @@ struct tier_place cut_place(const struct cut *cut, const struct topic *topic, in
 int64_t cut_margin_ms(int64_t interval_ms)
 {
     int64_t ms = interval_ms / MARGINS_IN_INTERVAL;
-    return ms < MARGIN_MS_MAX ? ms : MARGIN_MS_MAX;
+    return min_of(ms, MARGIN_MS_MAX);
 }
 
 /* A single broker has a single clock. The restore point keeps the margin, as another broker may yet join. */
@@ -50,7 +51,7 @@ bool cut_base_fits(const struct cut *cut, const struct backup_base *base, int64_
 
 static void raise_to(int64_t *number, int64_t least)
 {
-    *number = least > *number ? least : *number;
+    *number = max_of(least, *number);
 }
 
 /* ---- what the checkpoints say ---- */
@@ -287,7 +288,7 @@ static void limit_by_topic(struct cut *cut, const struct topic *topic, const str
             qsort(known->entries.items, known->entries.count, sizeof *known->entries.items, compare_entries);
 
         /* A new partition lacks nothing from before it was uploaded, but one with a backlog may. */
-        int64_t until_ms = known->covered_ms > known->untiered_ms ? known->covered_ms : known->untiered_ms;
+        int64_t until_ms = max_of(known->covered_ms, known->untiered_ms);
         known->awaits_tiering = point->cut_ms && awaits_tiering(cut, topic, known);
         if (known->awaits_tiering)
             until_ms = known->untiered_ms = point->cut_ms + cut_margin(cut);

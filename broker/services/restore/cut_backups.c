@@ -71,9 +71,9 @@ static int64_t trimmed_start(const struct choosing *self, const struct backup_st
 /* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
 static int64_t start_at_cut(const struct choosing *self, const struct backup_option *option)
 {
-    int64_t start = max_i64(base_start(option->base), trimmed_start(self, option->state));
+    int64_t start = max_of(base_start(option->base), trimmed_start(self, option->state));
     if (self->is_closed)
-        return option->state->start > start ? option->state->start : start;
+        return max_of(option->state->start, start);
 
     for (size_t i = 0; i < self->known->entries.count; i++) {
         const struct backup_state *state = self->known->entries.items[i].state;
@@ -111,7 +111,7 @@ static int64_t first_loss(const struct choosing *self, const struct tier_cut *li
 
 static struct tier_state list_from(struct tier_state list, int64_t start)
 {
-    list.start = start > list.start ? start : list.start;
+    list.start = max_of(start, list.start);
     return list;
 }
 
@@ -120,8 +120,7 @@ static enum err plan_option(struct choosing *self, const struct backup_option *o
 {
     struct cut_partition *known = self->known;
     int64_t start = start_at_cut(self, option);
-    struct tier_state log =
-        list_from(option->state->log, start > option->base->end ? start : option->base->end);
+    struct tier_state log = list_from(option->state->log, max_of(start, option->base->end));
 
     enum err err = plan_list(self, list_from(option->base->segments, start), false, &known->base);
     if (!err)
@@ -205,7 +204,7 @@ static enum err choose_fitting(struct choosing *self, int64_t *whole_ms, bool *f
     for (size_t i = 0; !err && !*found && i < known->entries.count; i++) {
         const struct backup_entry *entry = &known->entries.items[i];
         int64_t covered_ms = entry->covered_ms - cut_margin(self->cut);
-        int64_t cut_ms = covered_ms < self->cut->cut_ms ? covered_ms : self->cut->cut_ms;
+        int64_t cut_ms = min_of(covered_ms, self->cut->cut_ms);
         if (cut_ms <= 0 || cut_ms < earliest_cut_ms(self))
             break;
 
@@ -255,7 +254,7 @@ static enum err choose_closed(struct choosing *self, bool *found)
         *state = *newest->state;
     if (tail->is_whole_log)
         *state = (struct backup_state){.base = {.segments = tail->segments, .end = tail->end}};
-    state->start = tail->start > state->start ? tail->start : state->start;
+    state->start = max_of(tail->start, state->start);
 
     self->is_closed = true;
     return try_entry(self, &(struct backup_entry){.state = state}, INT64_MAX, found);
@@ -299,7 +298,7 @@ enum err cut_former_backup(struct cut *cut, const struct topic *topic, struct ti
     struct cut_partition former = {0};
     struct choosing self = {.cut = cut, .known = &former, .access = access, .is_closed = true};
     int64_t lost = 0;
-    state.start = known->state.start > state.start ? known->state.start : state.start;
+    state.start = max_of(known->state.start, state.start);
     enum err err = plan_option(&self, &(struct backup_option){&state, &state.base, cut->cut_ms}, &lost);
 
     known->lost_offset = lost == INT64_MAX ? -1 : lost;

@@ -12,6 +12,7 @@
 
 #include "broker/base/metadata/cut_topics.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 /* The checkpoint with leaders that are later than the metadata; NULL: there is none. */
 static const struct tier_checkpoint *find_later_leaders(const struct cut *cut)
@@ -290,7 +291,7 @@ enum err cut_add_tail(struct cut_partition *known, struct tier_access *access, b
     }
 
     struct tier_state run = tail->segments;
-    run.start = known->start > run.start ? known->start : run.start;
+    run.start = max_of(known->start, run.start);
     vec_push(&known->runs, run);
     known->end = run.head.end;
     return OK;

@@ -5,6 +5,7 @@
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/remote_deletions.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 void cut_add_runs(const struct tier_cut *segments, bool with_kept, tier_runs *runs)
 {
@@ -100,7 +101,7 @@ static enum err cut_tiered(struct cut *cut, const struct topic *topic, struct ti
     known->end = segments->end;
 
     int32_t epoch = access->state.head.last_epoch;
-    cut->leader_epoch = epoch > cut->leader_epoch ? epoch : cut->leader_epoch;
+    cut->leader_epoch = max_of(epoch, cut->leader_epoch);
 
     /* With a backup, other topics may have the results of the lost records even without a transaction here.
      */
@@ -132,7 +133,7 @@ static enum err add_tail(struct cut *cut, const struct topic *topic, struct tier
                                           "is before that",
                               topic->name, access->place.index)
                      .data);
-    *whole_ms = cut->running_cut_ms < *whole_ms ? cut->running_cut_ms : *whole_ms;
+    *whole_ms = min_of(cut->running_cut_ms, *whole_ms);
     return OK;
 }
 
@@ -223,7 +224,7 @@ static void give_up_shutdown(struct cut *cut)
     mark_reached("backup", "a restore falls back to a time before the shutdown");
     cut->is_shut_down = false;
     cut->committing.count = 0;
-    cut->cut_ms = cut->cut_ms < cut->running_cut_ms ? cut->cut_ms : cut->running_cut_ms;
+    cut->cut_ms = min_of(cut->cut_ms, cut->running_cut_ms);
     cut_note_coverage(cut);
 }
 

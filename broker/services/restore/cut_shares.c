@@ -2,6 +2,7 @@
 #include "broker/services/restore/cut_shares.h"
 
 #include "broker/coordinators/share/ledger.h"
+#include "common/minmax.h"
 #include "protocol/list_offsets.h"
 
 #include <stdlib.h>
@@ -22,13 +23,13 @@ struct share_history { /* Of one group in one partition, since the checkpoint th
 
 static void lower_to(int64_t *number, int64_t most)
 {
-    *number = most < *number ? most : *number;
+    *number = min_of(most, *number);
 }
 
 /* Renewals show that the content was still the same at a later time. */
 static int64_t current_until(const struct checkpoint_stamp *stamp)
 {
-    return stamp->confirmed_ms > stamp->written_ms ? stamp->confirmed_ms : stamp->written_ms;
+    return max_of(stamp->confirmed_ms, stamp->written_ms);
 }
 
 /* ---- what the checkpoints say of the groups ---- */
@@ -184,7 +185,7 @@ static void note_uploaded(struct cut_shares *self, struct partition_key key, int
         end = arena_zalloc(&self->arena, sizeof *end);
         map_put(&self->uploaded, &key, sizeof key, end);
     }
-    *end = offset > *end ? offset : *end;
+    *end = max_of(offset, *end);
 }
 
 static void take_uploads(struct cut_shares *self, const struct tier_checkpoint *state)

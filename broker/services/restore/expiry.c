@@ -5,6 +5,7 @@
  */
 #include "broker/base/metadata/drill.h"
 #include "broker/services/restore/plan.h"
+#include "common/minmax.h"
 #include "common/timers.h"
 
 enum { SOON_MS = 3600000 };
@@ -49,8 +50,7 @@ static bool has_older(const struct looking *self, const struct checkpoint_partit
     tier_place_cluster(&place, image_store_cluster_id(self->settings.image));
     tier_access_init(&access, self->restore->store, &place, list);
     if (tier_age_ms(&oldest) >= before_ms && tier_segment_count(list) > 1)
-        err = tier_find_offset(&access.walk, list->start > list->first_base ? list->start : list->first_base,
-                               &oldest);
+        err = tier_find_offset(&access.walk, max_of(list->start, list->first_base), &oldest);
     tier_access_free(&access);
     return err || tier_age_ms(&oldest) < before_ms;
 }

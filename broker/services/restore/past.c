@@ -1,6 +1,8 @@
 /* past.c - the window, and the metadata checkpoints around the time; see past.h. */
 #include "broker/services/restore/past.h"
 
+#include "common/minmax.h"
+
 #include <stdlib.h>
 
 /* Kept checkpoints are a 64th of the window apart, and a broker may have missed some rounds. */
@@ -112,7 +114,7 @@ static bool check_window(const struct restore_past *past, const struct metadata_
     struct restore *restore = past->restore;
     const struct topic_backup *newest = &past->backups.items[0];
     int64_t delay_start_ms = topic_backup_window_start_ms(newest);
-    int64_t start_ms = search->first_ms > delay_start_ms ? search->first_ms : delay_start_ms;
+    int64_t start_ms = max_of(search->first_ms, delay_start_ms);
     int64_t end_ms = newest->cut.cut_ms;
     char at[TIME_TEXT], start[TIME_TEXT], end[TIME_TEXT];
 

@@ -6,6 +6,7 @@
 #include "broker/services/restore/plan.h"
 
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 struct groups_version {
     const struct checkpoint_groups *groups; /* NULL: none. */
@@ -88,7 +89,7 @@ static void limit_to_restored_ends(const struct cut *cut, struct checkpoint_grou
         struct checkpoint_offset *offset = &groups->offsets.items[i];
         const struct cut_partition *known = cut_partition_of(cut, offset->topic_id, offset->index);
         int64_t end = known ? known->end : 0;
-        offset->offset = offset->offset < end ? offset->offset : end;
+        offset->offset = min_of(offset->offset, end);
     }
 }
 

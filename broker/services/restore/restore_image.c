@@ -21,6 +21,7 @@
 #include "broker/services/restore/plan.h"
 #include "broker/services/restore/restore_secrets.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,7 +160,7 @@ static struct id_list place(const struct meta_partition *old, const broker_list 
         if (!ids_has(&old->removing, id) && has_id(brokers, id))
             ids_add(&replicas, id);
     }
-    wanted = wanted < 1 ? 1 : wanted < brokers->count ? wanted : brokers->count;
+    wanted = wanted < 1 ? 1 : min_of(wanted, brokers->count);
     for (size_t at = (size_t)replicas.count < wanted ? (*turn)++ : 0; (size_t)replicas.count < wanted; at++)
         ids_add(&replicas, brokers->items[at % brokers->count]);
     return replicas;
@@ -193,11 +194,10 @@ static void set_partitions(struct restore_draft *draft, const broker_list *broke
 static bool choose_epoch(struct restore *restore, struct restore_draft *draft)
 {
     const struct topic *topic;
-    int32_t epoch = draft->plan.leader_epoch > draft->image->fresh_epoch ? draft->plan.leader_epoch
-                                                                         : draft->image->fresh_epoch;
+    int32_t epoch = max_of(draft->plan.leader_epoch, draft->image->fresh_epoch);
     for (size_t at = 0; map_next(&draft->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
-            epoch = topic->partitions[i].leader_epoch > epoch ? topic->partitions[i].leader_epoch : epoch;
+            epoch = max_of(topic->partitions[i].leader_epoch, epoch);
     if (epoch > INT32_MAX - 2 * EPOCH_GAP || draft->image->next_producer_id > INT64_MAX / 2) {
         findings_refuse(restore->findings, "the checkpoint's leader epochs or producer ids are used up");
         return false;

@@ -11,6 +11,7 @@
 #include "broker/services/registry/state_ids.h"
 #include "broker/services/registry/topic_configs.h"
 #include "broker/services/restore/past.h"
+#include "common/minmax.h"
 
 enum { ID_GAP = 1000000, UNKNOWN_ID_GAP = 1000000000, COPIES_MAX = 1000 };
 
@@ -178,7 +179,7 @@ void restore_schemas_choose(struct restore_draft *draft)
         restore_schemas_find_final(&draft->source->set, &draft->cut, topic->id);
     const struct tier_checkpoint *newest = final ? final : find_newest(draft->source, topic->id);
     struct registry_state *state = registry_state_new();
-    int32_t copies = draft->source->other_copies < COPIES_MAX ? draft->source->other_copies : COPIES_MAX;
+    int32_t copies = min_of(draft->source->other_copies, COPIES_MAX);
     int32_t gap = (newest || draft->adds_registry ? ID_GAP : UNKNOWN_ID_GAP) + copies * ID_GAP;
 
     if (draft->source->past) {

@@ -99,7 +99,7 @@ static void take_backup(const struct planning *self, const struct backup_state *
                         const struct backup_base *base)
 {
     struct tier_state log = state->log;
-    log.start = max_i64(log.start, base->end);
+    log.start = max_of(log.start, base->end);
 
     vec_push(&self->range->runs, base->segments);
     vec_push(&self->range->runs, log);
@@ -148,9 +148,9 @@ static void limit_by_time(const struct planning *self, const struct backup_state
         const struct backup_entry *entry = &self->known->entries.items[i];
         const struct backup_state *state = entry->state;
         if (state->start_ms + cut_margin(self->cut) < range->at_ms && state->start <= chosen->start)
-            range->start = max_i64(range->start, state->start);
+            range->start = max_of(range->start, state->start);
         if (covers(self, entry->covered_ms) && fitting_base(self, state))
-            range->end = min_i64(range->end, backup_end(state));
+            range->end = min_of(range->end, backup_end(state));
     }
 }
 
@@ -184,7 +184,7 @@ static bool refuse_without_base(const struct planning *self)
 
     for (size_t i = 0; i < self->known->entries.count; i++)
         if (fitting_base(self, self->known->entries.items[i].state))
-            last_ms = max_i64(last_ms, self->known->entries.items[i].covered_ms - cut_margin(self->cut));
+            last_ms = max_of(last_ms, self->known->entries.items[i].covered_ms - cut_margin(self->cut));
 
     if (has_time(self) && last_ms >= topic_backup_window_start_ms(backup))
         findings_refuse(backup->restore->findings,
@@ -233,7 +233,7 @@ struct tiered_past {
 
 static int64_t tiered_end(const struct tier_state *state)
 {
-    return max_i64(state->head.end, state->start);
+    return max_of(state->head.end, state->start);
 }
 
 /* With a time, it lowers the range's end. */
@@ -250,11 +250,11 @@ static struct tiered_past limit_tiered(const struct planning *self, int64_t star
                 continue;
 
             if (checkpoint->stamp.written_ms + cut_margin(self->cut) <= start_ms)
-                past.start = max_i64(past.start, entry->state.start);
+                past.start = max_of(past.start, entry->state.start);
             if (!covers(self, checkpoint_covered_ms(checkpoint, entry->covered_ms)))
                 continue;
 
-            self->range->end = min_i64(self->range->end, entry->state.head.end);
+            self->range->end = min_of(self->range->end, entry->state.head.end);
             if (tiered_end(&entry->state) < tiered_end(past.state))
                 past.state = &entry->state;
         }
@@ -327,7 +327,7 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         past = limit_tiered(self, has_time(self) ? backup->at_ms : topic_backup_window_start_ms(backup));
 
     struct tier_state run = *past.state;
-    if (has_time(self) && run.start > max_i64(run.head.end, past.start)) {
+    if (has_time(self) && run.start > max_of(run.head.end, past.start)) {
         if (!accept_removed(self, run.start))
             return false;
         past.start = run.start;
@@ -338,7 +338,7 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         return false;
 
     *checked = self->range->runs.count;
-    run.start = max_i64(self->range->start, run.first_base);
+    run.start = max_of(self->range->start, run.first_base);
     vec_push(&self->range->runs, run);
     return true;
 }
@@ -349,7 +349,7 @@ static int64_t end_of_runs(const struct tier_range *range)
 {
     int64_t end = range->start;
     for (size_t i = 0; i < range->runs.count; i++)
-        end = max_i64(end, range->runs.items[i].head.end);
+        end = max_of(end, range->runs.items[i].head.end);
     return end;
 }
 
@@ -368,7 +368,7 @@ static bool add_tail(const struct planning *self)
     } else if (!has_time(self) && range->end == INT64_MAX) {
         range->runs.count = 0;
         vec_push(&range->runs, tail->segments);
-        range->start = max_i64(tail->start, tail->segments.start);
+        range->start = max_of(tail->start, tail->segments.start);
         return true;
     }
     return false;
@@ -402,7 +402,7 @@ static bool add_checked_run(const struct planning *self, struct tier_state run, 
                                      brokers_support_level(self->cut->settings.image, CAIRN_BACKUP)};
     struct tier_access access;
 
-    run.start = max_i64(run.start, self->range->start);
+    run.start = max_of(run.start, self->range->start);
     tier_access_init(&access, restore->store, &place, &run);
     enum err err = tier_survey(&access, &survey);
     bool good = !err, has_gap = false;

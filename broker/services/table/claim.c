@@ -130,7 +130,7 @@ static int64_t next_renewal_ms(const struct tables *tables)
     int64_t begun_ms = self->visit.base.begun_ms;
     int64_t next_ms = (is_visited ? begun_ms : self->claim_ms) + claim->period_ms * (is_first ? 2 : 3) / 2;
     int64_t waited_ms = self->seen_ms + PERIODS_WAITED * claim->period_ms;
-    return self->seen_ms >= 0 && waited_ms > begun_ms ? min_i64(next_ms, waited_ms) : next_ms;
+    return self->seen_ms >= 0 && waited_ms > begun_ms ? min_of(next_ms, waited_ms) : next_ms;
 }
 
 static void schedule(struct tables *tables)
@@ -142,7 +142,7 @@ static void schedule(struct tables *tables)
     if (is_urgent && !self->trouble)
         next_ms = now_of(tables);
     else if (self->lost.number || self->watch.is_on)
-        next_ms = min_i64(next_ms, self->visit.base.begun_ms + claim_period_ms(tables));
+        next_ms = min_of(next_ms, self->visit.base.begun_ms + claim_period_ms(tables));
 
     self->is_busy = false;
     if (next_ms == INT64_MAX)
@@ -279,7 +279,7 @@ int64_t claim_period_ms(const struct tables *tables)
     int64_t ms = broker_setting_int(&tables->view->settings, TABLE_INTERVAL) / PERIODS_IN_INTERVAL;
     if (ms < TABLE_CLAIM_PERIOD_MS_MIN)
         return TABLE_CLAIM_PERIOD_MS_MIN;
-    return ms < TABLE_CLAIM_PERIOD_MS_MAX ? ms : TABLE_CLAIM_PERIOD_MS_MAX;
+    return min_of(ms, TABLE_CLAIM_PERIOD_MS_MAX);
 }
 
 void claim_locate(const struct tables *tables, struct claim_place *place)

@@ -4,6 +4,7 @@
 #include "broker/base/schema/proto_message_name.h"
 #include "broker/core/cluster/aborted_list.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum {
     FILES_MAX = 32,
@@ -223,7 +224,7 @@ static enum copy_result copy_batch(struct table_copy *copy, int32_t partition,
 
     /* Its checksum is right, so every replica has these bytes, and no consumer can read them either. */
     if (!result && (err || iter.in.bad) && position->offset < batch_next_offset(batch)) {
-        int64_t first = position->offset > batch->base_offset ? position->offset : batch->base_offset;
+        int64_t first = max_of(position->offset, batch->base_offset);
         state_add_gap(copy->state, copy->arena,
                       &(struct table_state_gap){partition, first, batch_next_offset(batch), GAP_UNREADABLE,
                                                 copy->state->time_ms});

@@ -3,6 +3,7 @@
 
 #include "common/crc32c.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -327,8 +328,8 @@ static enum err remove_garbage(struct sweeping *self)
 
         for (size_t at = 0; !err && at < self->garbage.count; at += STORE_REMOVE_MAX) {
             size_t left = self->garbage.count - at;
-            err = store->ops->remove(store, self->garbage.items + at,
-                                     left < STORE_REMOVE_MAX ? left : STORE_REMOVE_MAX, &self->access->why);
+            err = store->ops->remove(store, self->garbage.items + at, min_of(left, STORE_REMOVE_MAX),
+                                     &self->access->why);
         }
     } while (!err && self->garbage.count >= SWEPT_MAX);
     return err;

@@ -10,6 +10,7 @@
 #include "common/bugs.h"
 #include "common/job_lanes.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "common/store_config.h"
 #include "protocol/kafka_error.h"
 
@@ -441,7 +442,7 @@ static void begin_sweep(struct table_run *run)
     struct written_table *table = run->table;
     int64_t pause_ms =
         topic_setting_int(&run->tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
-    pause_ms = pause_ms < SWEEP_MS_MAX ? pause_ms : SWEEP_MS_MAX;
+    pause_ms = min_of(pause_ms, SWEEP_MS_MAX);
 
     run->floor = floor_of(run);
     bool has_garbage = run->floor.sequence > table->swept_sequence;

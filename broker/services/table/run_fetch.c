@@ -12,6 +12,7 @@
 #include "broker/services/registry/registry.h"
 #include "common/bugs.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 
@@ -218,7 +219,7 @@ static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int
         common = position->offset;
     mark_if(common < end_offset && common < position->offset, "tables,unclean-elections",
             "a longer log has replaced the last epoch of a table");
-    add_gap(run, index, GAP_TRUNCATED, common < end_offset ? common : end_offset, epoch);
+    add_gap(run, index, GAP_TRUNCATED, min_of(common, end_offset), epoch);
 }
 
 /* A fetch from the remote store does not compare epochs, so the leader is asked wherever they change. */
@@ -256,7 +257,7 @@ static void ask_again_soon(struct table_run *run)
 {
     struct runtime *runtime = run->tables->runtime;
     int64_t ms = PAUSE_MS_MIN + run->searched_ms;
-    ms = ms < PAUSE_MS_MAX ? ms : PAUSE_MS_MAX;
+    ms = min_of(ms, PAUSE_MS_MAX);
     mark_reached("tables,tiers", "a table waits for the end of a tiered epoch");
 
     run->searched_ms += ms;

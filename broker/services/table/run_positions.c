@@ -2,6 +2,7 @@
 #include "broker/services/table/run.h"
 
 #include "broker/base/metadata/table_positions.h"
+#include "common/minmax.h"
 
 /* A partition that the topic had before the first commit begins at its log start offset, and a later one at
  * 0. */
@@ -9,7 +10,7 @@ void run_positions_begin(struct table_run *run, int32_t partition_count)
 {
     struct table_state *state = &run->commit.state;
     const struct table_state last = *state;
-    int32_t count = partition_count > last.positions.count ? partition_count : last.positions.count;
+    int32_t count = max_of(partition_count, last.positions.count);
 
     wire_array(&run->commit.arena, &state->positions, table_state_position, count);
     run->sources = mem_alloc((size_t)count * sizeof *run->sources);

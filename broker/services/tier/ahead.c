@@ -14,6 +14,7 @@
  * WINDOW_STEPS chunks or requests. cache_download() applies the limits that all readers share.
  */
 #include "broker/services/tier/reader.h"
+#include "common/minmax.h"
 
 enum { WINDOW_SEGMENTS = 48, WINDOW_STEPS = 2 * TIER_THREADS_MAX, INDEXES_PER_READ = 4 };
 
@@ -35,7 +36,7 @@ struct window {
 static int64_t remote_end(const struct partition *partition)
 {
     int64_t local_start = partition->log->start_offset, uploaded = partition->tier->state.head.end;
-    return local_start < uploaded ? local_start : uploaded;
+    return min_of(local_start, uploaded);
 }
 
 /* With a larger share of the fetch quota, other partitions would wait until it is paid for. */
@@ -191,7 +192,7 @@ void ahead_read(struct reader *reader, int64_t offset)
     struct window window = {.reader = reader,
                             .offset = offset,
                             .end = remote_end(reader->partition),
-                            .bytes_left = memory < quota ? memory : quota,
+                            .bytes_left = min_of(memory, quota),
                             .steps_left = WINDOW_STEPS};
     verify(!reader->pending);
 

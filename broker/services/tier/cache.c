@@ -3,6 +3,7 @@
 
 #include "broker/base/net/conn.h"
 #include "broker/core/replica/ownership.h"
+#include "common/minmax.h"
 
 enum { SHORT_TICK_MS = 100, IDLE_TICK_MS = 500 };
 
@@ -57,7 +58,7 @@ static enum err chunk_read(struct file *file, int64_t pos, void *data, size_t si
 {
     const struct chunk_file *chunk = chunk_of(file);
     verify(pos >= 0 && (size_t)pos <= chunk->size);
-    *got = size < chunk->size - (size_t)pos ? size : chunk->size - (size_t)pos;
+    *got = min_of(size, chunk->size - (size_t)pos);
     memcpy(data, chunk->data + pos, *got);
     return OK;
 }

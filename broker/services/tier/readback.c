@@ -2,6 +2,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/services/tier/work.h"
 #include "common/backoff.h"
+#include "common/minmax.h"
 
 enum { SEGMENTS_IN_JOB = 64, BACKOFF_MS = 250 };
 
@@ -117,8 +118,7 @@ static void start_reading(struct tier_work *work)
     const struct partition *partition = work->base.partition;
     const struct tier_state *state = &partition->tier->state;
     int64_t end = partition->tier->wanted_local_start;
-    int64_t offset =
-        partition->log->start_offset > state->start ? partition->log->start_offset : state->start;
+    int64_t offset = max_of(partition->log->start_offset, state->start);
     if (work->readback.next_offset > offset && work->readback.next_offset < end)
         offset = work->readback.next_offset;
     if (offset >= end || !tier_covers(state, end - 1))

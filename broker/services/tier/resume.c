@@ -8,6 +8,7 @@
 #include "broker/services/tier/task.h"
 
 #include "broker/core/replica/ownership.h"
+#include "common/minmax.h"
 
 static struct epoch_start last_local_record(const struct partition *partition)
 {
@@ -66,7 +67,7 @@ bool resume_plan(struct tier_work *work, struct task *task)
 
     /* All remote segments have expired. */
     if (loops_try_pause(work->tiers->loops, ALL_LOOPS))
-        restart_log(work, state->start > state->head.end ? state->start : state->head.end, task);
+        restart_log(work, max_of(state->start, state->head.end), task);
     return false;
 }
 

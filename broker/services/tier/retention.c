@@ -3,6 +3,7 @@
 
 #include "broker/core/replica/wall_clock.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "storage/plog_tiered.h"
 
 /* Without the segment that the remote ones end in, so that no byte counts twice. */
@@ -112,7 +113,7 @@ void retention_without_store(struct tier_work *work)
     struct plog_expiry expiry = {.retention_ms = tier->retention_ms,
                                  .retention_bytes = tier->retention_bytes,
                                  .wall_ms = wall_ms,
-                                 .limit = warm < watermark ? warm : watermark,
+                                 .limit = min_of(warm, watermark),
                                  .remote_has_expired = remote_has_expired(work, wall_ms)};
     int64_t expired_end = plog_total_expired_end(partition->log, &expiry);
     int64_t permitted = retention_wait_permit(partition, expired_end);

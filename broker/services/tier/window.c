@@ -5,6 +5,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/services/tier/work.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 enum { STARTS_IN_DELAY = 64, DELAYS_IN_SLACK = 32 };
 
@@ -88,7 +89,7 @@ static bool upload_would_save_records(const struct tier_work *work)
         return false;
 
     const struct partition_figures figures = partition_figures(partition);
-    int64_t next = tier->state.head.end > figures.start_offset ? tier->state.head.end : figures.start_offset;
+    int64_t next = max_of(tier->state.head.end, figures.start_offset);
     bool uploads_promptly = tier->copies && !copy_lag_delays(tier->lag);
     return uploads_promptly && partition->mirror.phase == PHASE_LOCAL && !partition->dir->full &&
            next < tier->wanted_start && next < figures.stable_offset;

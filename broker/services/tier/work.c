@@ -5,6 +5,7 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/services/tier/lag.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
 
@@ -105,7 +106,7 @@ static void take_upload(struct tier_work *work, struct task *task)
     if (task->base.err && upload->local_fault)
         on_local_fault(work, task->base.err, upload->base);
     if (task->base.err) { /* Its objects may be there all the same. */
-        work->orphans_from = upload->base < work->orphans_from ? upload->base : work->orphans_from;
+        work->orphans_from = min_of(upload->base, work->orphans_from);
         return;
     }
     if (work->base.failures[TASK_UPLOAD].backoff_ms && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
@@ -201,7 +202,7 @@ static void leave_held_objects(struct tier_work *work, struct task *task)
     task->sweep.held_epoch = hold.leader_epoch + 1;
     if (task->kind == TASK_ORPHANS) {
         task->sweep.held_base = hold.states[0].partition.end;
-        task->sweep.from = task->sweep.from > first_base ? task->sweep.from : first_base;
+        task->sweep.from = max_of(task->sweep.from, first_base);
     } else {
         task->sweep.held_base = hold.states[0].partition.first_base;
         task->sweep.from = work->swept_base; /* Or each sweep would list all that is held. */
@@ -280,7 +281,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     struct tier_upload *upload = &task->base.upload;
     struct plog *log = partition->log;
     int64_t start = partition_start_offset(partition);
-    upload->base = state->head.end > start ? state->head.end : start;
+    upload->base = max_of(state->head.end, start);
     upload->limit = has_bug(BUG_UPLOAD_UNDECIDED) ? log->end_offset : partition_stable_offset(partition);
     if (work->base.failures[TASK_UPLOAD].backoff_ms &&
         (upload->limit <= upload->base || !partition->tier->copies)) {

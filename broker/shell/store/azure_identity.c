@@ -7,6 +7,7 @@
  * SPEC: OAuth 2.0 client credentials, with a JWT as the client's assertion (RFC 7523).
  */
 #include "broker/shell/store/azure.h"
+#include "common/minmax.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -46,7 +47,7 @@ static enum err take_token(const json_t *response, struct s3_keys *keys, int64_t
 
     text_join(keys->id, sizeof keys->id, STR("Bearer"), "");
     text_join(keys->token, sizeof keys->token, str_of(token), "");
-    *expire_ms = s3_wall_ms() + (seconds < LIFETIME_S_MAX ? seconds : LIFETIME_S_MAX) * 1000;
+    *expire_ms = s3_wall_ms() + min_of(seconds, LIFETIME_S_MAX) * 1000;
     return OK;
 }
 

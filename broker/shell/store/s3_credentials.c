@@ -9,6 +9,7 @@
 #include "broker/shell/store/s3.h"
 
 #include "common/date.h"
+#include "common/minmax.h"
 #include "common/properties.h"
 
 #include <jansson.h>
@@ -323,7 +324,7 @@ static void renew(struct s3_credentials *credentials)
         credentials->source = source;
         credentials->expire_ms = expire_ms;
     }
-    credentials->renew_ms = now + (err ? FAILED_MS : wait_ms < RENEW_MS_MAX ? wait_ms : RENEW_MS_MAX);
+    credentials->renew_ms = now + (err ? FAILED_MS : min_of(wait_ms, RENEW_MS_MAX));
     credentials->tried_ms = s3_now_ms();
     buf_free(&credentials->problem);
     credentials->problem = problem;

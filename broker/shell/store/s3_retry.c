@@ -7,6 +7,7 @@
  */
 #include "broker/shell/store/s3.h"
 #include "common/backoff.h"
+#include "common/minmax.h"
 
 #include <sys/random.h>
 #include <time.h>
@@ -49,7 +50,7 @@ bool s3_retry_wait(struct s3_retry *retry, int64_t least_ms, struct buf *why)
     }
 
     /* A command's last try is at the very end, so it outlasts every shorter outage. */
-    ms = ms < left_ms ? ms : left_ms;
+    ms = min_of(ms, left_ms);
     nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
     return true;
 }

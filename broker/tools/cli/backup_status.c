@@ -9,6 +9,7 @@
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/cluster.h"
 #include "broker/tools/client/terminal.h"
+#include "common/minmax.h"
 #include "common/printable.h"
 
 #include <stdio.h>
@@ -176,7 +177,7 @@ static struct str window_text(struct inquiry *self)
 static void print_excluded(const struct describe_node_response_backup *facts)
 {
     int32_t count = facts->excluded_topics.count;
-    count = count < EXCLUDED_PRINTED_MAX ? count : EXCLUDED_PRINTED_MAX;
+    count = min_of(count, EXCLUDED_PRINTED_MAX);
     if (facts->excluded <= 0 || facts->since_ms <= 0)
         return;
 

@@ -4,6 +4,7 @@
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/cluster.h"
 #include "broker/tools/client/terminal.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -180,7 +181,7 @@ static bool sync_topics(struct promotion *self)
     struct alter_mirror_request request = {.name = self->request.name, .action = MIRROR_ALTER};
     const struct alter_mirror_response *response = mirror_change(self->client, &request, &self->arena);
     int64_t begin = client_now(self->client), report_ms = begin + REPORT_MS;
-    int64_t end = begin + (self->timeout_ms > REPORT_MS ? self->timeout_ms : REPORT_MS);
+    int64_t end = begin + max_of(self->timeout_ms, REPORT_MS);
     for (; response; cluster_pause(self->client, MIRROR_POLL_MS)) {
         mirror_view_load(&self->view, self->client, request.name.data);
         struct str wait = find_sync_wait(self, response->metadata_offset);

@@ -5,6 +5,7 @@
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/cluster.h"
 #include "broker/tools/client/terminal.h"
+#include "common/minmax.h"
 #include "protocol/verify_keys.h"
 
 #include <stdio.h>
@@ -159,7 +160,7 @@ static void conclude(struct check *check)
 
 static void take_chunk(struct check *check, const struct verify_mirror_response *response)
 {
-    int64_t own_next = response->start_offset > check->next ? response->start_offset : check->next;
+    int64_t own_next = max_of(response->start_offset, check->next);
     if (response->start_offset >= 0 && response->first_offset > own_next)
         check->skipped += response->first_offset - own_next;
     if (response->first_offset > check->next) /* The source has deleted all that was seen so far. */
@@ -173,7 +174,7 @@ static void take_chunk(struct check *check, const struct verify_mirror_response 
     check->start = response->start_offset;
     check->high_watermark = response->high_watermark;
     check->end = response->end_offset;
-    check->next = response->next_offset > check->next ? response->next_offset : check->next;
+    check->next = max_of(response->next_offset, check->next);
 
     check->records += response->records;
     check->only_here += response->only_here;

@@ -5,6 +5,7 @@
  * So the command names the directory wherever a broker has several disks.
  */
 #include "broker/tools/cli/rebalance.h"
+#include "common/minmax.h"
 
 void rebalance_add_dir(struct carrier *carrier, const struct describe_log_dirs_response_result *dir)
 {
@@ -16,7 +17,7 @@ void rebalance_add_dir(struct carrier *carrier, const struct describe_log_dirs_r
         if (balance_is_same_disk(other->described->total_bytes, other->described->usable_bytes,
                                  dir->total_bytes, dir->usable_bytes)) {
             added->disk = other->disk;
-            added->disk->room = room < added->disk->room ? room : added->disk->room;
+            added->disk->room = min_of(room, added->disk->room);
             return;
         }
     carrier->disk_count++;

@@ -11,6 +11,7 @@
  */
 #include "broker/tools/cli/rebalance.h"
 #include "common/backoff.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -241,7 +242,7 @@ static int64_t sum_sizes(struct rebalance *it, const struct describe_log_dirs_re
             rebalance_find(it, topic->name, topic->partitions.items[p].partition_index);
         int64_t size = topic->partitions.items[p].partition_size;
         if (partition)
-            bytes += size < partition->size ? size : partition->size;
+            bytes += min_of(size, partition->size);
     }
     return bytes;
 }
@@ -299,7 +300,7 @@ static void show_progress(struct follower *follower, struct progress *progress)
     char size[SIZE_TEXT];
     progress_show(progress, client_now(it->client), left,
                   "%lld of %zu partitions are still being reassigned, %s remaining", (long long)left,
-                  follower->moves.count, size_print(bytes > 0 ? bytes : 0, size));
+                  follower->moves.count, size_print(max_of(bytes, 0), size));
 }
 
 /* ---- all of it ---- */

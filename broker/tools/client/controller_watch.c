@@ -2,6 +2,7 @@
 #include "broker/tools/client/controller_watch.h"
 
 #include "broker/base/metadata/image.h"
+#include "common/minmax.h"
 
 enum { PROBE_PAUSE_MS = 500, PROBE_TIMEOUT_MS = 2000, PROBES_MAX = 8, CREDIT_MS_MAX = 3000 };
 
@@ -103,7 +104,7 @@ struct controller_watch *controller_watch_new(struct client *client, const struc
     struct controller_watch *watch = mem_zalloc(sizeof *watch);
     watch->client = client;
     watch->leaderless_since_ms = INT64_MAX;
-    watch->credit_ms = client->skipped_ms < CREDIT_MS_MAX ? client->skipped_ms : CREDIT_MS_MAX;
+    watch->credit_ms = min_of(client->skipped_ms, CREDIT_MS_MAX);
     add_probe(watch, asked);
     return watch;
 }

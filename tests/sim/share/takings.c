@@ -393,7 +393,7 @@ int64_t takings_first_owed_at(const struct world *world, struct place place, int
 int64_t takings_owed_from(const struct world *world, struct place place)
 {
     const struct takings *takings = map_get(&world->truth->takings, &place, sizeof place);
-    return takings && takings->state ? max_i64(takings->stored, takings->subscribed_end) : INT64_MAX;
+    return takings && takings->state ? max_of(takings->stored, takings->subscribed_end) : INT64_MAX;
 }
 
 static void note_state(const struct world *world, const struct history *state, const struct record *record)

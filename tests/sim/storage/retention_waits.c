@@ -67,7 +67,7 @@ static int64_t deleted_since_ms(const struct image *image, const struct partitio
     for (char *end = NULL; text && *text; text = end + (*end == ',')) {
         int64_t end_ms = strtoll(text, &end, DECIMAL);
         int64_t start_ms = strtoll(end + 1, &end, DECIMAL);
-        sum_ms += max_i64(end_ms - max_i64(start_ms, timestamp), 0);
+        sum_ms += max_of(end_ms - max_of(start_ms, timestamp), 0);
     }
     return sum_ms;
 }
@@ -86,17 +86,17 @@ static void find_by_times(const struct machine *machine, const struct partition 
     bool expires_by_age = world->plan.retention_bytes < 0 && world->plan.retention_ms >= 0;
 
     while (log_walk_next(&walk)) {
-        int64_t first = max_i64(walk.batch.base_offset, partition->log->start_offset);
+        int64_t first = max_of(walk.batch.base_offset, partition->log->start_offset);
         int64_t age_ms = wall_ms - walk.batch.max_timestamp;
         if (first >= batch_next_offset(&walk.batch))
             continue;
 
         if (first >= owed && age_ms < delay_ms)
-            awaited->by_delay = min_i64(awaited->by_delay, first);
+            awaited->by_delay = min_of(awaited->by_delay, first);
 
         int64_t deleted_ms = deleted_since_ms(settings->image, partition, walk.batch.max_timestamp);
         if (expires_by_age && deleted_ms > 0 && age_ms - deleted_ms < world->plan.retention_ms)
-            awaited->by_deletion = min_i64(awaited->by_deletion, first);
+            awaited->by_deletion = min_of(awaited->by_deletion, first);
     }
 }
 
@@ -127,7 +127,7 @@ void retention_waits_check(const struct machine *machine, const struct partition
     if (partition->dir->is_short)
         return;
 
-    if (start > min_i64(awaited.by_backup, awaited.by_table))
+    if (start > min_of(awaited.by_backup, awaited.by_table))
         world_fail(world, "D5", "%s deletes %s-%d up to %lld, and its %s ends at %lld", machine->host,
                    partition->topic, partition->index, start, start > awaited.by_backup ? "backup" : "table",
                    (long long)(start > awaited.by_backup ? awaited.by_backup : awaited.by_table));

@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/levels.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { CHANGES_TOLD = 5, RECORD_BYTES = 64, PRINCIPAL_TOLD_MAX = 200 };
 
@@ -162,10 +163,8 @@ static void describe_changes(const struct acl_comparison *plan, struct buf *text
         struct str principal = change->acl.principal;
         buf_printf(text, "%s %s %s %s for %.*s from host %.*s", i ? "," : ":",
                    change->is_removal ? "removed" : "added", acl_permission_name(change->acl.permission),
-                   acl_operation_name(change->acl.operation),
-                   principal.size < PRINCIPAL_TOLD_MAX ? principal.size : PRINCIPAL_TOLD_MAX, principal.data,
-                   change->acl.host.size < PRINCIPAL_TOLD_MAX ? change->acl.host.size : PRINCIPAL_TOLD_MAX,
-                   change->acl.host.data);
+                   acl_operation_name(change->acl.operation), min_of(principal.size, PRINCIPAL_TOLD_MAX),
+                   principal.data, min_of(change->acl.host.size, PRINCIPAL_TOLD_MAX), change->acl.host.data);
     }
     if (plan->changes.count > CHANGES_TOLD)
         buf_printf(text, ", and %zu more", plan->changes.count - CHANGES_TOLD);

@@ -7,6 +7,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/mirror_settings.h"
 #include "broker/core/controller/config_request.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 struct update {
@@ -39,7 +40,7 @@ static int16_t replication_factor(const struct update *self, int32_t at_source)
 
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
         brokers += !broker_is_cordoned(image, &broker->info) && brokers < REPLICAS_MAX;
-    factor = at_source > factor ? at_source : factor;
+    factor = max_of(at_source, factor);
     return (int16_t)(factor < brokers ? factor : brokers > 0 ? brokers : 1);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/mirror_settings.h"
+#include "common/minmax.h"
 #include "protocol/kafka_error.h"
 
 struct alteration {
@@ -112,7 +113,7 @@ static int16_t check_settings(const struct alteration *self)
         const struct mirror_option *option = mirror_option(config->name);
         if (!option)
             buf_printf(&why, "a mirror has no setting %.*s; `cairn mirror explain` lists them",
-                       config->name.size < 200 ? config->name.size : 200, config->name.data);
+                       min_of(config->name.size, 200), config->name.data);
         else if (config->value.size >= 0)
             mirror_option_check(option, config->value, &why);
     }
@@ -219,8 +220,7 @@ static int16_t promote(const struct alteration *self, const struct config_set *m
             !str_is(request->name, image_mirrored_topic(self->controller->image, name).mirror))
             return refuse(self, KE_UNKNOWN_TOPIC_OR_PARTITION,
                           arena_printf(self->arena, "Mirror '%.*s' has no topic '%.*s'.",
-                                       STR_ARG(request->name),
-                                       name.size < TOPIC_NAME_MAX ? name.size : TOPIC_NAME_MAX, name.data));
+                                       STR_ARG(request->name), min_of(name.size, TOPIC_NAME_MAX), name.data));
     }
     if (mirror_state(mirror) == MIRROR_PAUSED && !request->force)
         return refuse(self, KE_INVALID_REQUEST,

@@ -70,7 +70,7 @@ static int64_t take_lowest(struct controller *controller, const char *name)
     const char *text;
 
     for (size_t at = 0; set && map_next(&set->values, &at, (void *)&text);)
-        lowest = min_i64(lowest, strtoll(text, NULL, 10));
+        lowest = min_of(lowest, strtoll(text, NULL, 10));
 
     controller_remove_configs(controller, RESOURCE_STORE_HOLDS, str_of(name), "");
     return lowest;

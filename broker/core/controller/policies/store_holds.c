@@ -7,6 +7,7 @@
 #include "broker/base/metadata/store_holds.h"
 #include "broker/core/controller/policies/tables.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { REVIEW_MS = 1000 };
 
@@ -18,7 +19,7 @@ static int64_t delay_ms(const struct controller *controller)
 static int64_t end_of_new_hold(const struct controller *controller)
 {
     int64_t stamp_ms = controller->deletions.stamp_ms;
-    return (stamp_ms > controller->wall_ms ? stamp_ms : controller->wall_ms) + delay_ms(controller);
+    return max_of(stamp_ms, controller->wall_ms) + delay_ms(controller);
 }
 
 static void set_hold(struct controller *controller, struct str key, const struct store_hold *hold)

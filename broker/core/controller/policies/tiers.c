@@ -12,6 +12,7 @@
 #include "broker/core/controller/policies/places.h"
 #include "broker/core/controller/policies/store_holds.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 enum { UNLIMITED = -1, AS_TOTAL = -2 };
 
@@ -319,8 +320,8 @@ static void take_report(struct controller *controller, int32_t broker_id,
     if (report->state.size < 0 || !tier_state_parse(report->state, &next) ||
         next.version != now.version + 1 || next.head.end < now.head.end)
         next = now;
-    next.start = now.start > next.start ? now.start : next.start;
-    next.start = report->start > next.start ? report->start : next.start;
+    next.start = max_of(now.start, next.start);
+    next.start = max_of(report->start, next.start);
     if (next.version == now.version && next.start == now.start)
         return;
     char key[TIER_INDEX_KEY];

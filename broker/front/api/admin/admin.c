@@ -43,7 +43,7 @@ static void watch_session(struct controller_api *api)
                   (soon_ms && soon_ms < controller->session_ms ? soon_ms : controller->session_ms);
 
     /* The heartbeat may have shown a move, whose holds have to be reviewed. */
-    end = min_i64(end, max_i64(holds_deadline(controller), env_now(api->runtime->env) + 1));
+    end = min_of(end, max_of(holds_deadline(controller), env_now(api->runtime->env) + 1));
     if (api->quorum->controller_timer.at_ms > end)
         timer_set(&api->runtime->timers, &api->quorum->controller_timer, end);
 }

@@ -6,6 +6,7 @@
 #include "broker/front/api/common/quotas.h"
 #include "broker/services/tier/tiers.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 #include "storage/proof.h"
 
 #include <string.h>
@@ -91,8 +92,8 @@ static int32_t preferred_replica(const struct fetch_api *api, const struct parti
 static void note_backlog(const struct part_query *query, struct part *part)
 {
     const struct read_result *read = &part->read;
-    int32_t most = query->want.max_bytes > 0 ? query->want.max_bytes : 0;
-    part->backlog = read->slice.backlog < most ? read->slice.backlog : most;
+    int32_t most = max_of(query->want.max_bytes, 0);
+    part->backlog = min_of(read->slice.backlog, most);
     part->is_behind = read->slice.goes_on || (read->remote && !read->cold);
 }
 
@@ -117,7 +118,7 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
 {
     int64_t now = env_now(api->runtime->env);
     struct read_want want = query->want;
-    want.max_bytes = want.max_bytes < room ? want.max_bytes : room;
+    want.max_bytes = min_of(want.max_bytes, room);
     want.whole_batch = first && !want.full;
     part->traffic = partition->traffic;
     traffic_count(&part->traffic->fetches, 1);

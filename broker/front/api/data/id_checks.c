@@ -6,6 +6,7 @@
 #include "broker/services/registry/registry.h"
 #include "broker/services/registry/state_ids.h"
 #include "common/job_lanes.h"
+#include "common/minmax.h"
 
 enum {
     LOOKUPS_PER_ITERATION = 4096,
@@ -262,8 +263,7 @@ static void miss(struct id_checks *self, struct id_question *question)
         int64_t now = env_now(self->runtime->env);
         move_to(&self->queued, question);
         if (!timer_is_set(&self->catch_up_timer))
-            timer_set(&self->runtime->timers, &self->catch_up_timer,
-                      self->catch_up_ms > now ? self->catch_up_ms : now);
+            timer_set(&self->runtime->timers, &self->catch_up_timer, max_of(self->catch_up_ms, now));
     } else if (!is_current(self, question)) {
         answer(question, ID_UNDECIDED);
     } else {

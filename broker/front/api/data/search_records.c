@@ -150,7 +150,7 @@ static void close_window(struct search *search, int64_t next_span)
 /* Gives up the window for the later half of what it has not searched. false: that is too little. */
 static bool shrink_window(struct search *search)
 {
-    int64_t left = search->end - max_i64(search->window.next, search->window.asked);
+    int64_t left = search->end - max_of(search->window.next, search->window.asked);
     if (!search->window.is_open || left < 2)
         return false;
     close_window(search, left / 2);
@@ -161,7 +161,7 @@ static void advance_backwards(struct search *search)
 {
     struct window *window = &search->window;
     struct slice_search *step = &search->step;
-    window->begin = min_i64(window->begin, step->from);
+    window->begin = min_of(window->begin, step->from);
     window->next = step->next;
     window->work += step->work;
     if (step->err)
@@ -174,7 +174,7 @@ static void advance_backwards(struct search *search)
     bool has_dropped = step->dropped && !has_bug(BUG_DROPPED_SKIPPED);
     int64_t reached = has_dropped ? step->matches.list.items[step->matches.first]->offset : window->begin;
     double factor = (double)search->step_bytes / (double)(window->work + 1);
-    double span = (double)(search->end - window->begin) * (factor < GROWTH ? factor : GROWTH);
+    double span = (double)(search->end - window->begin) * min_of(factor, GROWTH);
     verify(reached < search->end);
     search->offsets += search->end - reached;
     search->end = reached;
@@ -243,7 +243,7 @@ static void take_step(struct search *search)
     }
     search->is_first_step = false;
     search->is_uncached |= step->missed;
-    search->step_bytes = min_i64(min_i64(search->step_bytes * GROWTH, STEP_BYTES_MAX), search->max_work);
+    search->step_bytes = min_of(min_of(search->step_bytes * GROWTH, STEP_BYTES_MAX), search->max_work);
     advance(search);
     if (step->err)
         error = step->proof.err ? partition_fail_proof(partition, &step->proof) : KE_CORRUPT_MESSAGE;
@@ -295,10 +295,10 @@ static int16_t update_range(struct search *search, const struct partition *parti
             return KE_OFFSET_NOT_AVAILABLE;
         search->leader_epoch = partition->state.leader_epoch;
         search->log_end = end;
-        search->end = min_i64(search->end, end);
+        search->end = min_of(search->end, end);
     }
     search->log_start = partition_start_offset(partition);
-    search->begin = max_i64(search->begin, search->log_start);
+    search->begin = max_of(search->begin, search->log_start);
     return KE_NONE;
 }
 
@@ -316,9 +316,9 @@ static void plan_step(struct search *search)
     if (!window->is_open) {
         window->is_open = true;
         window->asked = window->begin = window->next =
-            search->end - min_i64(window->span, search->end - search->begin);
+            search->end - min_of(window->span, search->end - search->begin);
     }
-    step->from = max_i64(window->next, search->begin);
+    step->from = max_of(window->next, search->begin);
     step->floor = window->next == window->begin ? search->begin : step->from;
 }
 
@@ -362,7 +362,7 @@ static void on_retry(struct timer *timer)
 static void wait_for_data(struct search *search)
 {
     struct runtime *runtime = search->api->runtime;
-    int64_t ms = min_i64(1 + search->waited_ms / 4, WAIT_MAX_MS);
+    int64_t ms = min_of(1 + search->waited_ms / 4, WAIT_MAX_MS);
     search->waited_ms += ms;
     search->state = SEARCH_WAITING;
     timer_set(&runtime->timers, &search->retry, env_now(runtime->env) + ms);
@@ -435,8 +435,8 @@ static const char *find_mistake(const struct search_records_request *asked)
         return "The offsets of a search must not be negative.";
     if (asked->isolation_level != 0 && asked->isolation_level != 1)
         return "The isolation level must be 0 or 1.";
-    if (max_i64(max_i64(asked->contains.size, asked->key.size),
-                max_i64(asked->header_name.size, asked->header_value.size)) > SEARCH_FILTER_MAX)
+    if (max_of(max_of(asked->contains.size, asked->key.size),
+               max_of(asked->header_name.size, asked->header_value.size)) > SEARCH_FILTER_MAX)
         return "A filter is longer than 65536 bytes.";
     if (asked->header_name.size < 0 && asked->header_value.size >= 0)
         return "A header value needs a header name.";
@@ -463,15 +463,15 @@ static void begin_search(struct fetch_api *api, struct request *request, struct 
         .log_end = -1,
         .begin = asked->begin_offset,
         .end = asked->end_offset,
-        .window.span = min_i64(asked->max_records, 1000),
-        .max_records = min_i64(asked->max_records, SEARCH_RECORDS_MAX),
-        .max_bytes = max_i64(
-            1, min_i64(min_i64(asked->max_bytes, SEARCH_BYTES_MAX), fetch_bytes_max(api->common, request))),
+        .window.span = min_of(asked->max_records, 1000),
+        .max_records = min_of(asked->max_records, SEARCH_RECORDS_MAX),
+        .max_bytes = max_of(
+            1, min_of(min_of(asked->max_bytes, SEARCH_BYTES_MAX), fetch_bytes_max(api->common, request))),
         .max_work = asked->max_scan_bytes,
-        .deadline_ms = env_now(api->runtime->env) + min_i64(asked->max_time_ms, SEARCH_TIME_MAX_MS),
-        .step_bytes = min_i64(STEP_BYTES_FIRST, asked->max_scan_bytes),
+        .deadline_ms = env_now(api->runtime->env) + min_of(asked->max_time_ms, SEARCH_TIME_MAX_MS),
+        .step_bytes = min_of(STEP_BYTES_FIRST, asked->max_scan_bytes),
         .is_first_step = true,
-        .step = {.max_field_bytes = (int32_t)min_i64(asked->max_field_bytes, SEARCH_BYTES_MAX),
+        .step = {.max_field_bytes = (int32_t)min_of(asked->max_field_bytes, SEARCH_BYTES_MAX),
                  .keeps_last = asked->backwards}};
     struct arena *arena = &search->arena;
     search->step.filter =
@@ -479,7 +479,7 @@ static void begin_search(struct fetch_api *api, struct request *request, struct 
                                copy_bytes(arena, asked->header_name), copy_bytes(arena, asked->header_value)};
     if (!api->searches.jobs_max)
         api->searches.jobs_max =
-            (int)max_i64(1, min_i64(env_cores(api->runtime->env) / 2, RECORD_SEARCH_JOBS_MAX));
+            (int)max_of(1, min_of(env_cores(api->runtime->env) / 2, RECORD_SEARCH_JOBS_MAX));
     list_push(&api->searches.all, &search->link);
     api->searches.count++;
     request->context = search;

@@ -15,6 +15,7 @@
 #include "broker/front/api/common/group_lookup.h"
 #include "broker/front/api/group/group_api.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 struct delivery { /* In the request's arena. */
     struct group_api *api;
@@ -421,7 +422,7 @@ static int16_t check_sender(struct group_api *api, const struct commit_mirror_of
 
     /* A wrong offset must not lock out all later requests. */
     int64_t known = __atomic_load_n(&image->next_offset, __ATOMIC_RELAXED);
-    raise_latest_offset(api, body->metadata_offset < known ? body->metadata_offset : known);
+    raise_latest_offset(api, min_of(body->metadata_offset, known));
 
     if (!image_topic(image, str_of(group_kind.topic))) {
         struct str name = str_of(group_kind.topic);

@@ -7,6 +7,7 @@
 #include "broker/base/telemetry/exposition.h"
 #include "broker/front/http/metrics/metrics.h"
 #include "broker/services/mirror/mirrors.h"
+#include "common/minmax.h"
 
 enum figure {
     STATE,
@@ -57,8 +58,8 @@ static void put_topic(struct series *series, const struct describe_mirrors_respo
         series->failed += str_is(partition->state, mirror_state_name(MIRROR_FAILED));
         series->troubled += partition->problem.size > 0;
         unknown += partition->lag_records < 0;
-        records = sum_capped(records, partition->lag_records < 0 ? 0 : partition->lag_records);
-        ms = partition->lag_ms > ms ? partition->lag_ms : ms;
+        records = sum_capped(records, max_of(partition->lag_records, 0));
+        ms = max_of(partition->lag_ms, ms);
     }
     series->partitions += topic->partitions.count;
     series->unknown += unknown;

@@ -4,6 +4,7 @@
 #include "broker/base/sasl/jwt.h"
 #include "common/cursor.h"
 #include "common/date.h"
+#include "common/minmax.h"
 
 enum { VERSION = 1, FLAG_BACKWARDS = 1, FLAG_WHOLE_TOPIC = 2 };
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
@@ -54,7 +55,7 @@ bool records_from_parse(struct str text, int64_t now_ms, struct records_from *fr
     } else {
         *from = (struct records_from){FROM_OFFSET, read_number(&in, INT64_MAX)};
     }
-    from->value = from->value < 0 ? 0 : from->value;
+    from->value = max_of(from->value, 0);
     return !in.bad && cursor_left(&in) == 0;
 }
 

@@ -4,6 +4,7 @@
 #include "broker/base/schema/schema_id.h"
 #include "broker/front/http/routes/records_export.h"
 #include "broker/front/http/routes/records_json.h"
+#include "common/minmax.h"
 #include "common/utf8.h"
 #include "protocol/search_records.h"
 
@@ -14,7 +15,7 @@ enum { ROUND_JSON_BYTES = 8 << 20, HEADER_BYTES_MIN = 64 * 1024 };
 
 static int32_t greatest(int32_t a, int32_t b)
 {
-    return a > b ? a : b;
+    return max_of(a, b);
 }
 
 static bool has_filter(const struct records_decoder *decoder)
@@ -75,7 +76,7 @@ int32_t records_decoder_needed_bytes(const struct records_decoder *decoder,
     int32_t needed = 0;
     for (int32_t i = 0; i < response->records.count; i++)
         needed = greatest(needed, needed_bytes(decoder, &response->records.items[i]));
-    return needed < SEARCH_BYTES_MAX ? needed : SEARCH_BYTES_MAX;
+    return min_of(needed, SEARCH_BYTES_MAX);
 }
 
 /* Returns false if a schema is wanted first. */

@@ -36,8 +36,8 @@ static int64_t remaining(const struct records_page *page, const struct page_part
 {
     if (partition->position == POSITION_UNKNOWN || partition->end < 0)
         return 0;
-    return max_i64(0, page->backwards ? min_i64(partition->position, partition->end) - partition->start
-                                      : partition->end - max_i64(partition->position, partition->start));
+    return max_of(0, page->backwards ? min_of(partition->position, partition->end) - partition->start
+                                     : partition->end - max_of(partition->position, partition->start));
 }
 
 static bool has_waiting(const struct page_partition *partition)
@@ -144,7 +144,7 @@ void records_page_continue(struct rest_call *call)
         has_error |= is_open(page, partition) && partition->error;
         waiting_bytes += partition->json.size;
     }
-    int64_t pause_ms = max_i64(page->throttled_until_ms - now_ms(call), can_search ? 0 : RETRY_PAUSE_MS);
+    int64_t pause_ms = max_of(page->throttled_until_ms - now_ms(call), can_search ? 0 : RETRY_PAUSE_MS);
     bool is_late = now_ms(call) + pause_ms >= page->deadline_ms && (page->rounds > 0 || !can_search);
     if (is_full(page) || !(can_search || has_error) || is_late || waiting_bytes >= WAITING_BYTES)
         end_page(call);
@@ -166,7 +166,7 @@ const struct search_records_response *records_page_take_answer(struct rest_call 
         return NULL;
 
     page->scanned_bytes += response->scanned_bytes;
-    page->throttled_until_ms = max_i64(page->throttled_until_ms, now_ms(call) + response->throttle_time_ms);
+    page->throttled_until_ms = max_of(page->throttled_until_ms, now_ms(call) + response->throttle_time_ms);
     return response;
 }
 
@@ -177,10 +177,10 @@ void records_page_advance(struct records_page *page, struct page_partition *part
     partition->position =
         passed < response->records.count ? response->records.items[passed].offset + page->backwards : next;
     partition->start = response->begin_offset;
-    partition->end = min_i64(partition->end, response->end_offset);
+    partition->end = min_of(partition->end, response->end_offset);
 
     int64_t left = page->backwards ? partition->position - next : next - partition->position;
-    page->scanned_records += max_i64(0, response->scanned_records - left);
+    page->scanned_records += max_of(0, response->scanned_records - left);
 }
 
 static void take_response(struct rest_call *call, struct page_partition *partition)
@@ -228,11 +228,11 @@ static struct search_records_request request_of(const struct rest_call *call)
         .key = page->filter.key,
         .header_name = page->filter.header_name,
         .header_value = page->filter.header_value,
-        .max_records = (int32_t)min_i64(wanted, 2 * wanted / unfinished + 16),
-        .max_bytes = (int32_t)max_i64(ROUND_BYTES / unfinished, REQUEST_BYTES_MIN),
+        .max_records = (int32_t)min_of(wanted, 2 * wanted / unfinished + 16),
+        .max_bytes = (int32_t)max_of(ROUND_BYTES / unfinished, REQUEST_BYTES_MIN),
         .max_field_bytes = page->fetched_field_bytes,
         .max_scan_bytes = INT64_MAX,
-        .max_time_ms = (int32_t)max_i64(1, min_i64(page->deadline_ms - now_ms(call), ROUND_MS))};
+        .max_time_ms = (int32_t)max_of(1, min_of(page->deadline_ms - now_ms(call), ROUND_MS))};
 }
 
 static void search(struct rest_call *call)
@@ -249,7 +249,7 @@ static void search(struct rest_call *call)
         request.max_records = UNFILTERED_RECORDS;
     }
 
-    int64_t room = max_i64(1, min_i64(ROUND_REQUESTS, SEARCH_BYTES_MAX / page->fetched_field_bytes));
+    int64_t room = max_of(1, min_of(ROUND_REQUESTS, SEARCH_BYTES_MAX / page->fetched_field_bytes));
     call->timeout_ms = request.max_time_ms + RESPONSE_MS;
     for (size_t seen = 0; seen < page->partitions.count && room > 0; seen++) {
         struct page_partition *partition = &page->partitions.items[page->turn++ % page->partitions.count];
@@ -257,7 +257,7 @@ static void search(struct rest_call *call)
             continue;
         request.partition = index_of(page, partition);
         request.begin_offset = page->backwards ? 0 : partition->position;
-        request.end_offset = page->backwards ? min_i64(partition->position, partition->end) : partition->end;
+        request.end_offset = page->backwards ? min_of(partition->position, partition->end) : partition->end;
         partition->answer =
             rest_ask(call, records_leader(topic, request.partition), API_SEARCH_RECORDS, 0, &request);
         room--;
@@ -272,7 +272,7 @@ static int64_t first_position(const struct records_page *page, const struct page
     int64_t value = page->from.value;
     switch (page->from.kind) {
     case FROM_EARLIEST: return page->backwards ? partition->end : partition->start;
-    case FROM_OFFSET: return page->backwards ? min_i64(value, partition->end - 1) + 1 : value;
+    case FROM_OFFSET: return page->backwards ? min_of(value, partition->end - 1) + 1 : value;
     case FROM_TIME:
         verify(partition->by_time);
         return partition->by_time->offset >= 0 ? partition->by_time->offset : partition->end;
@@ -409,7 +409,7 @@ void records_page_free(struct rest_call *call)
 int64_t records_page_remaining(const struct records_page *page)
 {
     int64_t sum = 0;
-    each_partition(page, partition) sum += min_i64(remaining(page, partition), INT64_MAX - sum);
+    each_partition(page, partition) sum += min_of(remaining(page, partition), INT64_MAX - sum);
     return sum;
 }
 

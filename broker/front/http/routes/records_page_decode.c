@@ -1,6 +1,7 @@
 /* records_page_decode.c - passes the responses of a page's round through its decoder; see records_page.h. */
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/records_decoder.h"
+#include "common/minmax.h"
 #include "protocol/search_records.h"
 
 enum {
@@ -59,7 +60,7 @@ static void decode(struct rest_call *call)
 static void fetch_longer_fields(struct records_page *page, int32_t needed_bytes)
 {
     int32_t bytes = needed_bytes > LONG_FIELD_BYTES / 2 ? 2 * needed_bytes : LONG_FIELD_BYTES;
-    page->fetched_field_bytes = bytes < SEARCH_BYTES_MAX ? bytes : SEARCH_BYTES_MAX;
+    page->fetched_field_bytes = min_of(bytes, SEARCH_BYTES_MAX);
     verify(page->fetched_field_bytes >= needed_bytes);
 }
 
@@ -74,7 +75,7 @@ void records_page_decode(struct rest_call *call)
         const struct search_records_response *response =
             partition->answer ? records_page_take_answer(call, partition) : NULL;
         int32_t needed = response ? records_decoder_needed_bytes(decoder, response) : 0;
-        needed_max = needed > needed_max ? needed : needed_max;
+        needed_max = max_of(needed, needed_max);
         if (!response || needed > page->fetched_field_bytes)
             continue;
 
@@ -92,7 +93,7 @@ void records_page_decode(struct rest_call *call)
     decoder->answers = call->answers;
     call->answers = (struct arena){.limit = REST_MEMORY_MAX};
     int64_t end_ms = now_ms(call) + DECODE_MS;
-    page->decode_end_ms = end_ms > page->deadline_ms ? end_ms : page->deadline_ms;
+    page->decode_end_ms = max_of(end_ms, page->deadline_ms);
     decode(call);
 }
 

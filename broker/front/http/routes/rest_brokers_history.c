@@ -1,6 +1,7 @@
 /* rest_brokers_history.c - the samples of several brokers as one series; see rest_cluster.h and samples.h. */
 #include "broker/front/health/samples.h"
 #include "broker/front/http/routes/rest_cluster.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -25,8 +26,8 @@ static void put_interval(struct rest_call *call, const struct describe_node_resp
         records_in += sample_rate(sample, sample->records_in);
         bytes_in += sample_rate(sample, sample->bytes_in);
         bytes_out += sample_rate(sample, sample->bytes_out);
-        p50_us = sample->produce_p50_us > p50_us ? sample->produce_p50_us : p50_us;
-        p99_us = sample->produce_p99_us > p99_us ? sample->produce_p99_us : p99_us;
+        p50_us = max_of(sample->produce_p50_us, p50_us);
+        p99_us = max_of(sample->produce_p99_us, p99_us);
     }
     json_out_object(&call->out, NULL);
     json_out_int(&call->out, "atMs", samples->at_ms);
@@ -50,7 +51,7 @@ void rest_put_history(struct rest_call *call, struct rest_answers nodes)
             continue;
         for (int32_t i = 0; i < node->samples.count; i++)
             vec_push(&all, node->samples.items[i]);
-        complete_ms = vec_last(&all).at_ms < complete_ms ? vec_last(&all).at_ms : complete_ms;
+        complete_ms = min_of(vec_last(&all).at_ms, complete_ms);
     }
     if (all.count)
         qsort(all.items, all.count, sizeof *all.items, by_time);

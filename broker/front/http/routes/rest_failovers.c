@@ -9,6 +9,7 @@
  */
 #include "broker/front/health/failovers.h"
 #include "broker/front/http/routes/rest_cluster.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -161,7 +162,7 @@ static int64_t recovered_ms(const struct story *story)
         return story->election->at_ms;
     int64_t at_ms = broker->controlled && broker->partitions ? -1 : broker->fenced_ms;
     for (int32_t i = 0; i < broker->takeovers.count; i++)
-        at_ms = broker->takeovers.items[i].at_ms > at_ms ? broker->takeovers.items[i].at_ms : at_ms;
+        at_ms = max_of(broker->takeovers.items[i].at_ms, at_ms);
     return broker->offline ? -1 : at_ms;
 }
 

@@ -2,6 +2,7 @@
 #include "broker/front/http/routes/rest_groups.h"
 
 #include "broker/front/http/routes/rest_routes.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -59,7 +60,7 @@ static void put_assignment(struct rest_call *call, const struct described_group 
     for (size_t i = 0; i < count; i++) {
         const struct described_partition *partition = group_find_partition(group, own[i].id);
         is_known &= partition->committed < 0 || partition->lag >= 0;
-        lag = partition->lag < 0 ? lag : sum_capped(lag < 0 ? 0 : lag, partition->lag);
+        lag = partition->lag < 0 ? lag : sum_capped(max_of(lag, 0), partition->lag);
         age_ms = partition->lag > 0 && partition->age_ms > age_ms ? partition->age_ms : age_ms;
         if (i == 0 || !str_eq(own[i - 1].id.topic, own[i].id.topic)) {
             json_out_object(out, NULL);

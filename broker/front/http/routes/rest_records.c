@@ -8,6 +8,7 @@
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/records_page.h"
 #include "broker/front/http/routes/rest_routes.h"
+#include "common/minmax.h"
 #include "protocol/search_records.h"
 
 enum { FILTER_MAX = 4096, PAGE_RETRY_MS = 3000 };
@@ -207,7 +208,7 @@ static void continue_tail(struct rest_call *call)
     }
     while (page->whole_topic && page->first + (int32_t)page->partitions.count < topic->partition_count)
         records_page_add(page, 0); /* All records of a new partition are new. */
-    page->limit = tail->records_left < TAIL_PAGE_RECORDS ? tail->records_left : TAIL_PAGE_RECORDS;
+    page->limit = min_of(tail->records_left, TAIL_PAGE_RECORDS);
     page->deadline_ms = now_ms(call) + TAIL_PAGE_MS;
     records_page_begin(call);
 }
@@ -235,7 +236,7 @@ static void on_tail_page(struct rest_call *call)
     if (tail->records_left == 0)
         rest_reply(call, 200);
     else
-        rest_then_after(call, throttle_ms > pause_ms ? throttle_ms : pause_ms, continue_tail);
+        rest_then_after(call, max_of(throttle_ms, pause_ms), continue_tail);
 }
 
 static void tail_records(struct rest_call *call)

@@ -1,6 +1,7 @@
 /* rest_tiers.c - GET /v1/tiered-storage; see rest_cluster.h. Each broker reports the partitions that it
  * leads. */
 #include "broker/front/http/routes/rest_cluster.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -16,7 +17,7 @@ static void put_sum(struct json_out *out, const char *key, size_t field,
     int64_t sum = 0, value;
     for (size_t i = 0; i < count; i++) {
         memcpy(&value, (const char *)&parts[i] + field, sizeof value);
-        sum = sum_capped(sum, value > 0 ? value : 0);
+        sum = sum_capped(sum, max_of(value, 0));
     }
     json_out_int(out, key, sum);
 }

@@ -10,6 +10,7 @@
 #include "broker/front/health/replica_health.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/rest_routes.h"
+#include "common/minmax.h"
 
 #include <stdlib.h>
 
@@ -153,7 +154,7 @@ static void ask_about_page(struct rest_call *call)
     usage_collect(&listing->query);
     sort_topics(listing);
     listing->query = (struct usage_query){.topics = left ? listing->topics.items + listing->offset : NULL,
-                                          .count = left < listing->limit ? left : listing->limit};
+                                          .count = min_of(left, listing->limit)};
     if (listing->key != SORT_BYTES)
         usage_ask_sizes(call, &listing->query);
     usage_ask_offsets(call, &listing->query);
@@ -258,8 +259,8 @@ static void describe_topic(struct rest_call *call)
         return;
     struct listing *listing = new_listing(call);
     struct topic_usage *usage = add_topic(listing, topic);
-    usage->first = (int32_t)(offset < usage->count ? offset : usage->count);
-    usage->count = (int32_t)(limit < usage->count - usage->first ? limit : usage->count - usage->first);
+    usage->first = (int32_t)min_of(offset, usage->count);
+    usage->count = (int32_t)min_of(limit, usage->count - usage->first);
     listing->query = (struct usage_query){.topics = usage, .count = 1, .wants_stable = true};
     usage_ask_sizes(call, &listing->query);
     usage_ask_offsets(call, &listing->query);

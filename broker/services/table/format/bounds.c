@@ -1,6 +1,8 @@
 /* bounds.c - see bounds.h. */
 #include "broker/services/table/format/bounds.h"
 
+#include "common/minmax.h"
+
 #include <math.h>
 
 /* Returns the bytes of a value, or 0 for a kind without bounds. */
@@ -69,8 +71,8 @@ void bound_add_values(struct table_state_bound *bound, const struct buf *values,
 
     for (size_t pos = 0; pos < values->size; pos += width) {
         int64_t value = read_value(bound, values->data + pos);
-        bound->lower = value < bound->lower ? value : bound->lower;
-        bound->upper = value > bound->upper ? value : bound->upper;
+        bound->lower = min_of(value, bound->lower);
+        bound->upper = max_of(value, bound->upper);
     }
 }
 
@@ -78,8 +80,8 @@ void bound_add(struct table_state_bound *bound, const struct table_state_bound *
 {
     bound->null_count += other->null_count;
     bound->has_nan |= other->has_nan;
-    bound->lower = other->lower < bound->lower ? other->lower : bound->lower;
-    bound->upper = other->upper > bound->upper ? other->upper : bound->upper;
+    bound->lower = min_of(other->lower, bound->lower);
+    bound->upper = max_of(other->upper, bound->upper);
 }
 
 bool bound_is_known(const struct table_state_bound *bound)

@@ -5,6 +5,7 @@
 #include "broker/services/table/format/state.h"
 #include "common/compress.h"
 #include "common/crc32c.h"
+#include "common/minmax.h"
 
 enum {
     THRIFT_TRUE = 1,
@@ -97,7 +98,7 @@ static void put_string(struct thrift *at, int field, struct str text)
 static void put_list(struct thrift *at, int field, int type, int32_t count)
 {
     put_field(at, field, THRIFT_LIST);
-    buf_put_u8(at->out, (uint8_t)((count < 15 ? count : 15) << 4 | type));
+    buf_put_u8(at->out, (uint8_t)(min_of(count, 15) << 4 | type));
     if (count >= 15)
         buf_put_uvarint(at->out, (uint64_t)count);
 }

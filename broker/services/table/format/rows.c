@@ -4,6 +4,7 @@
 #include "broker/base/schema/proto_json.h"
 #include "broker/services/table/format/bounds.h"
 #include "broker/services/table/format/shredder.h"
+#include "common/minmax.h"
 
 enum { OPEN_PAGES_SIZE_MAX = 4 * 1024 * 1024 };
 
@@ -216,7 +217,7 @@ static void put_timestamp(struct rows *rows, int64_t ms)
                                        .integer = ms / 1000 - (ms % 1000 < 0),
                                        .nanos = (int32_t)((ms % 1000 + 1000) % 1000) * 1000000};
     int64_t newest_ms = ms < 0 ? INT64_MAX : ms;
-    rows->newest_ms = newest_ms > rows->newest_ms ? newest_ms : rows->newest_ms;
+    rows->newest_ms = max_of(newest_ms, rows->newest_ms);
 
     if (!proto_timestamp_is_valid(value.integer, value.nanos)) {
         add_error(rows, STR("The timestamp's year is not from 1 to 9999:"));
@@ -277,7 +278,7 @@ void rows_finish(struct rows *rows, struct arena *arena, struct table_state_file
     }
 
     /* A timestamp in the future would keep the file beyond its retention. */
-    file->newest_ms = rows->newest_ms < file->newest_ms ? rows->newest_ms : file->newest_ms;
+    file->newest_ms = min_of(rows->newest_ms, file->newest_ms);
     file->oldest_ms = file->newest_ms;
     file->schema_id = rows->columns->schema_id;
     file->rows = rows->size.count;

@@ -2,6 +2,7 @@
 #include "broker/services/table/format/state.h"
 
 #include "common/crc32c.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,7 +186,7 @@ void position_rewind(struct table_state_position *position, int64_t offset, int3
     int32_t last =
         position->starts.count > 0 ? position->starts.items[position->starts.count - 1].epoch : epoch;
     position->offset = offset;
-    position->epoch = last < epoch ? last : epoch;
+    position->epoch = min_of(last, epoch);
 }
 
 struct table_totals state_totals(const struct table_state *state)
@@ -216,9 +217,8 @@ struct table_state_manifest state_describe_manifest(const struct table_state *st
         const struct table_state_file *file = &state->files.items[i];
         manifest.rows += file->rows;
         manifest.bytes += file->size;
-        manifest.min_sequence =
-            file->sequence < manifest.min_sequence ? file->sequence : manifest.min_sequence;
-        manifest.oldest_ms = file->newest_ms < manifest.oldest_ms ? file->newest_ms : manifest.oldest_ms;
+        manifest.min_sequence = min_of(file->sequence, manifest.min_sequence);
+        manifest.oldest_ms = min_of(file->newest_ms, manifest.oldest_ms);
     }
     return manifest;
 }

@@ -2,6 +2,7 @@
 #include "broker/services/table/format/upkeep.h"
 
 #include "broker/services/table/format/bounds.h"
+#include "common/minmax.h"
 
 /* A merged file spans at most this part of the retention, because it is dropped as a whole. */
 enum { SPANS_IN_RETENTION = 4 };
@@ -33,8 +34,8 @@ static struct merge_plan plan_from(const struct table_state *state, int32_t star
             continue;
 
         size += file->size;
-        oldest_ms = file->oldest_ms < oldest_ms ? file->oldest_ms : oldest_ms;
-        newest_ms = file->newest_ms > newest_ms ? file->newest_ms : newest_ms;
+        oldest_ms = min_of(file->oldest_ms, oldest_ms);
+        newest_ms = max_of(file->newest_ms, newest_ms);
         bool is_too_wide =
             ages->retention_ms >= 0 && newest_ms - oldest_ms > ages->retention_ms / SPANS_IN_RETENTION;
         if (size > limits->merged_size || is_too_wide) {
@@ -71,9 +72,9 @@ struct table_state_file upkeep_merged_file(const struct table_state *state, cons
     for (int32_t i = 1; i < plan->count; i++) {
         const struct table_state_file *file = &state->files.items[plan->indexes[i]];
         merged.rows += file->rows;
-        merged.level = file->level > merged.level ? file->level : merged.level;
-        merged.oldest_ms = file->oldest_ms < merged.oldest_ms ? file->oldest_ms : merged.oldest_ms;
-        merged.newest_ms = file->newest_ms > merged.newest_ms ? file->newest_ms : merged.newest_ms;
+        merged.level = max_of(file->level, merged.level);
+        merged.oldest_ms = min_of(file->oldest_ms, merged.oldest_ms);
+        merged.newest_ms = max_of(file->newest_ms, merged.newest_ms);
         for (int32_t b = 0; b < merged.bounds.count; b++)
             bound_add(&merged.bounds.items[b], &file->bounds.items[b]);
     }

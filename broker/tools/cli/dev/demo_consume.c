@@ -1,6 +1,7 @@
 /* demo_consume.c - a member of one of the demo's consumer groups; see demo.h. */
 #include "broker/tools/cli/dev/demo.h"
 #include "broker/tools/client/member.h"
+#include "common/minmax.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -31,9 +32,8 @@ static bool hold_back(void *context)
     struct consumer *consumer = context;
     for (size_t i = 0; i < consumer->member.claims.count; i++) {
         struct claim *claim = &consumer->member.claims.items[i];
-        int64_t floor = claim->committed > 0 ? claim->committed : 0,
-                processed = claim->position - consumer->lag;
-        claim->position = processed > floor ? processed : floor;
+        int64_t floor = max_of(claim->committed, 0), processed = claim->position - consumer->lag;
+        claim->position = max_of(processed, floor);
     }
     return true;
 }

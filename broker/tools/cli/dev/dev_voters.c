@@ -3,6 +3,7 @@
 
 #include "broker/tools/cli/dev/local.h"
 #include "broker/tools/client/cluster.h"
+#include "common/minmax.h"
 #include "storage/plog.h"
 
 #include <stdio.h>
@@ -17,7 +18,7 @@ void dev_voters_line(const struct dev_voters *voters, int count, struct buf *out
 
 void dev_replication_lines(int nodes, struct buf *out)
 {
-    int replicas = nodes < 3 ? nodes : 3, min_isr = replicas > 2 ? 2 : 1;
+    int replicas = min_of(nodes, 3), min_isr = replicas > 2 ? 2 : 1;
     buf_printf(out, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, min_isr);
     buf_printf(out, "offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%d\n",
                replicas, replicas);

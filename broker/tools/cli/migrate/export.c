@@ -9,6 +9,7 @@
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/migrate/export_properties.h"
 #include "broker/tools/cli/migrate/export_snapshot.h"
+#include "common/minmax.h"
 
 #include <time.h>
 
@@ -111,7 +112,7 @@ static void read_own(struct import *run, const char *dir, struct findings *findi
     } else if (!state.image->cluster_id || state.voters.count == 0) {
         findings_refuse(findings, "%s has no cluster metadata, so there is nothing to export", dir);
     } else {
-        int32_t epoch = state.quorum_epoch > state.image->epoch ? state.quorum_epoch : state.image->epoch;
+        int32_t epoch = max_of(state.quorum_epoch, state.image->epoch);
         struct kafka_metadata metadata = {.image = state.image, .quorum_epoch = epoch};
         import_plan_make(own, run->node_id, &metadata, export_state_voters(&state, "CONTROLLER", &run->arena),
                          &(struct findings){0});

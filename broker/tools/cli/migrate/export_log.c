@@ -1,6 +1,7 @@
 /* export_log.c - see export_log.h. */
 #include "broker/tools/cli/migrate/export_log.h"
 
+#include "common/minmax.h"
 #include "storage/plog_rolling.h"
 #include "storage/start_marker.h"
 
@@ -103,8 +104,8 @@ static enum err write_small_files(const struct plog *log, struct uuid topic_id)
 /* After a crash only the flushed part is sure to be what was committed: see broker/core/replica/home.c. */
 static void update_offsets(const struct plog *log, int64_t flushed, int64_t offsets[CHECKPOINT_COUNT])
 {
-    int64_t watermark = offsets[CHECKPOINT_WATERMARK] < flushed ? offsets[CHECKPOINT_WATERMARK] : flushed;
-    offsets[CHECKPOINT_WATERMARK] = watermark > log->start_offset ? watermark : log->start_offset;
+    int64_t watermark = min_of(offsets[CHECKPOINT_WATERMARK], flushed);
+    offsets[CHECKPOINT_WATERMARK] = max_of(watermark, log->start_offset);
     offsets[CHECKPOINT_RECOVERY] = log->end_offset;
     offsets[CHECKPOINT_START] = log->start_offset;
     if (offsets[CHECKPOINT_CLEANER] > log->end_offset || offsets[CHECKPOINT_CLEANER] < log->start_offset)

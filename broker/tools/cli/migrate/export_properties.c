@@ -5,6 +5,7 @@
 #include "broker/base/metadata/min_isr.h"
 #include "broker/tools/cli/migrate/export_configs.h"
 #include "broker/tools/cli/migrate/export_snapshot.h"
+#include "common/minmax.h"
 
 #include <stdio.h>
 
@@ -327,7 +328,7 @@ static void set_replication(struct export_properties *properties)
     int64_t brokers = (int64_t)image->brokers.count, factor = config_int(properties->config, factor_key);
 
     if (brokers > 1 && !broker_setting_given(&settings, factor_key))
-        set_number(properties, factor_key, brokers < factor ? brokers : factor);
+        set_number(properties, factor_key, min_of(brokers, factor));
 
     if (brokers <= MIN_ISR_DEFAULT || min_isr_config(&settings, STR("")) != MIN_ISR_UNSET)
         return;

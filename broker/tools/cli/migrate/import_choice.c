@@ -4,6 +4,7 @@
 
 #include "broker/base/metadata/kraft_records.h"
 #include "broker/shell/shell.h"
+#include "common/minmax.h"
 #include "storage/plog.h"
 
 #include <stdio.h>
@@ -275,8 +276,7 @@ static struct import_plan *choose(struct choice *choice, const struct import_pla
         return NULL;
     struct import_plan *best = newest(choice, latest);
     verify(best && choice->plans.items); /* A majority of the voters has a plan. */
-    if (!is_complete(choice, best) ||
-        !has_seen_election(choice, best, own->epoch > best->epoch ? own->epoch : best->epoch))
+    if (!is_complete(choice, best) || !has_seen_election(choice, best, max_of(own->epoch, best->epoch)))
         return NULL;
     for (size_t i = 0; i < choice->plans.count; i++)
         if (choice->plans.items[i].quorum_epoch > best->quorum_epoch)

@@ -11,6 +11,7 @@
 
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/terminal.h"
+#include "common/minmax.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -86,10 +87,10 @@ static ssize_t copy_some(const struct copy *copy, off_t end)
 {
     static char buffer[BUFFER];
     off_t from_pos = copy->pos, to_pos = copy->pos - copy->first;
-    size_t size = (size_t)(end - copy->pos < CHUNK ? end - copy->pos : CHUNK);
+    size_t size = (size_t)min_of(end - copy->pos, CHUNK);
     ssize_t done = copy_file_range(copy->from, &from_pos, copy->to, &to_pos, size, 0);
     if (done <= 0) { /* Between file systems it is not available. A real error comes again. */
-        done = pread(copy->from, buffer, size < sizeof buffer ? size : sizeof buffer, copy->pos);
+        done = pread(copy->from, buffer, min_of(size, sizeof buffer), copy->pos);
         done = done > 0 ? pwrite(copy->to, buffer, (size_t)done, copy->pos - copy->first) : done;
     }
     if (done == 0)

@@ -7,6 +7,7 @@
 #include "broker/tools/cli/migrate/import_metadata.h"
 
 #include "broker/base/metadata/kraft_records.h"
+#include "common/minmax.h"
 #include "protocol/record_iter.h"
 #include "storage/plog.h"
 
@@ -66,7 +67,7 @@ static void note_file(void *context, const char *name)
         strcmp(rest + 1 + EPOCH_DIGITS, ".checkpoint") == 0) {
         int64_t epoch = strtoll(rest + 1, NULL, 10);
         reader->snapshot_offset = offset; /* Names come sorted. */
-        reader->snapshot_epoch = (int32_t)(epoch < INT32_MAX ? epoch : INT32_MAX);
+        reader->snapshot_epoch = (int32_t)min_of(epoch, INT32_MAX);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "broker/base/sasl/sasl.h"
 #include "broker/core/controller/controller.h"
 #include "common/address.h"
+#include "common/minmax.h"
 
 enum { NO_LEADER_CHANGE = -2, FENCE = 1, UNFENCE = -1, ZK_MIGRATION = 1, ZK_PRE_MIGRATION = 2 };
 
@@ -34,7 +35,7 @@ static bool set_config(struct kafka_metadata *metadata, int32_t type, struct str
 
 static int32_t at_most(int32_t count, int32_t most)
 {
-    return count < 0 ? 0 : count < most ? count : most;
+    return count < 0 ? 0 : min_of(count, most);
 }
 
 /* It gets the features of this program: the next process with its id is a Cairn broker. */

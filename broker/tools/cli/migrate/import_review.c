@@ -7,6 +7,7 @@
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/validation.h"
 #include "broker/core/controller/config_values.h"
+#include "common/minmax.h"
 
 enum { METADATA_KAFKA_4_0 = 22, METADATA_KAFKA_SUBNETS = 32 };
 
@@ -40,7 +41,7 @@ static void review_features(struct review *review, int16_t kraft_version)
         int32_t level = strcmp(range->name, "kraft.version") == 0 ? kraft_version
                         : strncmp(range->name, "cairn.", 6) == 0  ? range->initial
                                                                   : image_feature(review->image, range->name);
-        int32_t supported = level < range->min ? range->min : level > range->max ? range->max : level;
+        int32_t supported = level < range->min ? range->min : min_of(level, range->max);
         if (supported != level)
             findings_differ(review->findings,
                             "feature %s is at level %d instead of %d: Cairn supports %d to %d", range->name,

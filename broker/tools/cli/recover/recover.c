@@ -9,6 +9,7 @@
 #include "broker/shell/shell.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/restore/restore.h"
+#include "common/minmax.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -255,7 +256,7 @@ static bool recover(struct recover *run)
     if (run->node.dry_run || (run->is_repeated && !is_unused))
         return true;
 
-    int32_t epoch = run->made.epoch > run->state.quorum_epoch ? run->made.epoch : run->state.quorum_epoch;
+    int32_t epoch = max_of(run->made.epoch, run->state.quorum_epoch);
     return write_state(run, run->metadata, (struct raft_durable){.epoch = epoch}) &&
            remove_committed_batches(run) && remove_file(run, join(run, run->metadata, RECOVERED_FILE));
 }

@@ -64,7 +64,7 @@ static int64_t interval_of(const struct verification *self)
 static bool may_be_running(const struct verification *self)
 {
     return self->restore.core.now_ms - self->source.set.newest_ms <
-           max_i64(CUT_INTERVALS_RECENT * interval_of(self), RUNNING_MS_MIN);
+           max_of(CUT_INTERVALS_RECENT * interval_of(self), RUNNING_MS_MIN);
 }
 
 /* 0: the store has failed. */
@@ -76,7 +76,7 @@ static int64_t newest_checkpoint_ms(struct verification *self)
     checkpoint_prefix(self->source.cluster, self->source.generation, prefix);
 
     enum err err = checkpoint_set_load(&set, self->restore.core.store, prefix, LOAD_NEWEST_STATES, &why);
-    int64_t ms = err ? 0 : max_i64(set.newest_ms, 1);
+    int64_t ms = err ? 0 : max_of(set.newest_ms, 1);
     if (err)
         findings_skip(&self->findings, "whether the cluster has deleted the absent objects itself: %.*s",
                       BUF_ARG(why));
@@ -89,8 +89,8 @@ static int64_t newest_checkpoint_ms(struct verification *self)
 /* Returns whether the brokers have written checkpoints for an interval, which has several rounds of each. */
 static bool await_checkpoints(struct verification *self)
 {
-    int64_t silence_ms = max_i64(interval_of(self), SILENCE_MS_MIN);
-    int64_t poll_ms = max_i64(interval_of(self) / POLLS_IN_INTERVAL, POLL_MS_MIN);
+    int64_t silence_ms = max_of(interval_of(self), SILENCE_MS_MIN);
+    int64_t poll_ms = max_of(interval_of(self) / POLLS_IN_INTERVAL, POLL_MS_MIN);
     int64_t first_ms = newest_checkpoint_ms(self);
     int64_t last_ms = first_ms;
     int64_t until_ms = verify_now_ms() + silence_ms;
@@ -99,7 +99,7 @@ static bool await_checkpoints(struct verification *self)
     while (last_ms && last_ms - first_ms < interval_of(self) && verify_now_ms() < until_ms) {
         progress_show(&self->progress, verify_now_ms(), 0,
                       "Something is absent. Waiting for later checkpoints, in case the cluster is running");
-        usleep((useconds_t)(poll_ms < POLL_MS_MAX ? poll_ms : POLL_MS_MAX) * 1000);
+        usleep((useconds_t)min_of(poll_ms, POLL_MS_MAX) * 1000);
 
         int64_t ms = newest_checkpoint_ms(self);
         if (ms > last_ms)

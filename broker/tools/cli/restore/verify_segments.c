@@ -5,6 +5,7 @@
  * needed too, and their download names the objects.
  */
 #include "broker/tools/cli/restore/verify.h"
+#include "common/minmax.h"
 
 struct collecting {
     struct verification *verification;
@@ -40,7 +41,7 @@ static void add_list(const struct collecting *self, struct tier_state list, int6
 {
     struct tier_survey survey = {0};
     struct tier_access access;
-    list.start = from > list.start ? from : list.start;
+    list.start = max_of(from, list.start);
     if (!tier_segment_count(&list) || list.start >= list.head.end)
         return;
 
@@ -82,7 +83,7 @@ static void add_lost(const struct collecting *self, int64_t from)
     bool takes_next = backup_has_next(state) && cut_base_fits(self->cut, &state->next, self->cut->cut_ms);
     const struct backup_base *base = takes_next ? &state->next : &state->base;
     add_list(self, base->segments, from);
-    add_list(self, state->log, from > base->end ? from : base->end);
+    add_list(self, state->log, max_of(from, base->end));
 }
 
 static void add_partition(const struct collecting *self)
