@@ -25,6 +25,7 @@ O1_OBJECTS := $(filter-out $(O2_OBJECTS),\
 # Commands, administration, what runs at startup or mostly waits for a remote service, and generated tables.
 Og_OBJECTS := $(filter-out $(O2_OBJECTS) $(O1_OBJECTS),$(GENERATED:%.c=%.o) \
 	$(call objects,broker,tools/cli/ tools/main/ node/server/ core/lifecycle/ base/config/ base/telemetry/) \
+	$(call objects,broker/core/safety,address_checks. stamps.) \
 	$(call objects,broker/front,api/admin/ diagnosis/ health/ http/ operations/) \
 	$(call objects,broker/services,backup/ checkpoint/ mirror/ registry/ remote/ restore/ tier/) \
 	$(call objects,broker/services/table,report. run tables.) \

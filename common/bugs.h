@@ -71,6 +71,14 @@ enum bug {
     BUG_ONE_FILE_OPENS,       /* X2 with differing-file: one file can allow everyone. */
     BUG_OWN_RETENTION,        /* D1 with differing-file,retention: a broker deletes by its own file. */
     BUG_OWN_CLOCK,            /* D1 with wrong-clock,retention: a broker deletes by its own clock. */
+    BUG_GAP_UNHEEDED,         /* I1 with only,wrong-clock,retention: producers expire by a gap in time. */
+    BUG_MOVE_UNPROVED, /* R2 with only: a metadata log that was fetched passes for one that was moved. */
+
+    /* False alarms of safety checks. */
+    BUG_EMPTY_CALLER_COUNTS, /* P15: a candidate without metadata passes for an existing cluster. */
+    BUG_AGES_UNCOMPARED, /* S0 with only: who has missed a voter's replacement passes for an older cluster. */
+    BUG_SNAPSHOT_LACKS,  /* S0 with only: a committed batch in the leader's snapshot counts as missing. */
+    BUG_OTHER_ID_EXPECTED, /* H4 with only,ordinary: a broker expects the wrong id at another's address. */
 
     /* Partitions. */
     BUG_ACK_TOO_EARLY,    /* P1: acks=all is answered when the leader has the records. */

@@ -16,6 +16,7 @@
 #include "broker/core/cluster/scram_fallback.h"
 #include "broker/core/quorum/watchman.h"
 #include "broker/core/replica/ownership.h"
+#include "broker/core/safety/safety.h"
 #include "broker/front/api/api.h"
 #include "broker/front/api/common/first_topics.h"
 #include "broker/front/health/node_report.h"
@@ -192,8 +193,11 @@ static void wire_components(struct node *node)
                                    .log_dirs = &node->log_dirs,
                                    .node_peers = &node->peers,
                                    .replicas = &node->replicas,
+                                   .checks = SAFETY_CHECKS,
+                                   .safety = mem_zalloc(sizeof(struct safety)),
                                    .hooks = {node, on_record, on_snapshot, take_settings, on_applied,
                                              on_leader, on_contact, on_resigned}};
+    node->quorum.safety->quorum = &node->quorum;
     node->replication = (struct replication){.runtime = runtime,
                                              .view = view,
                                              .peers = &node->peers,
@@ -441,6 +445,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
             return OK;
         }
     }
+    mem_free(node->quorum.safety);
     mem_free(node->remote);
     mem_free(node); /* The process ends now: what was opened goes with it. */
     return err;
@@ -505,6 +510,7 @@ void node_destroy(struct node *node)
     api_free(node->apis);
     registry_free(node->registry);
     runtime_free(&node->runtime);
+    mem_free(node->quorum.safety);
     mem_free(node->remote);
     mem_free(node);
 }

@@ -15,6 +15,7 @@
 #include "broker/core/quorum/snapshot_assigned.h"
 #include "broker/core/replica/strays.h"
 #include "broker/core/replica/whole_image.h"
+#include "broker/core/safety/safety.h"
 #include "broker/front/api/api.h"
 #include "broker/front/http/admin.h"
 #include "broker/node/data_loop.h"
@@ -213,7 +214,7 @@ static void apply_paused(struct node *node, const struct meta_record *record)
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(&node->registration);
     if (record->type == META_FEATURE || record->type == META_BROKER || record->type == META_BROKER_GONE)
-        node->quorum.clocks.review_ms = 0;
+        node->quorum.safety->clocks.review_ms = 0;
     note_keys(node, record);
     if (concerns_rules)
         note_rules(node, record, had_report);
@@ -263,7 +264,7 @@ void node_adopt(struct node *node, struct image *image)
             api_on_metadata(node->apis, &(struct meta_record){.type = META_BROKER, .broker = broker->info});
     }
     node->view.settings.image = image;
-    node->quorum.clocks.review_ms = 0;
+    node->quorum.safety->clocks.review_ms = 0;
     access_rules_refresh(&node->view);
     node->auth.keys_changed |= node_own_settings(&node->view, image) || node_own_settings(&node->view, old);
     node->auth.listeners_changed |= node->auth.keys_changed;

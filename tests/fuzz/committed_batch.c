@@ -1,5 +1,5 @@
 /* committed_batch.c - the file that names a node's last committed metadata batch. */
-#include "broker/core/quorum/committed_batch.h"
+#include "broker/core/safety/committed_batch.h"
 #include "tests/fuzz/fuzz.h"
 
 void fuzz_committed_batch(const uint8_t *data, size_t size)

@@ -7,7 +7,7 @@ PARTS = {
     "front": ["api", "http", "health", "console", "operations", "diagnosis"],
     "services": ["registry", "mirror", "table", "tier", "backup", "restore", "remote", "checkpoint"],
     "coordinators": ["group", "share", "txn", "coordinator"],
-    "core": ["lifecycle", "replication", "quorum", "balancer", "controller", "cluster", "replica"],
+    "core": ["lifecycle", "replication", "safety", "quorum", "balancer", "controller", "cluster", "replica"],
     "shell": ["shell"],
     "base": ["metadata", "config", "quota", "telemetry", "net", "loop", "acl", "sasl", "schema"],
 }
@@ -90,7 +90,8 @@ SEEN_BY = {
     "cluster": CLUSTER,
     "quorum": QUORUM,
     "replication": QUORUM,
-    "lifecycle": QUORUM,
+    "safety": QUORUM,
+    "lifecycle": QUORUM | folders("safety"),
 
     "coordinator": DATA | folders("net replica"),
     "group": DATA | folders("coordinator net replica share"),
@@ -118,7 +119,8 @@ SEEN_BY = {
     **dict.fromkeys(FAMILIES.split(), COMPONENTS | folders("api/common")),
     "api": COMPONENTS | folders("api/common") | folders(FAMILIES),
 
-    "node": COMPONENTS | folders("api api/common backup checkpoint health http http/metrics http/registry http/routes"),
+    "node": COMPONENTS | folders("api api/common backup checkpoint health http http/metrics http/registry http/routes "
+                                 "safety"),
     "server": CLUSTER | folders("config http http/registry node shell shell/store"),
 
     "client": CLIENT,
@@ -126,7 +128,7 @@ SEEN_BY = {
     "cli/dev": CLI,
     "cli/kafka": CLI,
     "cli/migrate": CLI | folders("quorum quota registry share"),
-    "cli/recover": CLI | folders("raft cli/migrate cli/restore quorum"),
+    "cli/recover": CLI | folders("raft cli/migrate cli/restore quorum safety"),
     "cli/restore": CLI | folders("checkpoint cli/migrate restore shell/store"),
     "main": folders("common cli cli/kafka client server"),
 }

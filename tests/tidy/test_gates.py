@@ -35,6 +35,8 @@ HEAD = "/* bad.c - planted. */\n"
     ("broker/front/http/bad.c", HEAD + '#include "broker/shell/shell.h"\n', "only tools/ and node/ include shell/"),
     ("broker/core/controller/bad.c", HEAD + '#include "broker/core/controller/policies/tiers.h"\n',
      "broker/core/controller/ must not know broker/core/controller/policies/tiers.h"),
+    ("broker/core/quorum/bad.c", HEAD + '#include "broker/core/safety/safety.h"\n', "quorum/ must not know"),
+    ("broker/core/safety/bad.c", HEAD + "const struct safety_check BAD_CHECK = {0};\n", "this check has no row"),
     ("broker/extra/bad.c", HEAD, "does not say what broker/extra/ may include"),
     ("broker/core/replica/bad.c", HEAD + "#include <sys/socket.h>\n", "only broker/shell/"),
     ("raft/bad.c", HEAD + '#include "metadata.pb-c.h"\n', "generated protobuf"),
@@ -50,6 +52,25 @@ def test_tidy_stops(tmp_path, path, text, complaint):
     plant(tmp_path, path, text)
     status, said = make("tidy", ROOT=tmp_path)
     assert status != 0 and complaint in said, said
+
+
+@pytest.mark.parametrize("mechanism, proof, complaint", [
+    ("Stamps", "`BUG_REAL`", None),
+    ("Stamps", "None", "names no planted bug"),
+    ("Stamps", "None: `test_real`", "names no planted bug"),
+    ("Stamps", "`BUG_REAL`, `BUG_GONE`", "plants no BUG_GONE"),
+    ("Stamps", "`BUG_NONE`", "plants no BUG_NONE"),
+    ("Login rules", "None: `test_real`", None),
+    ("Login rules", "None: `test_gone`", "names no integration test"),
+])
+def test_tidy_wants_a_planted_bug_for_each_safety_mechanism(tmp_path, mechanism, proof, complaint):
+    plant(tmp_path, "common/bugs.h", "/* bugs.h - planted. */\nenum bug {\n    BUG_NONE,\n    BUG_REAL,\n};\n")
+    plant(tmp_path, "tests/integration/quorum/test_a.py", "def test_real(cluster): ...\n")
+    plant(tmp_path, "broker/core/safety/README.md", f"| Mechanism | Planted bug |\n|---|---|\n| {mechanism} | {proof} |\n")
+
+    status, said = make("tidy", ROOT=tmp_path)
+    assert (status != 0 and complaint in said) if complaint else status == 0, said
+
 
 @pytest.mark.parametrize("code, complaint", [
     ("int counter = 1;", "counter is a writable global"),

@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
+import safety_rows
 import structure
 from layers import MAY_SEE, OUTER, breach_of_order
 
@@ -139,7 +140,7 @@ def main():
             check_source(report, path, text)
             if not path.startswith(FREE):
                 sources[path] = structure.Source(text, without_comments(text))
-    for breach in structure.breaches(sources):
+    for breach in [*structure.breaches(sources), *safety_rows.breaches(root)]:
         report.say(*breach)
     print(f"tidy: {report.breaches} breach{'es' if report.breaches != 1 else ''}")
     return 1 if report.breaches else 0

@@ -1,4 +1,4 @@
-/* clock_record.h - the keys of RESOURCE_CLOCKS; see quorum/clocks.h. */
+/* clock_record.h - the keys of RESOURCE_CLOCKS; see safety/clocks.c. */
 #ifndef BROKER_METADATA_CLOCK_RECORD_H
 #define BROKER_METADATA_CLOCK_RECORD_H
 

@@ -61,7 +61,7 @@ enum resource_type {
     RESOURCE_NODE_CONFIGS = 117,  /* See rules.h and reach.h. */
     RESOURCE_CLUSTER_RULES = 118, /* See rules.h. */
     RESOURCE_NODE_OWNERS = 119,   /* See policies/owners.h. */
-    RESOURCE_CLOCKS = 120,        /* See quorum/clocks.h. */
+    RESOURCE_CLOCKS = 120,        /* See safety/clocks.c. */
     RESOURCE_DELETED_TOPIC = 121, /* See deleted_topics.h. */
     RESOURCE_TABLE = 122,         /* See tables.h. */
     RESOURCE_STORE_HOLDS = 123,   /* See store_holds.h and policies/places.h. */

@@ -1,7 +1,7 @@
 /*
  * reach.h - whether other brokers reach a broker at its advertised address.
  *
- * lifecycle/address_checks.h finds out, and policies/reachability.c records it: in RESOURCE_NODE_CONFIGS
+ * safety/address_checks.h finds out, and policies/reachability.c records it: in RESOURCE_NODE_CONFIGS
  * "reach", with the broker's id as the key and "EPOCH RESULT" as the value. A result counts only for that
  * broker epoch.
  *

@@ -3,7 +3,7 @@
  *
  * The old quorum may have gone on after the last record that the survivor has, and clients and brokers may
  * remember that. So offsets, epochs and producer ids continue after a gap. The last recovery is a config of
- * RESOURCE_CONTROLLER, which earlier releases keep and ignore. quorum/recovered.h acts on it. PURE.
+ * RESOURCE_CONTROLLER, which earlier releases keep and ignore. safety/recovered.h acts on it. PURE.
  */
 #ifndef BROKER_METADATA_RECOVERY_H
 #define BROKER_METADATA_RECOVERY_H

@@ -148,3 +148,19 @@ void dirs_report(struct registration *registration)
     }
     arena_free(&arena);
 }
+
+/* Until the controller has the new stamps, a copy from before them passes for the true directory. */
+static void on_stamps_written(struct stamps *stamps)
+{
+    struct registration *registration = container_of(stamps, struct registration, stamps);
+    if (stamps->is_awaited)
+        lifecycle_report_now(registration);
+    else
+        lifecycle_report_soon(registration);
+}
+
+void dirs_init_stamps(struct registration *registration)
+{
+    registration->stamps =
+        (struct stamps){registration->runtime, registration->replicas, on_stamps_written, .broker_epoch = -1};
+}

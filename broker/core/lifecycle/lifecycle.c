@@ -21,9 +21,8 @@
 #include "broker/core/lifecycle/disk_space.h"
 #include "broker/core/lifecycle/place.h"
 #include "broker/core/lifecycle/publishing.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/ownership.h"
+#include "broker/core/safety/safety.h"
 
 enum {
     SOON_MS = 50,
@@ -163,7 +162,7 @@ static void send_registration(struct registration *registration,
     for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
         if (!registration->log_dirs->dirs.items[i]->failed)
             request->log_dirs.items[request->log_dirs.count++] = registration->log_dirs->dirs.items[i]->id;
-    stamps_put_registration(registration, &arena, request);
+    stamps_put_registration(registration->log_dirs, &arena, request);
     config_reports_put_broker(registration->view, &arena, request);
     channel_call(registration->quorum,
                  &(struct call){.on_reply = on_reply,
@@ -383,7 +382,8 @@ static void tell_logs(struct registration *registration, struct arena *arena,
 
 static bool wants_shut_down(const struct registration *registration)
 {
-    return registration->runtime->state == NODE_LEAVING && !stamps_are_awaited(registration) &&
+    return registration->runtime->state == NODE_LEAVING &&
+           !stamps_delay_shutdown(&registration->stamps, registration->leaving_ms) &&
            (registration->may_leave(registration->owner, false) ||
             env_now(registration->runtime->env) - registration->leaving_ms > HAND_OVER_DELAY_MS_MAX);
 }
@@ -393,7 +393,7 @@ static bool wants_fence(const struct registration *registration)
 {
     return !registration->runtime->published ||
            (registration->runtime->state == NODE_FENCED &&
-            (stamps_are_awaited(registration) || assignments_are_pending(registration->replicas) ||
+            (stamps_delay_start(&registration->stamps) || assignments_are_pending(registration->replicas) ||
              replicas_await_first_flushes(registration->replicas)));
 }
 
@@ -417,7 +417,7 @@ static void report(struct registration *registration, bool shuts_down)
                     registration->log_dirs->dirs.items[i]->id;
     }
     tell_logs(registration, &arena, request);
-    stamps_put_heartbeat(registration, &arena, request);
+    stamps_put_heartbeat(registration->log_dirs, &arena, request);
     disk_space_put_heartbeat(registration->replicas, &arena, request);
     address_checks_put(&registration->address_checks, &arena, request);
     if (registration->runtime->state == NODE_RUNNING)
@@ -463,7 +463,7 @@ static void on_timer(struct timer *timer)
     }
     if (registration->runtime->state == NODE_STARTING) {
         /* The cluster's name is the first record of its metadata. */
-        if (registration->view->image->cluster_id && id_claim_is_accepted(registration->quorum) &&
+        if (registration->view->image->cluster_id && registration->quorum->is_accepted &&
             !registration->registering)
             register_broker(registration);
         else if (!registration->registering)
@@ -484,7 +484,7 @@ static void on_timer(struct timer *timer)
         return;
     }
     amend_registration(registration);
-    stamps_raise(registration);
+    stamps_raise(&registration->stamps);
     bool shuts_down = wants_shut_down(registration);
     if (!registration->reporting)
         report(registration, shuts_down);
@@ -514,7 +514,7 @@ void lifecycle_start(struct registration *registration, bool trusted)
     registration->previous_epoch = previous_epoch(registration, trusted);
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
-    registration->stamps.broker_epoch = -1;
+    dirs_init_stamps(registration);
     registration->address_checks =
         (struct address_checks){.peers = registration->quorum->node_peers, .on_result = on_address_checked};
     registration->heartbeat.fire = on_timer;

@@ -8,12 +8,12 @@
 #define BROKER_LIFECYCLE_LIFECYCLE_H
 
 #include "broker/core/cluster/view.h"
-#include "broker/core/lifecycle/address_checks.h"
 #include "broker/core/lifecycle/assignment_report.h"
 #include "broker/core/lifecycle/internal_topics.h"
 #include "broker/core/lifecycle/stalls.h"
-#include "broker/core/lifecycle/stamps.h"
 #include "broker/core/lifecycle/usage.h"
+#include "broker/core/safety/address_checks.h"
+#include "broker/core/safety/stamps.h"
 
 struct registration {
     struct runtime *runtime;
@@ -64,6 +64,7 @@ void lifecycle_drop_assigned(struct registration *registration); /* The partitio
 void lifecycle_free(struct registration *registration);
 
 /* ---- dirs_report.c ---- */
+void dirs_init_stamps(struct registration *registration); /* Of the log directories. */
 /* Which of them are cordoned, by the settings that are in force now. The controller hears of a change. */
 void dirs_note_cordons(struct registration *registration);
 void dirs_report(

@@ -6,7 +6,6 @@
 #include "broker/core/cluster/controller_tls.h"
 #include "broker/core/cluster/identity.h"
 #include "broker/core/cluster/replay.h"
-#include "broker/core/quorum/committed_batch.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
 
@@ -82,7 +81,7 @@ void quorum_apply_committed(struct quorum *quorum)
                 err = quorum_replay(quorum->view->image, &batch, apply_record, quorum);
             }
             if (!err)
-                committed_batch_on_applied(quorum, &batch);
+                safety_call(on_applied, quorum, &batch);
         }
         if (err_may_pass(err))
             break; /* Turns come often enough. */
@@ -93,7 +92,7 @@ void quorum_apply_committed(struct quorum *quorum)
         any = true;
     }
     buf_free(&bytes);
-    committed_batch_save(quorum);
+    safety_call(after_applying, quorum);
     quorum->hooks.take_settings(quorum->hooks.owner);
     if (!quorum->view->acl_rules.known && !is_cut_short && quorum->raft.high_watermark >= 0 &&
         (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&

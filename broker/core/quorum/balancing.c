@@ -32,7 +32,7 @@ static struct voter_health prepare(struct quorum *quorum)
     }
 
     quorum->controller->voters = voters.all;
-    clocks_brief_controller(quorum);
+    quorum_brief_time(quorum);
     return voters;
 }
 

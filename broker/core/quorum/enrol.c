@@ -124,7 +124,7 @@ static void strike_one(struct quorum *quorum, int64_t now)
     }
     for (size_t at = 0; roster_next(quorum->controller->image, &at, &id);)
         if (is_gone(quorum, id, now)) {
-            clocks_brief_controller(quorum);
+            quorum_brief_time(quorum);
             log_event(&quorum->runtime->logger, LOG_INFO, "controller",
                       "unregistered a controller that is not a voter and is no longer reachable",
                       "controller=%d", id);

@@ -1,18 +1,18 @@
 /* quorum.c - the turn of the metadata quorum on this node; see quorum.h. */
 #include "broker/core/quorum/quorum.h"
 
+#include "broker/base/metadata/deleted_topics.h"
 #include "broker/core/cluster/identity.h"
 #include "broker/core/controller/policies/cluster_rules.h"
 #include "broker/core/controller/policies/node_checks.h"
 #include "broker/core/quorum/applying.h"
 #include "broker/core/quorum/balancing.h"
 #include "broker/core/quorum/bootstrap.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "broker/core/quorum/voter_checks.h"
 #include "broker/core/quorum/voter_presence.h"
 #include "broker/core/quorum/watchman.h"
 #include "broker/core/replica/replicas.h"
+#include "broker/core/replica/wall_clock.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -190,11 +190,21 @@ static void end_controller(struct quorum *quorum)
     timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
 }
 
+void quorum_brief_time(const struct quorum *quorum)
+{
+    struct cut_times times = wall_clock_cut_times(quorum->replicas);
+    quorum->controller->wall_ms = times.wall_ms;
+    quorum->controller->cut_ahead_ms = times.cut_ms - times.wall_ms;
+    quorum->controller->deletions.stamp_ms = replicas_stamp(quorum->replicas);
+    quorum->controller->holds.agreed_ms = replicas_wall(quorum->replicas);
+}
+
 void quorum_brief_controller(struct quorum *quorum)
 {
     struct controller *controller = quorum->controller;
-    clocks_brief_controller(quorum);
-    controller->wall_is_doubted = clocks_own_may_be_ahead(quorum);
+    quorum_brief_time(quorum);
+    controller->wall_is_doubted =
+        env_wall(quorum->runtime->env) - CLOCK_TOLERANCE_MS > replicas_wall(quorum->replicas);
     voter_presence_brief_controller(quorum);
 }
 
@@ -207,9 +217,11 @@ void quorum_on_controller_timer(struct timer *timer)
     quorum_brief_controller(quorum);
     watchman_listen(quorum, now - timer->at_ms);
     node_checks_review(quorum->controller);
-    second_cluster_record_founding(quorum);
+    safety_call(on_controller_tick, quorum);
     cluster_rules_tick(quorum->controller, now);
-    clocks_brief_deletions(quorum);
+    if (quorum->controller->image->deleted.count > 0)
+        quorum->controller->deletions.expiry_ms =
+            wall_clock_for_retention(quorum->replicas, deleted_retention_ms(&quorum->controller->settings));
     controller_tick(quorum->controller, now);
     quorum_append_decided(quorum, &end);
     int64_t next = controller_deadline(quorum->controller),
@@ -253,7 +265,8 @@ static void note_role(struct quorum *quorum)
     quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;
-        id_claim_on_accepted(quorum);
+        quorum->is_accepted = true;
+        safety_call(on_accepted, quorum, NULL, 0);
         map_free(&quorum->known);
     }
     channel_follow(quorum);
@@ -334,7 +347,8 @@ static void start_controller(struct quorum *quorum)
         controller_policies, spare_image_or_committed(quorum), quorum->runtime->config, quorum->runtime->id,
         &quorum->runtime->logger, prng_next(&quorum->runtime->prng), env_now(quorum->runtime->env));
     spare_image_drop(quorum);
-    clocks_on_controller_start(quorum);
+    safety_call(on_controller_start, quorum);
+    quorum_brief_time(quorum);
     controller_expects(quorum->controller, quorum->raft.silent_id,
                        leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
@@ -419,18 +433,9 @@ static void arm(struct quorum *quorum)
 
 static const char *why_lost(const struct quorum *quorum)
 {
-    if (founding_is_blocked(quorum) && quorum->founding.is_forbidden)
-        return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
-               "because one has been formed before. Mount its data volume, or start the other controllers. "
-               "If most of them are lost, or it was the only one, see `cairn help quorum recover`. "
-               "Only for a new cluster, delete controller.quorum.formation.marker.file and remove "
-               "controller.quorum.formation.enable=false";
-    if (founding_is_blocked(quorum))
-        return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
-               "because an existing one has contacted it. To join that cluster, use its cluster id and list "
-               "its controllers in controller.quorum.voters or controller.quorum.bootstrap.servers. If it "
-               "has lost a majority of them, or its only one, see `cairn help quorum recover`. To form a "
-               "new cluster all the same, stop the nodes of the existing one and restart this node";
+    struct safety_status status = safety_status(quorum);
+    if (status.is_blocked)
+        return status.blocked_advice;
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
         return "the metadata quorum has no known leader. If this node joins a cluster or replaces one of its "
@@ -494,7 +499,7 @@ void quorum_settle(struct quorum *quorum)
     node_note_vote(quorum);
     voters_complete(quorum);
     enrol_settle(quorum);
-    clocks_settle(quorum);
+    safety_call(settle, quorum);
     quorum_flush(quorum);
     quorum_apply_committed(quorum);
     start_controller(quorum);
@@ -516,7 +521,7 @@ void quorum_settle(struct quorum *quorum)
     voters_ask(quorum);
     quorum_fetch_next(quorum);
     quorum_seek(quorum);
-    founding_settle(quorum);
+    safety_call(end_turn, quorum);
     snapshot_make_if_due(quorum);
     snapshot_remove_garbage(quorum);
     spare_image_settle(quorum);

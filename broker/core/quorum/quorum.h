@@ -5,11 +5,7 @@
  * log: voters vote and count, observers (brokers that are no controllers) only follow.
  *
  *   quorum_open.c   the beginning, also with damaged metadata, and the end
- *   founding.c      an empty controller forms no second cluster
- *   second_cluster.c  one that has formed all the same stops
- *   committed_batch.c  no node follows a leader that lacks committed metadata
- *   recovered.c     after `cairn quorum recover`, the old voters stay out
- *   id_claim.c      this process claims its node id; id_holders.c decides that on the leader
+ *   safety_check.c  the calls of the checks in safety/
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   applying.c      committed records reach the image; spare_image.c keeps a second one on a standby
  *   quorum_state.c  the file with the epoch and the vote; state_writer.c writes it
@@ -28,10 +24,9 @@
 #include "broker/base/net/peer.h"
 #include "broker/core/cluster/view.h"
 #include "broker/core/quorum/channel.h"
-#include "broker/core/quorum/clocks.h"
-#include "broker/core/quorum/founding.h"
 #include "broker/core/quorum/leader_probe.h"
 #include "broker/core/quorum/quorum_stats.h"
+#include "broker/core/quorum/safety_check.h"
 #include "broker/core/quorum/spare_image.h"
 #include "broker/core/quorum/state_writer.h"
 #include "raft/raft.h"
@@ -103,7 +98,9 @@ struct quorum {
     struct log_dirs *log_dirs;
     struct peers *node_peers;
     struct replicas *replicas;
-    struct quorum_hooks hooks; /* This and the pointers are set before quorum_open(). */
+    const struct safety_check *const *checks; /* They end with NULL. */
+    struct safety *safety;                    /* Their state, which the quorum does not read. */
+    struct quorum_hooks hooks;                /* This and the pointers are set before quorum_open(). */
 
     char *dir;
     struct plog *log;
@@ -118,6 +115,8 @@ struct quorum {
     bool has_voted;                   /* This process has been a voter. */
     bool has_others;                  /* There were other voters when this node last ended. */
     bool place_known;                 /* `peers` has where this very node listens, by its own account. */
+    bool names_only_itself;           /* This controller's config names no other. */
+    bool is_accepted;                 /* The leader has served a fetch of this process, or it has led. */
     enum raft_role seen_role;         /* As of the end of the last turn. */
     int32_t seen_epoch;
     int64_t seen_watermark, seen_end;
@@ -162,14 +161,7 @@ struct quorum {
     struct balancer *balancer; /* It exists while `controller` does. */
     struct timer balancer_timer;
     struct channel channel;
-    struct clocks clocks;
     struct leader_probe leader_probe;
-    struct founding founding;
-    struct second_cluster *second_cluster;
-    struct buf offered_snapshot; /* What has arrived of it: see recovered.h. */
-    struct committed_batch *committed_batch;
-    struct id_claim *claim;
-    struct id_holders *holders;
     struct voter_removal *removal;
     struct voter_checks *voter_checks;
     struct list knocks;  /* In watchman.c. */
@@ -209,6 +201,13 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port);
 /* Of controllers that have left. At the end of a turn only: nobody may be in the middle of a reply of theirs.
  */
 void quorum_forget_peers(struct quorum *quorum);
+
+/*
+ * Sends a fetch without a replica id and an epoch. It changes nothing in a quorum, but shows who this process
+ * is and that it has metadata. Nothing is sent while another request is in flight on `peer`, the connection
+ * to `to`, which may be NULL.
+ */
+void quorum_introduce(struct quorum *quorum, struct peer *peer, const struct quorum_peer *to);
 
 /* ---- requests that come in; each answers in its own time ---- */
 void quorum_on_vote(struct quorum *quorum, struct request *request);
@@ -255,6 +254,7 @@ void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum
                         const struct wire_message *message, const void *body);
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
 void quorum_brief_controller(struct quorum *quorum); /* Gives the active one the time and the voters. */
+void quorum_brief_time(const struct quorum *quorum); /* Only the time. */
 void quorum_on_controller_timer(struct timer *timer);
 /* Once it votes, meta.properties says so: its id must not vote again without the metadata beside it (R13). */
 void node_note_vote(struct quorum *quorum);

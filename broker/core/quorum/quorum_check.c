@@ -39,7 +39,7 @@ void quorum_check(const struct quorum *quorum)
     check_log(quorum);
     check_controller(quorum);
     spare_image_check(quorum);
-    founding_check(quorum);
+    safety_call(invariants, quorum);
     state_writer_check(quorum);
     verify(quorum->seen_epoch <= quorum->raft.durable.epoch);
     verify(!quorum->fetching || !quorum->incoming);

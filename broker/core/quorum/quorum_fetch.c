@@ -9,13 +9,7 @@
  */
 #include "broker/core/cluster/identity.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/quorum/committed_batch.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/id_holders.h"
-#include "broker/core/quorum/other_restore.h"
 #include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/recovered.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "broker/core/quorum/voter_removal.h"
 #include "broker/core/replica/replicas.h"
 #include "common/bugs.h"
@@ -79,7 +73,7 @@ static bool answer(struct quorum *quorum, struct request *request, bool now)
         response->node_endpoints.items[0] =
             (struct fetch_response_node_endpoint){leader->id, str_of(leader->host), leader->port, STR_NULL};
     }
-    clocks_put(quorum, arena, response);
+    safety_call(describe_response, quorum, response, arena);
     if (answer.diverged) {
         partition->diverging_epoch.epoch = answer.common.epoch;
         partition->diverging_epoch.end_offset = answer.common.offset;
@@ -157,7 +151,7 @@ void quorum_answer_all(struct quorum *quorum)
 {
     list_each_safe(&quorum->fetches, link) {
         struct request *request = ((struct parked *)(void *)link)->request;
-        int16_t error = second_cluster_error(quorum, request->body);
+        int16_t error = safety_verdict(quorum, SAFETY_PARKED_FETCH, request);
         if (!request->conn)
             request_done(request);
         else if (error)
@@ -187,28 +181,18 @@ static void note_known(struct quorum *quorum, int32_t id, int64_t watermark)
                     (void *)(intptr_t)(watermark < 0 || watermark == INT64_MAX ? 1 : watermark + 1));
 }
 
-static int16_t check_sender(struct quorum *quorum, struct request *request)
-{
-    const struct fetch_request *asked = request->body;
-    bool is_same_log = founding_on_fetch(quorum, request);
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log)
-        return KE_INCONSISTENT_CLUSTER_ID;
-
-    int16_t error = committed_batch_on_fetch(quorum, request);
-    return error ? error : id_holders_on_fetch(quorum, request);
-}
-
 void quorum_on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     const struct fetch_request_partition *partition = &asked->topics.items[0].partitions.items[0];
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
-    if (recovered_on_fetch(quorum, request))
+    int16_t error = safety_verdict(quorum, SAFETY_SCREEN_FETCH, request);
+    if (error == SAFETY_ANSWERED)
         return;
-    int16_t error = second_cluster_on_fetch(quorum, request);
-    if (!error && other_restore_on_fetch(quorum, request))
-        return;
-    error = error ? error : check_sender(quorum, request);
+    if (!error && node_is_stranger(quorum->log_dirs, asked->cluster_id, request))
+        error = KE_INCONSISTENT_CLUSTER_ID;
+    if (!error)
+        error = safety_verdict(quorum, SAFETY_ADMIT_FETCH, request);
     if (error) {
         reject(request, error);
         return;
@@ -223,7 +207,7 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
                                 .max_bytes = partition->partition_max_bytes};
     request->context = waiting;
     voter_removal_on_fetch(quorum, &waiting->fetch);
-    clocks_on_fetch(quorum, id, asked);
+    safety_verdict(quorum, SAFETY_COUNT_FETCH, request);
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
     if (id >= 0 && quorum->controller) {
@@ -402,7 +386,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     if (!err) { /* Also from a leader that was given up too soon: the next one gets more time. */
         raft_note_delay(raft, now, now - asked_ms - fetching->wait_ms);
         raft_on_response(raft, leader_id);
-        recovered_on_response(from, response);
+        safety_call(on_any_response, quorum, from, response);
     }
     mem_free(fetching);
     if (late)
@@ -410,7 +394,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     leader_probe_stop(quorum);
     quorum->fetching = NULL;
     if (!err)
-        id_claim_on_response(quorum, response);
+        safety_call(on_response, quorum, response);
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID && !response->is_other_restore)
         node_turned_away(quorum->log_dirs, &from->peer);
     if (err || !is_usable(response)) {
@@ -452,10 +436,10 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         take_records(quorum, partition);
         watermark = partition->high_watermark;
     }
-    clocks_on_response(quorum, response, asked_ms);
+    safety_call(on_accepted, quorum, response, asked_ms);
     quorum->has_had_leader = true;
     quorum->told_watermark = partition->high_watermark;
-    id_claim_on_accepted(quorum);
+    quorum->is_accepted = true;
     raft_on_fetched(raft, now, leader_id, watermark);
     quorum->hooks.on_contact(quorum->hooks.owner, leader_id);
     quorum->fresh_ms = asked_ms; /* The answer may have waited here while this process slept. */
@@ -558,7 +542,7 @@ void quorum_fetch_next(struct quorum *quorum)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->replica_state.replica_id = quorum->runtime->id;
-    clocks_ask(quorum, request);
+    request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
     request->max_wait_ms = leader_probe_fetch_wait_ms(quorum);
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;
@@ -574,7 +558,8 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->partition_max_bytes = quorum_portion(quorum, "controller.quorum.fetch.max.bytes");
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
-    id_claim_sign(quorum, peer, request, &arena);
+    wire_array(&arena, &request->callers, fetch_request_caller, 1);
+    safety_call(describe_fetch, quorum, &(struct safety_fetch){peer, request, &arena});
     struct fetching *fetching = mem_alloc(sizeof *fetching);
     *fetching = (struct fetching){
         quorum, peer, offset, env_now(quorum->runtime->env), request->max_wait_ms, is_unflushed};

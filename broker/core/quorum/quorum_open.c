@@ -3,13 +3,7 @@
 #include "broker/core/cluster/peers.h"
 #include "broker/core/quorum/balancing.h"
 #include "broker/core/quorum/bootstrap.h"
-#include "broker/core/quorum/committed_batch.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/id_holders.h"
-#include "broker/core/quorum/moved_metadata.h"
 #include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/recovered.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "broker/core/quorum/voter_checks.h"
 #include "broker/core/quorum/voter_removal.h"
 #include "broker/core/replica/replicas.h"
@@ -216,7 +210,7 @@ static enum err know_servers(struct quorum *quorum, struct buf *why)
         &quorum->view->listeners
              .list[quorum->runtime->roles.controller ? quorum->view->listeners.controller : 0];
     bool listed = config_given(quorum->runtime->config, "controller.quorum.voters") != NULL;
-    quorum->founding.names_only_itself =
+    quorum->names_only_itself =
         quorum->runtime->roles.controller && names_only_itself(quorum, own, servers, count);
     /* A quorum of one. */
     if (quorum->runtime->roles.controller && !listed && is_on_its_own(quorum, own, servers, count)) {
@@ -346,8 +340,7 @@ static void move_aside(void *context, const char *name)
     char from[SEGMENT_PATH_MAX + 256], to[SEGMENT_PATH_MAX + 256 + sizeof damaged];
     snprintf(from, sizeof from, "%s/%s", quorum->dir, name);
     snprintf(to, sizeof to, "%s%s", from, damaged);
-    if (!moving->err && strcmp(name, "quorum-state") != 0 && strcmp(name, "id-in-use") != 0 &&
-        strcmp(name, "second-cluster") != 0 && strcmp(name, RECOVERED_FILE) != 0 &&
+    if (!moving->err && strcmp(name, "quorum-state") != 0 && !safety_is_marker(quorum, name) &&
         !text_ends_with(name, damaged))
         moving->err = disk->ops->rename(disk, from, to);
 }
@@ -450,9 +443,6 @@ static void init_parts(struct quorum *quorum)
     list_init(&quorum->waits);
     node_peer_init(quorum->node_peers, &quorum->guide, REMOTE_BROKER, "cairn-quorum");
     node_peer_init(quorum->node_peers, &quorum->probe, REMOTE_CONTROLLER, "cairn-quorum");
-    second_cluster_init(quorum);
-    id_claim_init(quorum);
-    id_holders_init(quorum);
     voter_removal_init(quorum);
 }
 
@@ -460,7 +450,7 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
 {
     quorum->dir = mem_copy_text(dir, strlen(dir));
     init_parts(quorum);
-    enum err err = moved_metadata_open(quorum, why);
+    enum err err = safety_start(quorum, SAFETY_PREPARE, why);
     if (!err)
         err = quorum->runtime->env->disk->ops->make_dir(quorum->runtime->env->disk, dir);
     if (!err)
@@ -506,14 +496,7 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     /* The voters of `kafka-storage format` do not give a node the vote that a running quorum has denied it.
      */
     quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
-    if (err)
-        return explain(quorum, why, err);
-    err = recovered_open(quorum, why);
-    if (!err)
-        err = committed_batch_open(quorum, why);
-    if (!err)
-        err = id_claim_open(quorum, why);
-    return err ? err : founding_open(quorum, why);
+    return err ? explain(quorum, why, err) : safety_start(quorum, SAFETY_OPEN, why);
 }
 
 void quorum_close(struct quorum *quorum)
@@ -533,11 +516,9 @@ void quorum_close(struct quorum *quorum)
     state_writer_free(quorum);
     voter_removal_free(quorum);
     voter_checks_free(quorum);
-    clocks_free(&quorum->clocks);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
     snapshot_fetch_forget(quorum);
-    timer_cancel(&quorum->runtime->timers, &quorum->founding.timer);
     for (size_t i = 0; i < quorum->peers.count; i++) {
         peer_free(&quorum->peers.items[i]->peer);
         mem_free(quorum->peers.items[i]);
@@ -545,11 +526,7 @@ void quorum_close(struct quorum *quorum)
     vec_free(&quorum->peers);
     peer_free(&quorum->guide);
     peer_free(&quorum->probe);
-    committed_batch_free(quorum);
-    id_claim_free(quorum);
-    id_holders_free(quorum);
-    second_cluster_free(quorum);
-    buf_free(&quorum->offered_snapshot);
+    safety_call(close, quorum);
     vec_free(&quorum->brokers);
     vec_free(&quorum->voter_sets);
     timer_cancel(&quorum->runtime->timers, &quorum->timer);

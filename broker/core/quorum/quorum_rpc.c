@@ -1,10 +1,6 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
 #include "broker/core/cluster/identity.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/other_restore.h"
 #include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/recovered.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "common/bugs.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -22,6 +18,40 @@ static int16_t error_of(enum raft_verdict verdict)
 
 /* ---- sending ---- */
 
+enum { INTRODUCE_TIMEOUT_MS = 2000 };
+
+static void on_introduced(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct quorum *quorum = context;
+    (void)arena;
+    if (!err)
+        safety_call(on_response, quorum, body);
+}
+
+void quorum_introduce(struct quorum *quorum, struct peer *peer, const struct quorum_peer *to)
+{
+    if (peer_asked_ms(peer) != INT64_MAX)
+        return;
+
+    struct arena arena = {0};
+    struct fetch_request_partition partition = {.current_leader_epoch = -1,
+                                                .fetch_offset = quorum->log->end_offset,
+                                                .last_fetched_epoch = -1,
+                                                .replica_directory_id = quorum->raft.config.directory};
+    struct fetch_request_topic topic = {.topic_id = METADATA_TOPIC_ID, .partitions = {&partition, 1}};
+    struct fetch_request request = {.cluster_id = str_of(node_cluster_id(quorum->log_dirs)),
+                                    .replica_state = {-1, -1},
+                                    .session_epoch = -1,
+                                    .topics = {&topic, 1},
+                                    .restored_generation = (int64_t)quorum->log_dirs->restored_generation};
+    wire_array(&arena, &request.callers, fetch_request_caller, 1);
+    safety_call(describe_fetch, quorum, &(struct safety_fetch){to, &request, &arena});
+
+    int64_t timeout_ms = INTRODUCE_TIMEOUT_MS + 2 * quorum->raft.disk_ms;
+    peer_call(peer, &(struct call){on_introduced, quorum, API_FETCH, 18, timeout_ms}, &request);
+    arena_free(&arena);
+}
+
 struct sent {
     struct quorum *quorum;
     struct raft_message message;
@@ -34,16 +64,16 @@ static void look_for_strangers(const struct sent *sent, int16_t error)
     struct quorum_peer *peer = quorum_peer_of(sent->quorum, sent->message.to);
     if (!peer)
         return;
-    id_claim_call(sent->quorum, peer);
+    quorum_introduce(sent->quorum, &peer->peer, peer);
     node_turned_away(sent->quorum->log_dirs, &peer->peer);
 }
 
-/* A fetch says more about its sender than a Vote or BeginQuorumEpoch request does: see id_claim.h. */
+/* A fetch says more about its sender than a Vote or BeginQuorumEpoch request does. */
 static void introduce_itself(const struct sent *sent)
 {
     struct quorum_peer *peer = quorum_peer_of(sent->quorum, sent->message.to);
     if (peer)
-        id_claim_call(sent->quorum, peer);
+        quorum_introduce(sent->quorum, &peer->peer, peer);
 }
 
 /* It may lead a second cluster with the same id. If it leads this one, it sends BeginQuorumEpoch itself. */
@@ -133,7 +163,7 @@ static void send_vote(struct quorum *quorum, const struct raft_message *message,
 {
     struct vote_request *request = wire_new(arena, vote_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
-    request->restored_generation = other_restore_own(quorum);
+    request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
     request->voter_id = message->to;
     wire_array(arena, &request->topics, vote_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
@@ -154,7 +184,7 @@ static void send_begin(struct quorum *quorum, const struct raft_message *message
     const struct quorum_server *self = quorum_server_of(quorum, quorum->runtime->id);
     struct begin_quorum_epoch_request *request = wire_new(arena, begin_quorum_epoch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
-    request->restored_generation = other_restore_own(quorum);
+    request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
     request->voter_id = message->to;
     wire_array(arena, &request->topics, begin_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
@@ -175,7 +205,7 @@ static void send_end(struct quorum *quorum, const struct raft_message *message, 
     const struct raft *raft = &quorum->raft;
     struct end_quorum_epoch_request *request = wire_new(arena, end_quorum_epoch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
-    request->restored_generation = other_restore_own(quorum);
+    request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
     wire_array(arena, &request->topics, end_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
     wire_array(arena, &request->topics.items[0].partitions, end_quorum_epoch_request_partition, 1);
@@ -229,15 +259,16 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
     const struct vote_request *asked = request->body;
     struct vote_response *response = wire_new(&request->arena, vote_response);
     struct raft *raft = &quorum->raft;
-    if (recovered_on_vote(quorum, request))
+    bool is_valid = asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1;
+    if (is_valid && safety_verdict(quorum, SAFETY_SCREEN_VOTE, request) == SAFETY_ANSWERED)
         return;
 
-    founding_on_vote(quorum, request);
-    if ((node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) ||
-        second_cluster_rejects_vote(quorum, asked) ||
-        other_restore_rejects(quorum, request, asked->restored_generation)) {
-        response->error_code = KE_INCONSISTENT_CLUSTER_ID;
-    } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
+    int16_t error = KE_INCONSISTENT_CLUSTER_ID;
+    if (!node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || has_bug(BUG_STRANGER_ELECTED))
+        error = safety_verdict(quorum, SAFETY_ADMIT_VOTE, request);
+    if (error && error != SAFETY_NO_VOTE) {
+        response->error_code = error;
+    } else if (!is_valid) {
         response->error_code = KE_INVALID_REQUEST;
     } else {
         const struct vote_request_partition *from = &asked->topics.items[0].partitions.items[0];
@@ -248,8 +279,7 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
                                  .epoch = from->replica_epoch,
                                  .last_epoch = from->last_offset_epoch,
                                  .last_offset = from->last_offset};
-        /* A candidate without records would form a new cluster. */
-        bool granted = false, is_ignored = quorum->founding.is_forbidden && vote.last_offset == 0;
+        bool granted = false, is_ignored = error == SAFETY_NO_VOTE;
         enum raft_verdict verdict =
             is_ignored ? RAFT_OK : raft_on_vote(raft, env_now(quorum->runtime->env), &vote, &granted);
         wire_array(&request->arena, &response->topics, vote_response_topic, 1);
@@ -279,15 +309,16 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
     const struct begin_quorum_epoch_request *asked = request->body;
     struct begin_quorum_epoch_response *response = wire_new(&request->arena, begin_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
-    if (recovered_on_begin(quorum, request))
+    bool is_valid = asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1;
+    if (is_valid && safety_verdict(quorum, SAFETY_SCREEN_BEGIN, request) == SAFETY_ANSWERED)
         return;
 
-    founding_on_begin(quorum, request);
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
-        second_cluster_rejects_begin(quorum, asked) ||
-        other_restore_rejects(quorum, request, asked->restored_generation)) {
-        response->error_code = KE_INCONSISTENT_CLUSTER_ID;
-    } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
+    int16_t error = KE_INCONSISTENT_CLUSTER_ID;
+    if (!node_is_stranger(quorum->log_dirs, asked->cluster_id, request))
+        error = safety_verdict(quorum, SAFETY_ADMIT_BEGIN, request);
+    if (error) {
+        response->error_code = error;
+    } else if (!is_valid) {
         response->error_code = KE_INVALID_REQUEST;
     } else {
         const struct begin_quorum_epoch_request_partition *from = &asked->topics.items[0].partitions.items[0];
@@ -317,9 +348,11 @@ void quorum_on_end(struct quorum *quorum, struct request *request)
     const struct end_quorum_epoch_request *asked = request->body;
     struct end_quorum_epoch_response *response = wire_new(&request->arena, end_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) ||
-        other_restore_rejects(quorum, request, asked->restored_generation)) {
-        response->error_code = KE_INCONSISTENT_CLUSTER_ID;
+    int16_t error = KE_INCONSISTENT_CLUSTER_ID;
+    if (!node_is_stranger(quorum->log_dirs, asked->cluster_id, request))
+        error = safety_verdict(quorum, SAFETY_ADMIT_END, request);
+    if (error) {
+        response->error_code = error;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
     } else {

@@ -8,7 +8,6 @@
  * answered.
  */
 #include "broker/core/cluster/identity.h"
-#include "broker/core/quorum/other_restore.h"
 #include "broker/core/quorum/quorum.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -44,7 +43,7 @@ static struct fetch_response *tell_leader(struct quorum *quorum, struct arena *a
 void quorum_on_seek(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
-    if (other_restore_on_fetch(quorum, request))
+    if (safety_verdict(quorum, SAFETY_SCREEN_SEEK, request) == SAFETY_ANSWERED)
         return;
 
     struct fetch_response *response = tell_leader(quorum, &request->arena);
@@ -61,7 +60,7 @@ static void on_told(void *context, enum err err, void *body, struct arena *arena
     const struct fetch_response *response = body;
     (void)arena;
     if (!err)
-        other_restore_on_response(quorum, response);
+        safety_call(on_seek_response, quorum, response);
     if (err || response->error_code || response->topics.count != 1 ||
         response->topics.items[0].partitions.count != 1 || raft_known_leader(&quorum->raft) >= 0)
         return;
@@ -155,7 +154,7 @@ static void ask(struct quorum *quorum, struct peer *peer, int32_t replica_id)
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
-    request->restored_generation = other_restore_own(quorum);
+    request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
     request->replica_state.replica_id = replica_id;
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;

@@ -39,7 +39,7 @@ const char *voter_checks_own_refusal(const struct quorum *quorum)
         return "it has lost metadata that it had confirmed, and must first catch up with a leader";
     if (raft_lacks_committed(raft))
         return "its log lacks committed metadata, so it waits for a voter that has that";
-    if (raft_is_voter(raft) && raft->role != RAFT_FORMING && !founding_is_blocked(quorum))
+    if (raft_is_voter(raft) && raft->role != RAFT_FORMING && !safety_status(quorum).is_blocked)
         return NULL;
     if (quorum->log->end_offset == 0)
         return "its metadata directory is empty; mount its volume, or for a new cluster start all voters";

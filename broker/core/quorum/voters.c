@@ -7,7 +7,6 @@
  */
 #include "broker/core/cluster/identity.h"
 #include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "common/bugs.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -131,7 +130,7 @@ void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_
     record_iter_free(&iter);
     if (found) {
         apply_last(quorum);
-        second_cluster_on_voters(quorum, offset, batch->max_timestamp);
+        safety_call(on_voters, quorum, offset, batch);
     }
 }
 

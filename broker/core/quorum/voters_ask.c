@@ -1,6 +1,5 @@
 /* voters_ask.c - what a controller that follows asks of the leader by itself: a vote, or to note where it
  * listens. */
-#include "broker/core/quorum/id_claim.h"
 #include "broker/core/quorum/quorum.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
@@ -121,8 +120,7 @@ const char *voters_vote_problem(const struct quorum *quorum)
         return NULL;
 
     /* The voter set that this node knows may be outdated, or not committed. */
-    if (!set || !id_claim_is_accepted(quorum) || quorum->log->end_offset < quorum->told_watermark ||
-        index >= 0)
+    if (!set || !quorum->is_accepted || quorum->log->end_offset < quorum->told_watermark || index >= 0)
         return "this controller is still catching up with the metadata log";
     if (config_bool(quorum->runtime->config, "controller.quorum.auto.join.enable"))
         return "this controller has not joined the voters yet (controller.quorum.auto.join.enable)";
@@ -134,12 +132,12 @@ void voters_ask(struct quorum *quorum)
     enum { LOOK_MS = 100 };
     struct raft *raft = &quorum->raft;
     /* Not before it has all of the log: its removal may be in what is still to come. */
-    if (!quorum->has_voted && quorum->runtime->roles.controller && id_claim_is_accepted(quorum) &&
+    if (!quorum->has_voted && quorum->runtime->roles.controller && quorum->is_accepted &&
         quorum->log->end_offset >= quorum->told_watermark)
         quorum->has_voted = raft_is_voter(raft) && quorum->voter_sets.count &&
                             vec_last(&quorum->voter_sets).offset < raft->high_watermark;
     if (!quorum->runtime->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
-        !id_claim_is_accepted(quorum) || env_now(quorum->runtime->env) < quorum->ask_ms)
+        !quorum->is_accepted || env_now(quorum->runtime->env) < quorum->ask_ms)
         return;
     struct arena arena = {0};
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;

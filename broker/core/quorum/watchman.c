@@ -18,7 +18,6 @@
 
 #include "broker/base/net/header.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/quorum/id_holders.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
 
@@ -78,7 +77,7 @@ static void on_answer(struct socket *socket, int events)
         free_knock(knock);
         if (!broker || !(events & SOCKET_REFUSED)) /* It may be the way there, or its name. */
             return;
-        clocks_brief_controller(quorum);
+        quorum_brief_time(quorum);
         controller_fence(quorum->controller, broker->id, "its process has exited");
         quorum_append_decided(quorum, &end);
     } else if (events & SOCKET_READ) {
@@ -233,7 +232,7 @@ void watchman_free(struct quorum *quorum)
 
 void watchman_conn_closed(struct quorum *quorum, struct conn *conn)
 {
-    id_holders_on_closed(quorum, conn);
+    safety_call(on_conn_closed, quorum, conn);
     const struct meta_broker *broker = quorum->controller && conn->broker_id >= 0
                                            ? image_broker(quorum->controller->image, conn->broker_id)
                                            : NULL;

@@ -14,7 +14,7 @@
  *
  * An offset is a wall clock time minus the time of this node's monotonic clock.
  *
- * PURE. THREAD: the control loop writes, and any loop reads. quorum/clocks.h collects the clocks.
+ * PURE. THREAD: the control loop writes, and any loop reads. safety/clocks.c collects the clocks.
  */
 #ifndef BROKER_REPLICA_CLUSTER_TIME_H
 #define BROKER_REPLICA_CLUSTER_TIME_H

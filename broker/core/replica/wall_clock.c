@@ -82,7 +82,7 @@ int64_t wall_clock_for_retention(const struct replicas *replicas, int64_t retent
 {
     int64_t wall_ms = replicas_wall(replicas);
     struct time_gaps gaps = wall_clock_open_gaps(replicas, wall_ms);
-    return wall_ms - time_gaps_delay_ms(&gaps, wall_ms, retention_ms);
+    return has_bug(BUG_GAP_UNHEEDED) ? wall_ms : wall_ms - time_gaps_delay_ms(&gaps, wall_ms, retention_ms);
 }
 
 int64_t wall_clock_deleted_ms(const struct partition *partition, int64_t wall_ms, int64_t retention_ms)

@@ -61,12 +61,9 @@ static const char *service_problem(const struct health *health)
 
 static const char *quorum_problem(const struct quorum *quorum)
 {
-    if (founding_is_blocked(quorum) && quorum->founding.is_forbidden)
-        return "no leader of the metadata quorum is known; this empty controller forms no cluster, because "
-               "one has been formed before. Check that its data volume is mounted";
-    if (founding_is_blocked(quorum))
-        return "no leader of the metadata quorum is known; this empty controller waits for the existing "
-               "cluster that has contacted it";
+    struct safety_status status = safety_status(quorum);
+    if (status.is_blocked)
+        return status.blocked_problem;
     if (raft_known_leader(&quorum->raft) < 0)
         return "no leader of the metadata quorum is known";
 
@@ -88,9 +85,10 @@ static void check_quorum(struct report *report, const struct quorum *quorum)
 
 static const char *controller_problem(const struct quorum *quorum)
 {
-    if (founding_has_conflict(quorum))
+    struct safety_status status = safety_status(quorum);
+    if (status.has_conflict)
         return "nodes of another cluster take this node for one of their controllers";
-    if (founding_config_is_outdated(quorum))
+    if (status.config_is_outdated)
         return "the config names no other controller; list all in controller.quorum.bootstrap.servers, "
                "without controller.quorum.voters";
     return "";

@@ -146,17 +146,20 @@ static void describe_store_holds(const struct health *health, struct arena *aren
 void node_health_describe(const struct health *health, struct arena *arena,
                           struct describe_node_response *response)
 {
+    struct safety_status status = safety_status(health->quorum);
+    struct safety_report report = {arena, response, node_health_add_finding, node_health_add_note};
+
     response->has_health = true;
     response->has_authorizer = health->view->acl_rules.on;
-    response->config_is_outdated = founding_config_is_outdated(health->quorum);
-    response->has_conflict = founding_has_conflict(health->quorum);
+    response->config_is_outdated = status.config_is_outdated;
+    response->has_conflict = status.has_conflict;
     response->awaits_store = health_awaits_store(health);
     response->stalled_loop_ms = health_stalled_loop_ms(health);
     response->corrupt_logs = health->quorum->scrubber.damaged > 0;
 
-    clock_health_describe(health, arena, response);
+    safety_findings(health->quorum, SAFETY_TIME, &report);
     listener_health_describe(health, arena, response);
-    owner_health_describe(health, arena, response);
+    safety_findings(health->quorum, SAFETY_IDENTITY, &report);
     describe_partitions(health, arena, response);
     describe_coordinators(health, arena, response);
     directory_health_describe(health, arena, response);
@@ -200,6 +203,7 @@ static void put_controller_metrics(const struct health *health, struct buf *out)
 {
     const struct image *image = health->view->image;
     const struct topic *topic;
+    struct safety_status status = safety_status(health->quorum);
     int64_t fenced = 0, unregistered = 0;
     for (size_t at = 0; health->quorum->controller && image_next_visible(image, &at, &topic);)
         for (int32_t p = 0; p < topic->partition_count; p++) {
@@ -219,10 +223,10 @@ static void put_controller_metrics(const struct health *health, struct buf *out)
                  unregistered);
     metric_gauge(out, "cairn_quorum_config_outdated",
                  "1 if the quorum has other voters and this controller's config names none of them",
-                 founding_config_is_outdated(health->quorum));
+                 status.config_is_outdated);
     metric_gauge(out, "cairn_quorum_conflict",
                  "1 if this controller is contacted by a cluster whose metadata it does not have",
-                 founding_has_conflict(health->quorum) || founding_is_blocked(health->quorum));
+                 status.has_conflict || status.is_blocked);
 }
 
 void node_health_put_metrics(const struct health *health, struct buf *out)

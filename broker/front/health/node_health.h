@@ -25,9 +25,9 @@ void node_health_add_note(struct arena *arena, struct describe_node_response *re
 typedef void health_describer(const struct health *health, struct arena *arena,
                               struct describe_node_response *response);
 
-health_describer aside_health_describe, clock_health_describe, directory_health_describe,
-    listener_health_describe, node_backup_add_findings, owner_health_describe, queue_health_describe,
-    registry_health_describe, retention_health_describe, rule_findings_describe, table_health_describe;
+health_describer aside_health_describe, directory_health_describe, listener_health_describe,
+    node_backup_add_findings, queue_health_describe, registry_health_describe, retention_health_describe,
+    rule_findings_describe, table_health_describe;
 
 void aside_health_put_metrics(const struct health *health, struct buf *out);
 void queue_health_put_metrics(const struct health *health, struct buf *out);

@@ -1,4 +1,4 @@
-"""One wrong clock is outvoted (broker/core/quorum/clocks.h), and a step of most is a gap (broker/base/metadata/time_gaps.h)."""
+"""One wrong clock is outvoted (broker/core/safety/clocks.c), and a step of most is a gap (broker/base/metadata/time_gaps.h)."""
 import re
 import time
 from pathlib import Path

@@ -2,7 +2,7 @@
  * id_contest_test.c - which process keeps a node id;
  * tests/integration/quorum/test_node_ids.py has whole clusters.
  */
-#include "broker/core/quorum/id_contest.h"
+#include "broker/core/safety/id_contest.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,6 @@
 /* snapshot_test.c - where there is no room for a snapshot of the metadata it is tried again, but now and
  * then. */
+#include "broker/core/safety/safety.h"
 #include "broker/node/node_metadata.h"
 #include "tests/bench/lab.h"
 
@@ -378,6 +379,7 @@ Test(snapshot, has_another_version_of_topics_than_what_it_replaces)
 {
     static struct config config;
     struct node *node = mem_zalloc(sizeof *node);
+    node->quorum.safety = &(struct safety){0};
     node->runtime.config = &config;
     node->view.runtime = &node->runtime;
     node->registration = (struct registration){.view = &node->view, .log_dirs = &node->log_dirs};

@@ -35,7 +35,7 @@ enum { IMPORT_DIR_MAX = 600 };
 struct import_dir {
     const char *source, *target; /* Absolute, without links. */
     struct uuid id;
-    struct uuid quorum_id; /* Zero: the quorum knows it by `id`. See quorum/moved_metadata.h. */
+    struct uuid quorum_id; /* Zero: the quorum knows it by `id`. See safety/moved_metadata.c. */
     bool has_data, has_metadata;
     int64_t needed_bytes; /* Of disk space, for a copy. */
     int64_t name_count;   /* Files and directories to create. */

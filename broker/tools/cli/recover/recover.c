@@ -3,9 +3,9 @@
 #include "broker/tools/cli/recover/recover.h"
 
 #include "broker/base/metadata/tiers.h"
-#include "broker/core/quorum/committed_batch.h"
 #include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/recovered.h"
+#include "broker/core/safety/committed_batch.h"
+#include "broker/core/safety/recovered.h"
 #include "broker/shell/shell.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/restore/restore.h"

@@ -1,6 +1,6 @@
 /*
  * recover.h - `cairn quorum recover`: a stopped node's metadata begins a new quorum with one voter, or with
- * --join is set aside. metadata/recovery.h and quorum/recovered.h have the rules.
+ * --join is set aside. metadata/recovery.h and safety/recovered.h have the rules.
  *
  *   recover.c         the checks and the writes
  *   recover_probe.c   whether the old quorum still has a leader

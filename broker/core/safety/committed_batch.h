@@ -12,18 +12,16 @@
  * The file is written at once and synced a moment later. An older content is still true, and one that is
  * missing, corrupt or of another directory claims nothing. committed_copies.h covers a rollback of the file.
  *
- * OWNER: struct quorum. THREAD: the control loop; a job syncs the file.
+ * OWNER: struct safety. THREAD: the control loop; a job syncs the file.
  */
-#ifndef BROKER_QUORUM_COMMITTED_BATCH_H
-#define BROKER_QUORUM_COMMITTED_BATCH_H
+#ifndef BROKER_SAFETY_COMMITTED_BATCH_H
+#define BROKER_SAFETY_COMMITTED_BATCH_H
 
+#include "common/timers.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
 
 struct disk;
-struct quorum;
-struct record_batch;
-struct request;
 
 #define COMMITTED_BATCH_FILE "committed-batch"
 
@@ -37,24 +35,18 @@ struct batch_mark {
     uint32_t crc;
 };
 
+struct committed_batch {
+    struct batch_mark last;
+    struct committed_copies *copies; /* NULL: this check is not open. */
+    bool is_unsaved;
+    struct file *file;
+    struct timer timer; /* For the next sync. */
+    int32_t refused_id; /* As the leader; -1: none. */
+};
+
 /* `directory` is the id of the metadata directory. A line is valid only with the same one. */
 void batch_mark_format(struct batch_mark mark, struct uuid directory, char line[static BATCH_MARK_LINE_SIZE]);
 struct batch_mark batch_mark_parse(struct str text, struct uuid directory);
 struct batch_mark batch_mark_read(struct disk *disk, const char *path, struct uuid directory);
-
-/* After the log is open and the voters are known. An error: this is the only voter, and it was rolled back.
- */
-NODISCARD enum err committed_batch_open(struct quorum *quorum, struct buf *why);
-void committed_batch_free(struct quorum *quorum);
-
-void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch);
-void committed_batch_save(struct quorum *quorum); /* After batches were applied, or the log was flushed. */
-void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller);
-
-/* For a metadata fetch from this cluster: KE_NONE or COMMITTED_BATCH_ERROR. */
-int16_t committed_batch_on_fetch(struct quorum *quorum, const struct request *request);
-/* A node that this leader could not confirm, and that has not come back since; -1: none. */
-int32_t committed_batch_refused_id(const struct quorum *quorum);
-void committed_batch_on_told(struct quorum *quorum); /* A response had that error. The node fails. */
 
 #endif

@@ -1,9 +1,18 @@
-/* moved_metadata.c - see moved_metadata.h. */
-#include "broker/core/quorum/moved_metadata.h"
-
+/*
+ * moved_metadata.c - a node keeps its directory id in the quorum when its metadata log moves to another disk.
+ *
+ * WHY. A voter is known by the directory that holds its log and its vote. An operator who gives the metadata
+ * a disk of its own moves `__cluster_metadata-0`, which has both, so the voter has lost nothing.
+ *
+ * The file `committed-batch` in there is valid only with the id that it was written under. If that is an id
+ * that this node has had, the new directory records it in meta.properties and goes by it in the quorum. A log
+ * that was copied from another node, or that a replacement has fetched, is valid with no such id.
+ *
+ * THREAD: the control loop, before the node runs.
+ */
 #include "broker/core/cluster/dirs.h"
-#include "broker/core/quorum/committed_batch.h"
-#include "broker/core/quorum/quorum.h"
+#include "broker/core/safety/safety.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 
@@ -30,6 +39,8 @@ static struct uuid find_id(const struct quorum *quorum)
 {
     const struct log_dirs *log_dirs = quorum->log_dirs;
     const struct log_dir *dir = log_dirs->metadata_dir;
+    if (has_bug(BUG_MOVE_UNPROVED) && !uuid_is_zero(quorum_state_own_directory(quorum)))
+        return quorum_state_own_directory(quorum);
     if (was_written_under(dir, dir->quorum_id))
         return dir->quorum_id;
 
@@ -69,7 +80,7 @@ static enum err check_none_is_left(const struct log_dirs *log_dirs, struct uuid 
     return OK;
 }
 
-enum err moved_metadata_open(struct quorum *quorum, struct buf *why)
+static enum err moved_metadata_open(struct quorum *quorum, struct buf *why)
 {
     struct log_dir *dir = quorum->log_dirs->metadata_dir;
     struct uuid id = find_id(quorum);
@@ -84,3 +95,5 @@ enum err moved_metadata_open(struct quorum *quorum, struct buf *why)
     dir->quorum_id = id;
     return log_dir_save(dir);
 }
+
+const struct safety_check MOVED_METADATA_CHECK = {.start[SAFETY_PREPARE] = moved_metadata_open};

@@ -1,25 +1,14 @@
 /* committed_batch.c - see committed_batch.h. */
-#include "broker/core/quorum/committed_batch.h"
-
 #include "broker/core/cluster/dirs.h"
-#include "broker/core/quorum/committed_copies.h"
-#include "broker/core/quorum/quorum.h"
+#include "broker/core/safety/committed_copies.h"
+#include "broker/core/safety/safety.h"
+#include "common/bugs.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { SYNC_DELAY_MS = 200, DECIMAL = 10 };
-
-struct committed_batch {
-    struct quorum *quorum;
-    struct batch_mark last;
-    struct committed_copies *copies;
-    bool is_unsaved;
-    struct file *file;
-    struct timer timer; /* For the next sync. */
-    int32_t refused_id; /* As the leader; -1: none. */
-};
 
 struct sync_job {
     struct job job;
@@ -87,7 +76,7 @@ static void sync_done(struct job *base)
 static void on_timer(struct timer *timer)
 {
     struct committed_batch *mark = container_of(timer, struct committed_batch, timer);
-    struct runtime *runtime = mark->quorum->runtime;
+    struct runtime *runtime = container_of(mark, struct safety, committed_batch)->quorum->runtime;
     if (mark->file->refs > 1) { /* The last job is still running. */
         timer_set(&runtime->timers, timer, env_now(runtime->env) + SYNC_DELAY_MS);
         return;
@@ -100,7 +89,7 @@ static void on_timer(struct timer *timer)
 
 static enum err take_copy(struct quorum *quorum, struct buf *why)
 {
-    struct committed_batch *mark = quorum->committed_batch;
+    struct committed_batch *mark = &quorum->safety->committed_batch;
     const char *path;
     struct batch_mark copy = committed_copies_latest(mark->copies, &path);
     if (copy.offset < quorum->log->end_offset)
@@ -126,14 +115,12 @@ static enum err take_copy(struct quorum *quorum, struct buf *why)
     return OK;
 }
 
-enum err committed_batch_open(struct quorum *quorum, struct buf *why)
+static enum err committed_batch_open(struct quorum *quorum, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX];
     locate(quorum, path);
 
-    quorum->committed_batch = mem_alloc(sizeof *quorum->committed_batch);
-    *quorum->committed_batch = (struct committed_batch){
-        .quorum = quorum,
+    quorum->safety->committed_batch = (struct committed_batch){
         .last = batch_mark_read(quorum->runtime->env->disk, path, quorum->log_dirs->metadata_dir->quorum_id),
         .copies = committed_copies_open(quorum),
         .refused_id = -1,
@@ -141,24 +128,22 @@ enum err committed_batch_open(struct quorum *quorum, struct buf *why)
     return take_copy(quorum, why);
 }
 
-void committed_batch_free(struct quorum *quorum)
+static void committed_batch_close(struct quorum *quorum)
 {
-    struct committed_batch *mark = quorum->committed_batch;
-    if (!mark)
+    struct committed_batch *mark = &quorum->safety->committed_batch;
+    if (!mark->copies)
         return;
 
     timer_cancel(&quorum->runtime->timers, &mark->timer);
     committed_copies_free(mark->copies);
     file_unref(mark->file);
-    mem_free(mark);
-    quorum->committed_batch = NULL;
 }
 
 /* ---- every node ---- */
 
-void committed_batch_on_applied(struct quorum *quorum, const struct record_batch *batch)
+static void on_applied(struct quorum *quorum, const struct record_batch *batch)
 {
-    struct committed_batch *mark = quorum->committed_batch;
+    struct committed_batch *mark = &quorum->safety->committed_batch;
     if (batch->base_offset <= mark->last.offset)
         return;
 
@@ -167,9 +152,9 @@ void committed_batch_on_applied(struct quorum *quorum, const struct record_batch
 }
 
 /* After an error it is tried again with the next batch. */
-void committed_batch_save(struct quorum *quorum)
+static void save(struct quorum *quorum)
 {
-    struct committed_batch *mark = quorum->committed_batch;
+    struct committed_batch *mark = &quorum->safety->committed_batch;
     struct runtime *runtime = quorum->runtime;
     struct disk *disk = runtime->env->disk;
     char path[SEGMENT_PATH_MAX], line[BATCH_MARK_LINE_SIZE];
@@ -191,19 +176,23 @@ void committed_batch_save(struct quorum *quorum)
         timer_set(&runtime->timers, &mark->timer, env_now(runtime->env) + SYNC_DELAY_MS);
 }
 
-void committed_batch_describe(const struct quorum *quorum, struct fetch_request_caller *caller)
+static void describe_fetch(const struct quorum *quorum, const struct safety_fetch *fetch)
 {
-    caller->committed_offset = quorum->committed_batch->last.offset;
-    caller->committed_crc = (int32_t)quorum->committed_batch->last.crc;
+    fetch->request->callers.items[0].committed_offset = quorum->safety->committed_batch.last.offset;
+    fetch->request->callers.items[0].committed_crc = (int32_t)quorum->safety->committed_batch.last.crc;
 }
 
-void committed_batch_on_told(struct quorum *quorum)
+static void on_response(struct quorum *quorum, const struct fetch_response *response)
 {
+    if (response->error_code != COMMITTED_BATCH_ERROR || quorum->runtime->failed ||
+        quorum->raft.role == RAFT_LEADER)
+        return;
+
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "shutting down: the quorum leader's log diverges from metadata that this node has already "
               "committed. A controller's volume was rolled back. Keep this node's directories, and see "
               "docs/operate/operations.md, \"A controller was rolled back\"",
-              "offset=%lld", (long long)quorum->committed_batch->last.offset);
+              "offset=%lld", (long long)quorum->safety->committed_batch.last.offset);
     quorum->runtime->failed = true;
 }
 
@@ -213,7 +202,7 @@ void committed_batch_on_told(struct quorum *quorum)
 static bool lacks_batch(struct plog *log, int64_t offset, uint32_t crc)
 {
     if (offset < log->start_offset || offset >= log->end_offset)
-        return offset >= log->end_offset;
+        return offset >= log->end_offset || (has_bug(BUG_SNAPSHOT_LACKS) && offset >= 0);
 
     struct plog_want want = {offset, log->end_offset, 1, .whole_batch = true};
     struct buf bytes = {0};
@@ -227,7 +216,7 @@ static bool lacks_batch(struct plog *log, int64_t offset, uint32_t crc)
 }
 
 /* A leader that has been deposed may lack committed records, so only one of the caller's epoch is asked. */
-int16_t committed_batch_on_fetch(struct quorum *quorum, const struct request *request)
+static int16_t on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     int32_t epoch = asked->topics.items[0].partitions.items[0].current_leader_epoch;
@@ -238,12 +227,12 @@ int16_t committed_batch_on_fetch(struct quorum *quorum, const struct request *re
     const struct fetch_request_caller *caller = &asked->callers.items[0];
     if (!lacks_batch(quorum->log, caller->committed_offset, (uint32_t)caller->committed_crc)) {
         request->conn->compared_epoch = epoch;
-        if (quorum->committed_batch->refused_id == caller->node_id)
-            quorum->committed_batch->refused_id = -1;
+        if (quorum->safety->committed_batch.refused_id == caller->node_id)
+            quorum->safety->committed_batch.refused_id = -1;
         return KE_NONE;
     }
 
-    quorum->committed_batch->refused_id = caller->node_id;
+    quorum->safety->committed_batch.refused_id = caller->node_id;
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "a node has committed metadata that this quorum leader lacks, and shuts down. Check whether a "
               "controller's volume was rolled back",
@@ -251,7 +240,28 @@ int16_t committed_batch_on_fetch(struct quorum *quorum, const struct request *re
     return COMMITTED_BATCH_ERROR;
 }
 
-int32_t committed_batch_refused_id(const struct quorum *quorum)
+static void describe_rollback(struct quorum *quorum, const struct safety_report *report)
 {
-    return quorum->raft.role == RAFT_LEADER ? quorum->committed_batch->refused_id : -1;
+    int32_t id = quorum->safety->committed_batch.refused_id;
+    if (quorum->raft.role == RAFT_LEADER && id >= 0)
+        report->add_finding(
+            report->arena, report->response,
+            arena_printf(report->arena,
+                         "node %d has committed metadata that the quorum lacks, and has shut down", id),
+            STR("A controller's volume was rolled back. Newer topics, configs and ACLs are not in force."),
+            arena_printf(report->arena,
+                         "keep the directories of node %d, and see \"A controller was rolled back\" in "
+                         "docs/operate/operations.md",
+                         id));
 }
+
+const struct safety_check COMMITTED_BATCH_CHECK = {
+    .start[SAFETY_OPEN] = committed_batch_open,
+    .close = committed_batch_close,
+    .on_request[SAFETY_ADMIT_FETCH] = on_fetch,
+    .describe_fetch = describe_fetch,
+    .on_response = on_response,
+    .on_applied = on_applied,
+    .after_applying = save,
+    .findings = describe_rollback,
+};

@@ -1,7 +1,12 @@
-/* formation_marker.c - see formation_marker.h. */
-#include "broker/core/quorum/formation_marker.h"
-
-#include "broker/core/quorum/quorum.h"
+/*
+ * formation_marker.c - remembers outside the data volume that this controller's cluster exists.
+ *
+ * WHY. If all nodes are down and the first one starts with an empty volume, nobody can tell it that it is not
+ * new. So a controller writes its cluster id to controller.quorum.formation.marker.file, which belongs on
+ * another file system, and forms no cluster while that file exists. Where there is no place for such a file,
+ * controller.quorum.formation.enable=false has the same effect.
+ */
+#include "broker/core/safety/safety.h"
 
 enum { WRITE_AGAIN_MS = 10000 };
 
@@ -24,9 +29,9 @@ enum err formation_marker_open(struct quorum *quorum, struct buf *why)
 
     bool is_empty = quorum->raft.durable.epoch == 0 && quorum->log->end_offset == 0;
     bool is_enabled = config_bool(quorum->runtime->config, "controller.quorum.formation.enable");
-    quorum->founding.is_marked = !path || !err;
-    quorum->founding.is_forbidden = is_empty && raft_is_voter(&quorum->raft) && (!err || !is_enabled);
-    if (!quorum->founding.is_forbidden)
+    quorum->safety->founding.is_marked = !path || !err;
+    quorum->safety->founding.is_forbidden = is_empty && raft_is_voter(&quorum->raft) && (!err || !is_enabled);
+    if (!quorum->safety->founding.is_forbidden)
         return OK;
 
     log_event(&quorum->runtime->logger, LOG_WARN, "raft",
@@ -38,7 +43,7 @@ enum err formation_marker_open(struct quorum *quorum, struct buf *why)
 
 void formation_marker_settle(struct quorum *quorum)
 {
-    struct founding *founding = &quorum->founding;
+    struct founding *founding = &quorum->safety->founding;
     const char *cluster_id = quorum->view->image->cluster_id;
     if (founding->is_marked || !cluster_id || env_now(quorum->runtime->env) < founding->mark_again_ms)
         return;
@@ -59,7 +64,14 @@ void formation_marker_settle(struct quorum *quorum)
     founding->mark_again_ms = err ? env_now(quorum->runtime->env) + WRITE_AGAIN_MS : 0;
 }
 
-const char *formation_marker_unwritten(const struct quorum *quorum)
+void formation_marker_findings(struct quorum *quorum, const struct safety_report *report)
 {
-    return quorum->founding.mark_again_ms ? formation_marker_path(quorum) : NULL;
+    if (quorum->safety->founding.mark_again_ms)
+        report->add_finding(
+            report->arena, report->response,
+            arena_printf(report->arena, "controller %d cannot write controller.quorum.formation.marker.file",
+                         quorum->runtime->id),
+            STR("If all nodes are down and it starts with an empty volume, it may form a second cluster."),
+            arena_printf(report->arena, "create the directory of %s, and let the node write to it",
+                         formation_marker_path(quorum)));
 }

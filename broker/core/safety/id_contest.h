@@ -12,8 +12,8 @@
  *
  * PURE. INVARIANT: the holder is never refused, and neither is a process that has not overlapped with one.
  */
-#ifndef BROKER_QUORUM_ID_CONTEST_H
-#define BROKER_QUORUM_ID_CONTEST_H
+#ifndef BROKER_SAFETY_ID_CONTEST_H
+#define BROKER_SAFETY_ID_CONTEST_H
 
 #include "common/uuid.h"
 

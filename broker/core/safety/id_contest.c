@@ -1,5 +1,5 @@
 /* id_contest.c - see id_contest.h. */
-#include "broker/core/quorum/id_contest.h"
+#include "broker/core/safety/id_contest.h"
 
 #include "common/bugs.h"
 #include "common/check.h"

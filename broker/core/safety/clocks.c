@@ -1,13 +1,30 @@
-/* clocks.c - see clocks.h. */
-#include "broker/core/quorum/clocks.h"
-
-#include "broker/base/metadata/deleted_topics.h"
+/*
+ * clocks.c - the quorum leader compares the nodes' clocks, and tells each node the agreed time.
+ *
+ * Every metadata fetch has its sender's wall clock. Every response has the range of replica/cluster_time.h
+ * and the clocks that are off. Both are tagged fields, which older nodes ignore. A delay only makes a time
+ * seem earlier, so it deletes nothing. Both also have the bound of replica/cut_clock.h while it is ahead.
+ *
+ * WHOSE CLOCKS COUNT. Those of a majority of the voters. Fewer than three voters cannot outvote one of their
+ * own, so there the registered brokers count too, and it takes a majority of the nodes that are fetching.
+ *
+ * THE RECORDED TIME. The agreed time follows those clocks at once, however far they step. The controller
+ * writes it to the metadata (clock_record.h) at intervals and after a step, which is how metadata/time_gaps.h
+ * learns of gaps.
+ *
+ * AN ONLY VOTER can lead while all other nodes are down. After a restart it then goes on from the recorded
+ * time, which it also writes when the last other node stops fetching. Its retention is late by the time that
+ * it missed, until another node is back.
+ *
+ * LIMITS. One clock for each voter and registered broker. A response names CLOCKS_OFF_MAX at most.
+ */
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/time_gaps.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/wall_clock.h"
+#include "broker/core/safety/safety.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,7 +69,7 @@ static int64_t cut_bound_to_send(const struct quorum *quorum)
 
 static void note_sample(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
 {
-    struct clocks *clocks = &quorum->clocks;
+    struct clocks *clocks = &quorum->safety->clocks;
     int64_t now = env_now(quorum->runtime->env);
     struct sample *sample = map_get_int(&clocks->samples, node_id);
 
@@ -64,32 +81,18 @@ static void note_sample(struct quorum *quorum, int32_t node_id, int64_t wall_ms)
     *sample = (struct sample){node_id, wall_ms - now, now};
 }
 
-void clocks_on_fetch(struct quorum *quorum, int32_t node_id, const struct fetch_request *request)
+static int16_t on_fetch(struct quorum *quorum, struct request *request)
 {
-    if (quorum->raft.role != RAFT_LEADER || node_id == quorum->runtime->id || !is_time(request->wall_ms))
-        return;
+    const struct fetch_request *asked = request->body;
+    int32_t node_id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
+    if (quorum->raft.role != RAFT_LEADER || node_id == quorum->runtime->id || !is_time(asked->wall_ms))
+        return KE_NONE;
     if (!raft_voter_of(&quorum->raft, node_id) && !image_broker(quorum->view->image, node_id))
-        return;
+        return KE_NONE;
 
-    note_sample(quorum, node_id, request->wall_ms);
-    wall_clock_note_reached(quorum->replicas, request->cut_bound_ms);
-}
-
-void clocks_brief_controller(const struct quorum *quorum)
-{
-    struct cut_times times = wall_clock_cut_times(quorum->replicas);
-    quorum->controller->wall_ms = times.wall_ms;
-    quorum->controller->cut_ahead_ms = times.cut_ms - times.wall_ms;
-    quorum->controller->deletions.stamp_ms = replicas_stamp(quorum->replicas);
-    quorum->controller->holds.agreed_ms = replicas_wall(quorum->replicas);
-}
-
-void clocks_brief_deletions(const struct quorum *quorum)
-{
-    struct controller *controller = quorum->controller;
-    if (controller->image->deleted.count > 0)
-        controller->deletions.expiry_ms =
-            wall_clock_for_retention(quorum->replicas, deleted_retention_ms(&controller->settings));
+    note_sample(quorum, node_id, asked->wall_ms);
+    wall_clock_note_reached(quorum->replicas, asked->cut_bound_ms);
+    return KE_NONE;
 }
 
 static void drop_old_samples(struct clocks *clocks, int64_t now)
@@ -109,7 +112,7 @@ static struct time_range compare_samples(struct quorum *quorum)
     VEC(int64_t) offsets = {0};
     const struct sample *sample;
 
-    for (size_t at = 0; map_next(&quorum->clocks.samples, &at, &sample);)
+    for (size_t at = 0; map_next(&quorum->safety->clocks.samples, &at, &sample);)
         if (brokers_count || raft_voter_of(raft, sample->node_id))
             vec_push(&offsets, sample->offset_ms);
 
@@ -121,7 +124,7 @@ static struct time_range compare_samples(struct quorum *quorum)
 
 static void list_clocks_off(struct quorum *quorum)
 {
-    struct clocks *clocks = &quorum->clocks;
+    struct clocks *clocks = &quorum->safety->clocks;
     int64_t earliest_ms = time_of(quorum)->earliest_ms, latest_ms = time_of(quorum)->latest_ms;
     const struct sample *sample;
 
@@ -204,8 +207,8 @@ static void review_record(struct quorum *quorum, bool has_others, int64_t now)
         return;
 
     int64_t last_ms = image_recorded_ms(image), agreed_ms = now + time->earliest_ms;
-    bool lost_others = quorum->clocks.had_others && !has_others && quorum->raft.voters.count == 1;
-    quorum->clocks.had_others = has_others;
+    bool lost_others = quorum->safety->clocks.had_others && !has_others && quorum->raft.voters.count == 1;
+    quorum->safety->clocks.had_others = has_others;
 
     /* If the time of one clock that is far behind were recorded, its correction would leave a gap. */
     bool is_disputed =
@@ -222,7 +225,7 @@ static bool agree(struct quorum *quorum, struct clock_reading own)
 {
     if (is_time(own.wall_ms))
         note_sample(quorum, quorum->runtime->id, own.wall_ms);
-    drop_old_samples(&quorum->clocks, own.now_ms);
+    drop_old_samples(&quorum->safety->clocks, own.now_ms);
 
     /* Before its controller starts, a leader may not have read the recorded time. */
     if (!quorum->controller)
@@ -236,16 +239,15 @@ static bool agree(struct quorum *quorum, struct clock_reading own)
     return true;
 }
 
-void clocks_on_controller_start(struct quorum *quorum)
+static void on_controller_start(struct quorum *quorum)
 {
     agree(quorum, read_clocks(quorum));
-    clocks_brief_controller(quorum);
 }
 
 static void review(struct quorum *quorum, struct clock_reading own)
 {
     bool has_others = agree(quorum, own);
-    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
+    quorum->safety->clocks.review_ms = own.now_ms + REVIEW_MS;
 
     if (quorum->controller && quorum_still_leads(quorum)) {
         bool is_alone = quorum->raft.voters.count == 1 && !has_others;
@@ -258,9 +260,10 @@ static void review(struct quorum *quorum, struct clock_reading own)
     list_clocks_off(quorum);
 }
 
-void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_response *response)
+static void describe_response(const struct quorum *quorum, struct fetch_response *response,
+                              struct arena *arena)
 {
-    const struct clocks *clocks = &quorum->clocks;
+    const struct clocks *clocks = &quorum->safety->clocks;
     const struct cluster_time *time = time_of(quorum);
     int64_t now = env_now(quorum->runtime->env);
     if (quorum->raft.role != RAFT_LEADER || !cluster_time_is_known(time))
@@ -280,21 +283,24 @@ void clocks_put(const struct quorum *quorum, struct arena *arena, struct fetch_r
 
 /* ---- a follower ---- */
 
-void clocks_ask(const struct quorum *quorum, struct fetch_request *request)
+static void describe_fetch(const struct quorum *quorum, const struct safety_fetch *fetch)
 {
-    request->wall_ms = env_wall(quorum->runtime->env);
-    request->cut_bound_ms = cut_bound_to_send(quorum);
-}
-
-void clocks_on_response(struct quorum *quorum, const struct fetch_response *response, int64_t asked_ms)
-{
-    struct clocks *clocks = &quorum->clocks;
-    int64_t now = env_now(quorum->runtime->env);
-    const struct fetch_response_agreed_time *leader = response->agreed_times.items;
-    if (response->agreed_times.count != 1 || !is_time(leader->earliest_ms) ||
-        now - asked_ms > SAMPLE_AGE_MS_MAX)
+    if (fetch->request->replica_state.replica_id < 0) /* It only introduces this process. */
         return;
 
+    fetch->request->wall_ms = env_wall(quorum->runtime->env);
+    fetch->request->cut_bound_ms = cut_bound_to_send(quorum);
+}
+
+static void on_accepted(struct quorum *quorum, const struct fetch_response *response, int64_t asked_ms)
+{
+    struct clocks *clocks = &quorum->safety->clocks;
+    int64_t now = env_now(quorum->runtime->env);
+    if (!response || response->agreed_times.count != 1 ||
+        !is_time(response->agreed_times.items[0].earliest_ms) || now - asked_ms > SAMPLE_AGE_MS_MAX)
+        return;
+
+    const struct fetch_response_agreed_time *leader = response->agreed_times.items;
     struct time_range range = {leader->earliest_ms - now, LATEST_UNKNOWN};
     if (is_time(leader->latest_ms) && leader->latest_ms >= leader->earliest_ms)
         range.latest_ms = leader->latest_ms - now;
@@ -328,11 +334,11 @@ static void log_own_clock(struct quorum *quorum)
 {
     int64_t error_ms = wall_clock_error_ms(quorum->replicas);
 
-    if (error_ms && !quorum->clocks.is_own_off)
+    if (error_ms && !quorum->safety->clocks.is_own_off)
         log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
                   "the system clock differs from the time that the other nodes agree on. Check NTP",
                   "ahead_seconds=%lld", (long long)error_ms / 1000);
-    quorum->clocks.is_own_off = error_ms != 0;
+    quorum->safety->clocks.is_own_off = error_ms != 0;
 }
 
 /* A clock that is behind revives no credential, and one that is ahead must not lock everybody out. */
@@ -344,16 +350,10 @@ static void publish_lag(const struct quorum *quorum)
         ops->set_clock_lag(error_ms < 0 ? -error_ms : 0);
 }
 
-bool clocks_own_may_be_ahead(const struct quorum *quorum)
-{
-    struct clock_reading own = read_clocks(quorum);
-    return own.wall_ms - CLOCK_TOLERANCE_MS > replicas_wall(quorum->replicas);
-}
-
-void clocks_settle(struct quorum *quorum)
+static void settle(struct quorum *quorum)
 {
     /* Metadata that can change the source makes a review due. */
-    bool is_due = env_now(quorum->runtime->env) >= quorum->clocks.review_ms;
+    bool is_due = env_now(quorum->runtime->env) >= quorum->safety->clocks.review_ms;
     if (!is_due && time_of(quorum)->source != TIME_PENDING)
         return;
 
@@ -364,7 +364,7 @@ void clocks_settle(struct quorum *quorum)
         return;
 
     struct clock_reading own = read_clocks(quorum);
-    quorum->clocks.review_ms = own.now_ms + REVIEW_MS;
+    quorum->safety->clocks.review_ms = own.now_ms + REVIEW_MS;
     if (quorum->raft.role == RAFT_LEADER)
         review(quorum, own);
 
@@ -373,8 +373,103 @@ void clocks_settle(struct quorum *quorum)
     publish_lag(quorum);
 }
 
-void clocks_free(struct clocks *clocks)
+static void clocks_close(struct quorum *quorum)
 {
-    drop_old_samples(clocks, INT64_MAX / 2);
-    map_free(&clocks->samples);
+    drop_old_samples(&quorum->safety->clocks, INT64_MAX / 2);
+    map_free(&quorum->safety->clocks.samples);
 }
+
+/* ---- findings ---- */
+
+/* It is rounded, so that all brokers report the same text. */
+static struct str describe_span(struct arena *arena, int64_t ms)
+{
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } units[] = {{"days", 86400000}, {"hours", 3600000}, {"minutes", 60000}, {"seconds", 1000}};
+
+    size_t i = 0;
+    while (i + 1 < countof(units) && ms < units[i].ms * 7 / 4)
+        i++;
+
+    return arena_printf(arena, "%lld %s", (long long)((ms + units[i].ms / 2) / units[i].ms), units[i].name);
+}
+
+static const char *meaning_of(const struct quorum *quorum, const struct clock_off *off)
+{
+    if (quorum->replicas->time.source != TIME_AGREED)
+        return "Until cairn.version is 8, each broker deletes by its own clock.";
+    if (off->is_disputed)
+        return "No majority tells which clock is right, so retention goes by the earlier one.";
+    return "Retention goes by the time of the majority, and certificates and tokens expire by the later "
+           "time.";
+}
+
+static void note_gaps(struct quorum *quorum, const struct safety_report *report)
+{
+    int64_t wall_ms = replicas_wall(quorum->replicas);
+    struct time_gaps gaps = wall_clock_open_gaps(quorum->replicas, wall_ms);
+    if (!gaps.count)
+        return;
+
+    struct str length = describe_span(report->arena, time_gaps_delay_ms(&gaps, wall_ms, INT64_MAX));
+    if (has_bug(BUG_GAP_FAILS_DOCTOR))
+        report->add_finding(report->arena, report->response, length, length, length);
+    report->add_note(
+        report->arena, report->response,
+        arena_printf(
+            report->arena,
+            "the cluster was down, or its clocks stepped ahead, for %.*s. Deletion by age catches up "
+            "once it has run for about as long; newer data expires as usual. To catch up now, if the "
+            "clocks are right: cairn config set clock.confirmed.ms=%lld --all-brokers",
+            STR_ARG(length), (long long)gaps.items[0].end_ms));
+}
+
+static void note_step_back(struct quorum *quorum, const struct safety_report *report)
+{
+    int64_t ahead_ms = wall_clock_cut_ahead_ms(quorum->replicas);
+    if (ahead_ms <= CLOCK_TOLERANCE_MS)
+        return;
+
+    struct str length = describe_span(report->arena, ahead_ms);
+    report->add_note(
+        report->arena, report->response,
+        arena_printf(report->arena,
+                     "the clocks were set back, so the times of the backup and of transaction markers are "
+                     "%.*s ahead. They run at half speed until the clocks catch up",
+                     STR_ARG(length)));
+}
+
+static void add_findings(struct quorum *quorum, const struct safety_report *report)
+{
+    const struct clocks *clocks = &quorum->safety->clocks;
+    for (size_t i = 0; i < clocks->off_count; i++) {
+        const struct clock_off *off = &clocks->off[i];
+        struct str difference = describe_span(report->arena, llabs(off->ahead_ms));
+        struct str text = arena_printf(report->arena, "the clock of node %d is %.*s %s %s", off->node_id,
+                                       STR_ARG(difference), off->ahead_ms > 0 ? "ahead of" : "behind",
+                                       off->is_disputed ? "another node's" : "the other nodes'");
+        struct str cure =
+            off->is_disputed
+                ? STR("compare the clocks of all nodes, and check NTP")
+                : arena_printf(report->arena, "set the clock of node %d, and check NTP", off->node_id);
+
+        report->add_finding(report->arena, report->response, text, str_of(meaning_of(quorum, off)), cure);
+    }
+
+    note_gaps(quorum, report);
+    note_step_back(quorum, report);
+}
+
+const struct safety_check CLOCKS_CHECK = {
+    .close = clocks_close,
+    .on_request[SAFETY_COUNT_FETCH] = on_fetch,
+    .describe_response = describe_response,
+    .describe_fetch = describe_fetch,
+    .on_accepted = on_accepted,
+    .on_controller_start = on_controller_start,
+    .settle = settle,
+    .findings = add_findings,
+    .subject = SAFETY_TIME,
+};

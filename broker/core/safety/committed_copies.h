@@ -13,12 +13,12 @@
  *
  * OWNER: struct committed_batch. THREAD: the control loop.
  */
-#ifndef BROKER_QUORUM_COMMITTED_COPIES_H
-#define BROKER_QUORUM_COMMITTED_COPIES_H
+#ifndef BROKER_SAFETY_COMMITTED_COPIES_H
+#define BROKER_SAFETY_COMMITTED_COPIES_H
 
-#include "broker/core/quorum/committed_batch.h"
+#include "broker/core/safety/committed_batch.h"
 
-struct committed_copies;
+struct quorum;
 
 struct committed_copies *committed_copies_open(struct quorum *quorum);
 void committed_copies_free(struct committed_copies *copies);

@@ -8,8 +8,8 @@
  *
  * OWNER: the registration, on the control loop.
  */
-#ifndef BROKER_LIFECYCLE_ADDRESS_CHECKS_H
-#define BROKER_LIFECYCLE_ADDRESS_CHECKS_H
+#ifndef BROKER_SAFETY_ADDRESS_CHECKS_H
+#define BROKER_SAFETY_ADDRESS_CHECKS_H
 
 #include "broker/base/metadata/reach.h"
 #include "broker/core/cluster/peers.h"

@@ -1,5 +1,5 @@
 /* stamps.c - see stamps.h. */
-#include "broker/core/lifecycle/lifecycle.h"
+#include "broker/core/safety/stamps.h"
 
 #include "broker/core/cluster/dirs.h"
 #include "broker/core/replica/replicas.h"
@@ -9,7 +9,7 @@ enum { START_WAIT_MS = 3000, SHUTDOWN_WAIT_MS = 500 };
 
 struct stamp_job {
     struct job job;
-    struct registration *registration;
+    struct stamps *stamps;
     struct log_dir *dir;
     struct dir_stamp stamp;
     bool syncs_name;
@@ -25,11 +25,11 @@ static void stamp_work(struct job *base)
 /* It is written again before the next heartbeat, even if no log changes. */
 static void note_failure(const struct stamp_job *job)
 {
-    struct registration *registration = job->registration;
-    registration->stamps.progress = UINT64_MAX;
+    struct stamps *stamps = job->stamps;
+    stamps->progress = UINT64_MAX;
 
-    if (job->dir->is_stamped || registration->stamps.is_awaited)
-        log_event(&registration->runtime->logger, LOG_WARN, "replica",
+    if (job->dir->is_stamped || stamps->is_awaited)
+        log_event(&stamps->runtime->logger, LOG_WARN, "replica",
                   "cannot write the stamp of a log directory; retrying. Until then an older copy of the "
                   "directory would not be recognized",
                   "dir=%s error=\"%s\"", job->dir->path, err_text(job->err));
@@ -38,8 +38,7 @@ static void note_failure(const struct stamp_job *job)
 static void stamp_done(struct job *base)
 {
     struct stamp_job *job = container_of(base, struct stamp_job, job);
-    struct registration *registration = job->registration;
-    struct stamps *stamps = &registration->stamps;
+    struct stamps *stamps = job->stamps;
 
     if (job->err && job->err != ERR_IO)
         note_failure(job);
@@ -49,24 +48,20 @@ static void stamp_done(struct job *base)
     if (!job->err)
         job->dir->stamp = job->stamp;
     if (job->err == ERR_IO)
-        replicas_dir_failed(registration->replicas, job->dir, ERR_IO);
+        replicas_dir_failed(stamps->replicas, job->dir, ERR_IO);
     mem_free(job);
 
     if (--stamps->jobs > 0)
         return;
 
-    /* Until the controller has the new stamps, a copy from before them passes for the true directory. */
-    if (stamps->is_awaited)
-        lifecycle_report_now(registration);
-    else
-        lifecycle_report_soon(registration);
+    stamps->on_written(stamps);
     stamps->is_awaited = false;
 }
 
 /* A directory whose last job still runs is left out. It has no new records that are durable either. */
-static void start_jobs(struct registration *registration)
+static void start_jobs(struct stamps *stamps)
 {
-    struct replicas *replicas = registration->replicas;
+    struct replicas *replicas = stamps->replicas;
     int64_t least = replicas->broker_epoch << STAMP_EPOCH_SHIFT;
 
     for (size_t i = 0; i < replicas->dirs.count; i++) {
@@ -77,13 +72,13 @@ static void start_jobs(struct registration *registration)
 
         struct stamp_job *job = mem_zalloc(sizeof *job);
         job->job = (struct job){.work = stamp_work, .done = stamp_done, .lane = dir};
-        job->registration = registration;
+        job->stamps = stamps;
         job->dir = dir;
         job->syncs_name = !dir->is_stamped;
         job->stamp = (struct dir_stamp){
             .stamp = max_of(dir->stamp.stamp, least) + 1, .number = number, .slot = !dir->stamp.slot};
         dir->stamping = true;
-        registration->stamps.jobs++;
+        stamps->jobs++;
         replicas->env->ops->submit(replicas->env, &job->job);
     }
 }
@@ -109,19 +104,18 @@ static bool has_numbers(const struct replicas *replicas)
     return false;
 }
 
-void stamps_raise(struct registration *registration)
+void stamps_raise(struct stamps *stamps)
 {
-    struct stamps *stamps = &registration->stamps;
-    struct replicas *replicas = registration->replicas;
+    struct replicas *replicas = stamps->replicas;
     int64_t now = env_now(replicas->env);
-    if (!registration->runtime->published || !has_numbers(replicas)) {
+    if (!stamps->runtime->published || !has_numbers(replicas)) {
         stamps->broker_epoch = -1;
         return;
     }
 
     bool is_first = stamps->broker_epoch != replicas->broker_epoch;
-    bool is_last = registration->runtime->state == NODE_LEAVING && !stamps->is_last;
-    int64_t interval_ms = config_int(registration->runtime->config, "broker.heartbeat.interval.ms");
+    bool is_last = stamps->runtime->state == NODE_LEAVING && !stamps->is_last;
+    int64_t interval_ms = config_int(stamps->runtime->config, "broker.heartbeat.interval.ms");
     if (!is_first && !is_last && (stamps->is_last || now - stamps->begun_ms < interval_ms / 2))
         return;
 
@@ -141,22 +135,23 @@ void stamps_raise(struct registration *registration)
     stamps->broker_epoch = replicas->broker_epoch;
     stamps->progress = progress;
     stamps->begun_ms = now;
-    start_jobs(registration);
+    start_jobs(stamps);
     stamps->is_awaited = stamps->jobs > 0 && (is_first || is_last || stamps->is_awaited);
 }
 
-bool stamps_are_awaited(const struct registration *registration)
+bool stamps_delay_start(const struct stamps *stamps)
 {
-    int64_t now = env_now(registration->runtime->env);
-    if (registration->runtime->state == NODE_LEAVING)
-        return registration->stamps.is_awaited && now - registration->leaving_ms < SHUTDOWN_WAIT_MS;
-    return registration->stamps.is_awaited && now - registration->stamps.begun_ms < START_WAIT_MS;
+    return stamps->is_awaited && env_now(stamps->runtime->env) - stamps->begun_ms < START_WAIT_MS;
 }
 
-void stamps_put_registration(const struct registration *registration, struct arena *arena,
+bool stamps_delay_shutdown(const struct stamps *stamps, int64_t leaving_ms)
+{
+    return stamps->is_awaited && env_now(stamps->runtime->env) - leaving_ms < SHUTDOWN_WAIT_MS;
+}
+
+void stamps_put_registration(const struct log_dirs *log_dirs, struct arena *arena,
                              struct broker_registration_request *request)
 {
-    const struct log_dirs *log_dirs = registration->log_dirs;
     wire_array(arena, &request->directory_stamps, broker_registration_request_directory_stamp,
                (int32_t)log_dirs->dirs.count);
 
@@ -167,10 +162,9 @@ void stamps_put_registration(const struct registration *registration, struct are
     }
 }
 
-void stamps_put_heartbeat(const struct registration *registration, struct arena *arena,
+void stamps_put_heartbeat(const struct log_dirs *log_dirs, struct arena *arena,
                           struct broker_heartbeat_request *request)
 {
-    const struct log_dirs *log_dirs = registration->log_dirs;
     wire_array(arena, &request->directory_stamps, broker_heartbeat_request_directory_stamp,
                (int32_t)log_dirs->dirs.count);
     request->directory_stamps.count = 0;

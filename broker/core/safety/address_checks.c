@@ -1,6 +1,7 @@
 /* address_checks.c - see address_checks.h. */
-#include "broker/core/lifecycle/address_checks.h"
+#include "broker/core/safety/address_checks.h"
 
+#include "common/bugs.h"
 #include "common/version.h"
 #include "protocol/kafka_error.h"
 #include "protocol/wire.h"
@@ -89,7 +90,7 @@ static void send_request(struct address_check *check)
     struct api_versions_request request = {.client_software_name = STR("cairn"),
                                            .client_software_version = STR(CAIRN_VERSION),
                                            .cluster_id = str_of(peers->view->image->cluster_id),
-                                           .node_id = check->broker_id};
+                                           .node_id = check->broker_id + has_bug(BUG_OTHER_ID_EXPECTED)};
     check->peer = mem_zalloc(sizeof *check->peer);
     node_peer_init(peers, check->peer, REMOTE_BROKER, "cairn-address-check");
     peer_to_broker(peers, check->peer, check->broker_id);

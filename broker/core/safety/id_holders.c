@@ -1,10 +1,21 @@
-/* id_holders.c - see id_holders.h. */
-#include "broker/core/quorum/id_holders.h"
-
+/*
+ * id_holders.c - the quorum leader lets one process have each node id.
+ *
+ * WHY HERE. Every node fetches metadata, whatever its roles, and does nothing under its id before the leader
+ * has accepted a fetch (id_claim.c). A clone has the directory ids of its original, and may have its address,
+ * so only the process id in the fetch tells them apart. id_contest.h has the rule. A fetch that is not
+ * accepted does not reach Raft, so a clone confirms no record for a voter.
+ *
+ * A refusal is recorded in the metadata (policies/owners.h), where `doctor` finds it.
+ *
+ * LIMITS. The leader tracks 10,000 node ids. Processes with further ids wait until others have gone.
+ */
+#include "broker/base/metadata/levels.h"
 #include "broker/core/controller/policies/owners.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/id_contest.h"
-#include "broker/core/quorum/quorum.h"
+#include "broker/core/safety/id_contest.h"
+#include "broker/core/safety/safety.h"
+#include "common/printable.h"
+#include "common/shell_word.h"
 
 enum { IDS_MAX = 10000 };
 
@@ -17,12 +28,6 @@ struct held_id {
     char address[OWNERS_ADDRESS_MAX + 1]; /* The holder's. */
 };
 
-struct id_holders {
-    struct map ids; /* Node id -> struct held_id. */
-    int32_t epoch;  /* In which this node has led while it collected them. */
-    int64_t epoch_ms;
-};
-
 /* One fetch, and what the metadata knows of its node id. */
 struct claimant {
     const struct fetch_request_caller *caller;
@@ -33,30 +38,18 @@ struct claimant {
     bool has_moved;                   /* That broker has another address. */
 };
 
-void id_holders_init(struct quorum *quorum)
+static void forget_all(struct quorum *quorum)
 {
-    quorum->holders = mem_zalloc(sizeof *quorum->holders);
-}
-
-static void forget_all(struct id_holders *holders)
-{
+    struct id_holders *holders = &quorum->safety->holders;
     struct held_id *held;
     for (size_t at = 0; map_next(&holders->ids, &at, &held);)
         mem_free(held);
     map_free(&holders->ids);
 }
 
-void id_holders_free(struct quorum *quorum)
+static void on_conn_closed(struct quorum *quorum, const struct conn *conn)
 {
-    if (quorum->holders)
-        forget_all(quorum->holders);
-    mem_free(quorum->holders);
-    quorum->holders = NULL;
-}
-
-void id_holders_on_closed(struct quorum *quorum, const struct conn *conn)
-{
-    struct held_id *held = quorum->holders ? map_get_int(&quorum->holders->ids, conn->broker_id) : NULL;
+    struct held_id *held = map_get_int(&quorum->safety->holders.ids, conn->broker_id);
     if (held && held->conn == conn) {
         held->conn = NULL;
         held->contest.is_held = false;
@@ -70,7 +63,7 @@ static int64_t session_ms(const struct quorum *quorum)
 
 static void forget_one_silent(struct quorum *quorum, int64_t now_ms)
 {
-    struct map *ids = &quorum->holders->ids;
+    struct map *ids = &quorum->safety->holders.ids;
     struct held_id *held;
     struct str key;
 
@@ -84,9 +77,9 @@ static void forget_one_silent(struct quorum *quorum, int64_t now_ms)
 /* NULL: there are too many ids. */
 static struct held_id *find_held(struct quorum *quorum, int32_t node_id, int64_t now_ms)
 {
-    struct id_holders *holders = quorum->holders;
+    struct id_holders *holders = &quorum->safety->holders;
     if (holders->epoch != quorum->raft.durable.epoch) {
-        forget_all(holders);
+        forget_all(quorum);
         holders->epoch = quorum->raft.durable.epoch;
         holders->epoch_ms = now_ms;
     }
@@ -164,18 +157,17 @@ static int64_t delay_ms_of(const struct quorum *quorum, const struct claimant *c
     if (was_replaced(claimant) && !claimant->is_voter)
         return session_ms(quorum);
 
-    return !claimant->broker->fenced && now_ms - quorum->holders->epoch_ms < search_ms ? search_ms : 0;
+    return !claimant->broker->fenced && now_ms - quorum->safety->holders.epoch_ms < search_ms ? search_ms : 0;
 }
 
 /* The leader sends no fetches, so it holds its own id for as long as a majority follows it. */
 static void hold_own_id(struct quorum *quorum, struct held_id *held, int64_t now_ms)
 {
     struct arena arena = {0};
-    const struct fetch_request_caller own = id_claim_describe(quorum, &arena);
+    struct uuid process = quorum->safety->claim.process_id;
 
-    id_contest_on_fetch(&held->contest,
-                        &(struct contest_fetch){own.process_id, RANK_LEADER, .now_ms = now_ms});
-    text_join(held->address, sizeof held->address, own.address, "");
+    id_contest_on_fetch(&held->contest, &(struct contest_fetch){process, RANK_LEADER, .now_ms = now_ms});
+    text_join(held->address, sizeof held->address, id_claim_own_address(quorum, &arena), "");
     arena_free(&arena);
 }
 
@@ -227,7 +219,11 @@ static bool is_valid(const struct fetch_request_caller *caller)
            caller->address.size <= OWNERS_ADDRESS_MAX && !str_has_nul(caller->address);
 }
 
-int16_t id_holders_on_fetch(struct quorum *quorum, const struct request *request)
+/*
+ * KE_NONE: the fetch counts. KE_REQUEST_TIMED_OUT: the sender has to try again.
+ * KE_DUPLICATE_BROKER_REGISTRATION: it is refused for good. This may append metadata.
+ */
+static int16_t on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     if (quorum->raft.role != RAFT_LEADER || asked->callers.count < 1)
@@ -270,3 +266,95 @@ int16_t id_holders_on_fetch(struct quorum *quorum, const struct request *request
     update_records(quorum, &claimant);
     return KE_NONE;
 }
+
+/* ---- findings ---- */
+
+/* The other findings of a node must still fit into its response. */
+enum { REFUSALS_NAMED_MAX = 20 };
+
+static void describe_refused(struct quorum *quorum, const struct safety_report *report)
+{
+    struct refused_process process;
+    int named = 0;
+
+    for (size_t at = 0; named < REFUSALS_NAMED_MAX && owners_next_refused(quorum->view->image, &at, &process);
+         named++) {
+        struct buf address = {0};
+        printable_put(&address, process.address);
+        report->add_finding(
+            report->arena, report->response,
+            arena_printf(report->arena, "a second process with node.id %d, at %.*s, was refused",
+                         process.node_id, (int)address.size, (const char *)address.data),
+            STR("It may be a replaced machine, a clone, or a node with a copied config. It stays refused, "
+                "also while the node that has the id is down."),
+            arena_printf(
+                report->arena,
+                "keep the machine that has the newer records. Disable the other one, or give it its own "
+                "node.id; then: cairn broker release %d",
+                process.node_id));
+        buf_free(&address);
+    }
+}
+
+static const char *address_of(struct quorum *quorum, int32_t id, struct arena *arena)
+{
+    const struct quorum_server *server = quorum_server_of(quorum, id);
+    if (!server || !server->port)
+        return "HOST:PORT";
+    return shell_word(arena, arena_printf(arena, "%s:%d", server->host, server->port));
+}
+
+static void describe_replaced(struct quorum *quorum, const struct safety_report *report)
+{
+    int32_t id;
+    for (size_t at = 0; owners_next_replaced(quorum->view->image, &at, &id);)
+        if (!voters_have(quorum, id))
+            report->add_finding(
+                report->arena, report->response,
+                arena_printf(report->arena,
+                             "the replacement of controller %d is unfinished: it is not a voter again", id),
+                STR("The quorum has one voter less than before. Another controller failure may stop all "
+                    "metadata changes."),
+                arena_printf(report->arena,
+                             "`cairn quorum add %d@%s`; if it is not meant to vote: cairn broker release %d",
+                             id, address_of(quorum, id, report->arena), id));
+}
+
+/* The list in the file counts only when the cluster forms, and then only that of the node which forms it. */
+static void describe_missing_vote(struct quorum *quorum, const struct safety_report *report)
+{
+    int32_t id = quorum->runtime->id;
+    const char *list = config_given(quorum->runtime->config, "controller.quorum.voters");
+    if (!quorum->runtime->roles.controller || !list || !image_checks_nodes(quorum->view->image) ||
+        voters_have(quorum, id) || owners_was_voter(quorum->view->image, id))
+        return;
+
+    size_t listed = 0;
+    for (struct str item; list_next(&list, &item);)
+        listed++;
+
+    if (quorum->raft.voters.count < listed)
+        report->add_finding(
+            report->arena, report->response,
+            arena_printf(report->arena,
+                         "controller %d is in its controller.quorum.voters, but is not a voter", id),
+            STR("The quorum has fewer voters than that list, and survives fewer failures."),
+            arena_printf(report->arena,
+                         "give all controllers the same list; then run `cairn quorum add %d@%s`. If it is "
+                         "not meant to vote, use controller.quorum.bootstrap.servers instead",
+                         id, address_of(quorum, id, report->arena)));
+}
+
+static void add_findings(struct quorum *quorum, const struct safety_report *report)
+{
+    describe_refused(quorum, report);
+    describe_replaced(quorum, report);
+    describe_missing_vote(quorum, report);
+}
+
+const struct safety_check ID_HOLDERS_CHECK = {
+    .close = forget_all,
+    .on_request[SAFETY_ADMIT_FETCH] = on_fetch,
+    .on_conn_closed = on_conn_closed,
+    .findings = add_findings,
+};

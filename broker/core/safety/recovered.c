@@ -1,15 +1,12 @@
 /* recovered.c - see recovered.h. */
-#include "broker/core/quorum/recovered.h"
+#include "broker/core/safety/recovered.h"
 
 #include "broker/base/metadata/tiers.h"
 #include "broker/core/cluster/identity.h"
 #include "broker/core/cluster/import_plan.h"
 #include "broker/core/cluster/peers.h"
-#include "broker/core/quorum/committed_batch.h"
-#include "broker/core/quorum/id_claim.h"
-#include "broker/core/quorum/quorum.h"
-#include "broker/core/quorum/second_cluster.h"
 #include "broker/core/replica/replicas.h"
+#include "broker/core/safety/safety.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,21 +43,26 @@ static void explain(const struct quorum *quorum, struct buf *text)
                STR_ARG(line ? ((struct str){file, (int32_t)(line - file)}) : STR("FILE")));
 }
 
-void recovered_on_told(struct quorum *quorum)
+static void stop(struct quorum *quorum)
 {
     char path[SEGMENT_PATH_MAX];
     struct buf text = {0};
     if (quorum->runtime->failed)
         return;
 
-    snprintf(path, sizeof path, "%s/" RECOVERED_FILE, quorum->dir);
-    enum err err = plog_write_safely(quorum->runtime->env->disk, path, "\n", 1);
+    bool is_written = safety_write_marker(quorum, RECOVERED_FILE, path);
     buf_printf(&text, "shutting down: ");
     explain(quorum, &text);
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft", (const char *)text.data,
-              "end_offset=%lld marker=%s written=%d", (long long)quorum->log->end_offset, path, !err);
+              "end_offset=%lld marker=%s written=%d", (long long)quorum->log->end_offset, path, is_written);
     buf_free(&text);
     quorum->runtime->failed = true;
+}
+
+static void on_response(struct quorum *quorum, const struct fetch_response *response)
+{
+    if (response->is_outdated)
+        stop(quorum);
 }
 
 /* ---- the survivor's offer ---- */
@@ -71,22 +73,26 @@ static bool is_offering(const struct quorum *quorum, const struct recovery *last
            quorum->raft.durable.epoch == last->epoch;
 }
 
-void recovered_describe(const struct quorum *quorum, struct fetch_request *request, struct arena *arena)
+static void describe_fetch(const struct quorum *quorum, const struct safety_fetch *fetch)
 {
     struct recovery last = image_recovery(quorum->view->image);
     if (!last.ms)
         return;
 
-    wire_array(arena, &request->recoveries, fetch_request_recovery, 1);
-    request->recoveries.items[0] = (struct fetch_request_recovery){
+    wire_array(fetch->arena, &fetch->request->recoveries, fetch_request_recovery, 1);
+    fetch->request->recoveries.items[0] = (struct fetch_request_recovery){
         .ms = last.ms, .epoch = last.epoch, .offered_to = is_offering(quorum, &last) ? last.voter_id : -1};
 }
 
-static void on_chunk_sent(void *peer, enum err err, void *response, struct arena *arena)
+static void send_wanted_chunk(struct quorum *quorum, struct quorum_peer *from,
+                              const struct fetch_response *response);
+
+static void on_chunk_sent(void *context, enum err err, void *response, struct arena *arena)
 {
+    struct quorum_peer *peer = context;
     (void)arena;
     if (!err)
-        recovered_on_response(peer, response);
+        send_wanted_chunk(peer->quorum, peer, response);
 }
 
 static void send_chunk(struct quorum_peer *to, struct file *file, int64_t pos)
@@ -100,7 +106,7 @@ static void send_chunk(struct quorum_peer *to, struct file *file, int64_t pos)
     uint8_t *chunk = arena_alloc(&arena, CHUNK_BYTES);
     size_t size;
 
-    recovered_describe(to->quorum, &request, &arena);
+    describe_fetch(to->quorum, &(struct safety_fetch){.request = &request, .arena = &arena});
     verify(request.recoveries.count == 1);
     if (file->ops->read(file, pos, chunk, CHUNK_BYTES, &size) == OK) {
         request.recoveries.items[0].position = pos;
@@ -111,12 +117,12 @@ static void send_chunk(struct quorum_peer *to, struct file *file, int64_t pos)
     arena_free(&arena);
 }
 
-void recovered_on_response(struct quorum_peer *from, const struct fetch_response *response)
+static void send_wanted_chunk(struct quorum *quorum, struct quorum_peer *from,
+                              const struct fetch_response *response)
 {
     if (response->error_code != KE_SNAPSHOT_NOT_FOUND || response->wanted_position < 0)
         return;
 
-    struct quorum *quorum = from->quorum;
     struct disk *disk = quorum->runtime->env->disk;
     struct recovery last = image_recovery(quorum->view->image);
     if (!is_offering(quorum, &last) || peer_asked_ms(&from->peer) != INT64_MAX)
@@ -180,7 +186,7 @@ static enum err install(struct quorum *quorum, struct image *image)
 
 static void take_chunk(struct quorum *quorum, const struct fetch_request_recovery *offer)
 {
-    struct buf *offered = &quorum->offered_snapshot;
+    struct buf *offered = &quorum->safety->offered_snapshot;
     if (offer->position == (int64_t)offered->size && offer->chunk.size > 0)
         buf_put(offered, offer->chunk.data, (size_t)offer->chunk.size);
 
@@ -203,26 +209,20 @@ static void take_chunk(struct quorum *quorum, const struct fetch_request_recover
     buf_free(offered);
 }
 
-enum err recovered_open(struct quorum *quorum, struct buf *why)
+static enum err recovered_open(struct quorum *quorum, struct buf *why)
 {
-    char path[SEGMENT_PATH_MAX];
-    struct buf marker = {0};
-    snprintf(path, sizeof path, "%s/" RECOVERED_FILE, quorum->dir);
-    enum err err = plog_read_file(quorum->runtime->env->disk, path, &marker);
-    buf_free(&marker);
-
-    if (err == ERR_MISSING) {
-        struct recovery last = image_recovery(quorum->view->image);
-        regain_vote(quorum, &last);
-        return OK;
-    }
-
-    buf_printf(why, "%s: ", path);
-    if (err)
-        buf_printf(why, "cannot check whether this file exists (%s).", err_text(err));
-    else
+    struct recovery last = image_recovery(quorum->view->image);
+    enum err err = safety_refuse_marker(quorum, RECOVERED_FILE, why);
+    if (err == ERR_INVALID)
         explain(quorum, why);
-    return err ? err : ERR_INVALID;
+    else if (!err)
+        regain_vote(quorum, &last);
+    return err;
+}
+
+static void recovered_close(struct quorum *quorum)
+{
+    buf_free(&quorum->safety->offered_snapshot);
 }
 
 /* ---- requests ---- */
@@ -255,7 +255,7 @@ static bool must_stop(const struct fetch_request *asked, const struct recovery *
            caller->committed_offset >= own->kept_offset || from->last_fetched_epoch > own->kept_epoch;
 }
 
-bool recovered_on_fetch(struct quorum *quorum, struct request *request)
+static int16_t on_fetch(struct quorum *quorum, struct request *request)
 {
     static const struct fetch_request_recovery none = {.offered_to = -1};
     const struct fetch_request *asked = request->body;
@@ -263,7 +263,7 @@ bool recovered_on_fetch(struct quorum *quorum, struct request *request)
         asked->recoveries.count > 0 ? asked->recoveries.items : &none;
     struct recovery own = image_recovery(quorum->view->image);
     if ((!own.ms && !other->ms) || !is_same_cluster(quorum, asked->cluster_id))
-        return false;
+        return KE_NONE;
 
     struct fetch_response *response = wire_new(&request->arena, fetch_response);
     bool is_empty = quorum->log->end_offset == 0;
@@ -271,9 +271,9 @@ bool recovered_on_fetch(struct quorum *quorum, struct request *request)
         founding_on_fetch(quorum, request);
         take_chunk(quorum, other);
         response->error_code = quorum->log->end_offset ? KE_NOT_CONTROLLER : KE_SNAPSHOT_NOT_FOUND;
-        response->wanted_position = (int64_t)quorum->offered_snapshot.size;
+        response->wanted_position = (int64_t)quorum->safety->offered_snapshot.size;
     } else if (!is_empty && is_superseded(quorum, &own, other->ms)) {
-        recovered_on_told(quorum);
+        stop(quorum);
         response->error_code = KE_NOT_CONTROLLER;
     } else if (must_stop(asked, &own, other->ms)) {
         if (asked->callers.count > 0 && server_may_complain(quorum->node_peers->server))
@@ -286,47 +286,54 @@ bool recovered_on_fetch(struct quorum *quorum, struct request *request)
         response->error_code = is_controller ? SECOND_CLUSTER_ERROR : COMMITTED_BATCH_ERROR;
         response->is_outdated = true;
     } else {
-        return false;
+        return KE_NONE;
     }
     request_reply(request, response);
-    return true;
+    return SAFETY_ANSWERED;
 }
 
 /* The sender of a Vote or BeginQuorumEpoch request answers this error with a fetch. */
-bool recovered_on_vote(struct quorum *quorum, struct request *request)
+static int16_t on_vote(struct quorum *quorum, struct request *request)
 {
     const struct vote_request *asked = request->body;
-    if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1)
-        return false;
-
     int64_t offset = asked->topics.items[0].partitions.items[0].last_offset;
     if (offset <= 0 || offset >= image_recovery(quorum->view->image).offset ||
         !is_same_cluster(quorum, asked->cluster_id))
-        return false;
+        return KE_NONE;
 
     struct vote_response_partition partition = {.error_code = KE_INVALID_VOTER_KEY, .leader_id = -1};
     struct vote_response_topic topic = {.topic_name = STR(METADATA_TOPIC), .partitions = {&partition, 1}};
     request_reply(request, &(struct vote_response){.topics = {&topic, 1}});
-    return true;
+    return SAFETY_ANSWERED;
 }
 
 /* Whatever its epoch, nobody can have been elected without the only voter. */
-bool recovered_on_begin(struct quorum *quorum, struct request *request)
+static int16_t on_begin(struct quorum *quorum, struct request *request)
 {
     const struct begin_quorum_epoch_request *asked = request->body;
     struct recovery own = image_recovery(quorum->view->image);
-    if (!own.ms || asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1 ||
-        !is_same_cluster(quorum, asked->cluster_id))
-        return false;
+    if (!own.ms || !is_same_cluster(quorum, asked->cluster_id))
+        return KE_NONE;
 
     bool leads_alone =
         quorum->raft.role == RAFT_LEADER && quorum->raft.voters.count == 1 && !quorum->raft.leaving;
     if (asked->topics.items[0].partitions.items[0].leader_epoch > own.epoch && !leads_alone)
-        return false;
+        return KE_NONE;
 
     struct begin_quorum_epoch_response_partition partition = {.error_code = KE_INVALID_VOTER_KEY,
                                                               .leader_id = -1};
     struct begin_quorum_epoch_response_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
     request_reply(request, &(struct begin_quorum_epoch_response){.topics = {&topic, 1}});
-    return true;
+    return SAFETY_ANSWERED;
 }
+
+const struct safety_check RECOVERED_CHECK = {
+    .marker = RECOVERED_FILE,
+    .start[SAFETY_OPEN] = recovered_open,
+    .close = recovered_close,
+    .on_request =
+        {[SAFETY_SCREEN_FETCH] = on_fetch, [SAFETY_SCREEN_VOTE] = on_vote, [SAFETY_SCREEN_BEGIN] = on_begin},
+    .describe_fetch = describe_fetch,
+    .on_any_response = send_wanted_chunk,
+    .on_response = on_response,
+};

@@ -1,9 +1,8 @@
 /* committed_copies.c - see committed_copies.h. */
-#include "broker/core/quorum/committed_copies.h"
+#include "broker/core/safety/committed_copies.h"
 
 #include "broker/core/cluster/dirs.h"
-#include "broker/core/quorum/formation_marker.h"
-#include "broker/core/quorum/quorum.h"
+#include "broker/core/safety/safety.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
