@@ -4,14 +4,17 @@ SOURCES ?= $(shell find broker common protocol raft storage tests -name '*.[ch]'
 HEADERS ?= $(filter %.h,$(SOURCES))
 FORMAT = $(or $(shell command -v clang-format-14),clang-format)
 
-.PHONY: gates tidy purity headers clang format format-check
-gates: ## Run tidy, purity, headers, clang and format-check, and the tests of those checks
+.PHONY: gates tidy cycles purity headers clang format format-check
+gates: ## Run tidy, cycles, purity, headers, clang and format-check, and the tests of those checks
 	@deploy/deps.sh gates
-	@deploy/progress.sh $(MAKE) WERROR=1 $(B)/libcairn.a
+	@deploy/progress.sh $(MAKE) WERROR=1 $(B)/libcairn.a $(B)/cairn
 	@WERROR=1 tests/run.sh $(MODE) gates
 
 tidy: ## Check include layers, file and function lengths, banned functions and unfinished code
 	@tests/tidy/tidy.py $(ROOT)
+
+cycles: $(CORE_O) $(OUTER_O) ## Check that few files call each other in a cycle, and none across folders (V=-v prints the calls)
+	@tests/tidy/call_cycles.py $(V) $(B) $^
 
 purity: $(B)/libcairn.a ## Check that the core has no globals and does I/O only through common/env.h
 	@tests/tidy/purity.py $<

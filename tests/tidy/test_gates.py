@@ -20,7 +20,7 @@ def plant(tmp_path, path, text):
     file.write_text(text)
     return file
 
-@pytest.mark.parametrize("gate", ["tidy", "purity", "headers", "clang", "format-check"])
+@pytest.mark.parametrize("gate", ["tidy", "cycles", "purity", "headers", "clang", "format-check"])
 def test_the_tree_passes(gate):
     status, said = make(gate)
     assert status == 0, said
@@ -86,6 +86,22 @@ def test_purity_stops(tmp_path, code, complaint):
     subprocess.run(["ar", "rcs", tmp_path / "bad.a", tmp_path / "bad.o"], check=True)
     done = subprocess.run([ROOT / "tests/tidy/purity.py", tmp_path / "bad.a"], capture_output=True, text=True)
     assert done.returncode != 0 and complaint in done.stdout
+
+@pytest.mark.parametrize("folders, complaint", [
+    (["a"] * 20, None),
+    (["a"] * 21, "21 files of a call each other, and 20 may"),
+    (["a", "b"], "2 files of a, b call each other across folders"),
+])
+def test_call_cycles_are_limited(tmp_path, folders, complaint):
+    objects = []
+    for number, folder in enumerate(folders):
+        source = plant(tmp_path, f"{folder}/{number}.s", f".globl f{number}\nf{number}: .long f{(number + 1) % len(folders)}\n")
+        objects.append(source.with_suffix(".o"))
+        subprocess.run(["gcc", "-c", source, "-o", objects[-1]], check=True)
+
+    done = subprocess.run([ROOT / "tests/tidy/call_cycles.py", tmp_path, *objects], capture_output=True, text=True)
+    assert (done.returncode, done.stdout.split(":")[0]) == ((1, complaint) if complaint else (0, "call cycles"))
+
 
 def test_purity_lets_constants_be(tmp_path):
     source = plant(tmp_path, "good.c", 'const char *const names[] = {"a"};\nint f(int a) { return a + names[0][0]; }\n')
