@@ -328,6 +328,14 @@ enum bug {
     BUG_ROT_TRUSTED, /* P2 with only,durable,bit-rot: a log with a corrupt journal passes for complete. */
     BUG_WATERMARK_PAST_CUT, /* H3 with only,ordinary,durable,caching-changes: the checkpoint's high watermark
                                passes a truncation that is not flushed. */
+
+    /* No simulation reaches these. Each comment begins with the integration test that has to fail. */
+    BUG_OUTDATED_ADMITTED,   /* test_the_old_majority_returns_with_a_longer_log: its nodes stay. */
+    BUG_OTHER_RESTORE_JOINS, /* test_it_disturbs_nothing_and_names_the_config: restores are not compared. */
+    BUG_OLD_DISK_RESTORED,   /* test_a_disk_from_before_the_restore_is_rejected_and_keeps_its_logs: the broker
+                                is admitted. */
+    BUG_CUT_TIME_FALLS,      /* test_what_is_written_after_the_correction_is_restored: there is no bound. */
+    BUG_LOGIN_GAP_ADMITTED,  /* test_a_voter_that_never_starts_keeps_no_listener_open: no node is refused. */
 };
 
 #ifndef BUG

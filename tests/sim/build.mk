@@ -21,9 +21,10 @@ sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
 	@deploy/progress.sh $(MAKE) $(B)/sim
 	@$(B)/sim $(SEED) $(V)
 
-bugs: ## Inject known bugs one at a time and check that the simulator finds each (BUGS="BUG_ACK_TOO_EARLY")
-	@deploy/progress.sh $(MAKE) $(B)/sim
-	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK) $(SIM_O)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
+bugs: ## Inject known bugs one at a time and check that the simulator or a test finds each (BUGS="BUG_ACK_TOO_EARLY")
+	@deploy/progress.sh $(MAKE) $(B)/sim $(B)/cairn
+	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK) $(SIM_O)" LINK_CAIRN="$(CC) $(LDFLAGS) $(OUTER_O)" \
+		LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
 
 COMPILERS := clang-O2 clang-O0 gcc-O0
 hashes: ## Check that simulations are identical with gcc and clang, with and without optimization (COUNT=50)

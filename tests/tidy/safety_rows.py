@@ -5,9 +5,6 @@ import re
 
 FOLDER = "broker/core/safety"
 PAGE = "broker/core/safety/README.md"
-# No simulation recovers a quorum, runs a restored cluster, sets the clocks back beside a backup, or leaves a login
-# config out of a file. So the simulator can find no bug in these mechanisms, and their rows name an integration test.
-NOT_SIMULATED = {"Recovered quorum", "Other restore", "Restored brokers", "Cut clock", "Login rules"}
 
 
 def text_of(path):
@@ -22,11 +19,6 @@ def rows_of(page):
             yield number, cells[0], cells[-1]
 
 
-def has_test(root, cell):
-    name = re.search(r"\btest_\w+", cell)
-    return name and any(f"def {name[0]}(" in path.read_text() for path in root.glob("tests/integration/*/test_*.py"))
-
-
 def breaches(root):
     """Yields (path, line, what is wrong)."""
     root = pathlib.Path(root)
@@ -38,10 +30,8 @@ def breaches(root):
         for bug in sorted(named - planted):
             yield PAGE, line, f"common/bugs.h plants no {bug}"
 
-        if not named and mechanism not in NOT_SIMULATED:
+        if not named:
             yield PAGE, line, f'the row "{mechanism}" names no planted bug'
-        elif not named and not has_test(root, cell):
-            yield PAGE, line, f'the row "{mechanism}" names no integration test that exists'
 
     for path in sorted((root / FOLDER).glob("*.c")):
         if re.search(r"^const struct safety_check \w+ =", path.read_text(), re.M) and f"`{path.stem}." not in page:

@@ -60,12 +60,9 @@ def test_tidy_stops(tmp_path, path, text, complaint):
     ("Stamps", "None: `test_real`", "names no planted bug"),
     ("Stamps", "`BUG_REAL`, `BUG_GONE`", "plants no BUG_GONE"),
     ("Stamps", "`BUG_NONE`", "plants no BUG_NONE"),
-    ("Login rules", "None: `test_real`", None),
-    ("Login rules", "None: `test_gone`", "names no integration test"),
 ])
 def test_tidy_wants_a_planted_bug_for_each_safety_mechanism(tmp_path, mechanism, proof, complaint):
     plant(tmp_path, "common/bugs.h", "/* bugs.h - planted. */\nenum bug {\n    BUG_NONE,\n    BUG_REAL,\n};\n")
-    plant(tmp_path, "tests/integration/quorum/test_a.py", "def test_real(cluster): ...\n")
     plant(tmp_path, "broker/core/safety/README.md", f"| Mechanism | Planted bug |\n|---|---|\n| {mechanism} | {proof} |\n")
 
     status, said = make("tidy", ROOT=tmp_path)

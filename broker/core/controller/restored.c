@@ -5,6 +5,7 @@
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/restored_brokers.h"
 #include "broker/base/metadata/tiers.h"
+#include "common/bugs.h"
 
 static const char *topic_of(const struct image *image, const struct meta_partition *partition)
 {
@@ -98,7 +99,7 @@ bool restored_rejects(struct controller *controller, const struct broker_registr
     int32_t id = request->broker_id;
 
     for (int32_t i = 0; i < request->log_dirs.count; i++)
-        if (rejects_directory(controller, id, request->log_dirs.items[i]))
+        if (rejects_directory(controller, id, request->log_dirs.items[i]) && !has_bug(BUG_OLD_DISK_RESTORED))
             return true;
     if (!restored_is_skipped(image, request))
         return false;

@@ -169,7 +169,7 @@ struct cut_times wall_clock_cut_times(const struct replicas *replicas)
             bound_ms = cut_clock_bound(&replicas->time.cut, own.now_ms);
 
     return (struct cut_times){.wall_ms = replicas->time.source == TIME_OWN ? own.wall_ms : free_ms,
-                              .cut_ms = max_of(bound_ms, free_ms)};
+                              .cut_ms = has_bug(BUG_CUT_TIME_FALLS) ? free_ms : max_of(bound_ms, free_ms)};
 }
 
 int64_t replicas_cut_time(const struct replicas *replicas)

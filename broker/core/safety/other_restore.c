@@ -14,6 +14,7 @@
 #include "broker/core/cluster/peers.h"
 #include "broker/core/cluster/restored.h"
 #include "broker/core/safety/safety.h"
+#include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
 /* A node that has applied no metadata yet, as after a restart without a snapshot, is not a restored one. */
@@ -21,7 +22,7 @@ static bool differs(const struct quorum *quorum, uint64_t generation)
 {
     const struct image *image = quorum->view->image;
     bool has_metadata = image->cluster_id || (quorum->log->start_offset == 0 && quorum->log->end_offset > 0);
-    return has_metadata && restored_differs(generation, image);
+    return has_metadata && restored_differs(generation, image) && !has_bug(BUG_OTHER_RESTORE_JOINS);
 }
 
 static int16_t judge(struct quorum *quorum, const struct request *request, int64_t generation)

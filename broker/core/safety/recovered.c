@@ -7,6 +7,7 @@
 #include "broker/core/cluster/peers.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/core/safety/safety.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,7 +48,7 @@ static void stop(struct quorum *quorum)
 {
     char path[SEGMENT_PATH_MAX];
     struct buf text = {0};
-    if (quorum->runtime->failed)
+    if (quorum->runtime->failed || has_bug(BUG_OUTDATED_ADMITTED))
         return;
 
     bool is_written = safety_write_marker(quorum, RECOVERED_FILE, path);

@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/core/controller/roster.h"
+#include "common/bugs.h"
 
 #define DUE_KEY "due"
 
@@ -39,7 +40,7 @@ static void refuse_only_lacking(struct controller *controller, const struct rule
     controller->logins_due_ms = 0;
 
     int32_t id = client_auth_find_only_lacking(controller->image, nodes);
-    if (id < 0)
+    if (id < 0 || has_bug(BUG_LOGIN_GAP_ADMITTED))
         return;
 
     log_event(controller->logger, LOG_WARN, "controller",
