@@ -24,6 +24,11 @@ struct backup_base {
     int64_t stored_ms;    /* When its upload ended. */
 };
 
+static inline int64_t backup_base_start(const struct backup_base *base)
+{
+    return tier_segment_count(&base->segments) ? base->segments.start : base->end;
+}
+
 struct backup_state {     /* Times are since 1970. */
     int64_t version;      /* Rises with each change. 0: there has been none. */
     int64_t start;        /* The log start offset. */

@@ -370,20 +370,12 @@ const char *config_origin(const struct config *config, struct str name)
     return origin ? origin : "";
 }
 
-static void free_texts(struct map *map)
-{
-    char *text;
-    for (size_t at = 0; map_next(map, &at, &text);)
-        mem_free(text);
-    map_free(map);
-}
-
 void config_free(struct config *config)
 {
-    free_texts(&config->values);
-    free_texts(&config->unknown);
-    free_texts(&config->origins);
-    free_texts(&config->adjusted);
+    map_free_with_values(&config->values);
+    map_free_with_values(&config->unknown);
+    map_free_with_values(&config->origins);
+    map_free_with_values(&config->adjusted);
     map_free(&config->by_name);
     mem_free(config->entries);
     config->entries = NULL;
@@ -529,12 +521,6 @@ bool config_bool(const struct config *config, const char *name)
 {
     const char *value = config_text(config, name);
     return value && strcasecmp(value, "true") == 0;
-}
-
-double config_double(const struct config *config, const char *name)
-{
-    const char *value = config_text(config, name);
-    return value ? strtod(value, NULL) : 0;
 }
 
 const char *config_topic_default(const struct config *config, const struct topic_option *option,

@@ -149,7 +149,6 @@ const struct option *config_option(const struct config *config, const char *name
 const char *config_text(const struct config *config, const char *name);
 int64_t config_int(const struct config *config, const char *name);
 bool config_bool(const struct config *config, const char *name);
-double config_double(const struct config *config, const char *name);
 const char *config_given(const struct config *config, const char *name); /* NULL: it is the default. */
 
 enum { OPTION_NAME_MAX = 256 };

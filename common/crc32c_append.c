@@ -1,5 +1,7 @@
-/* crc32c_append.c - see crc32c_append.h. */
-#include "common/crc32c_append.h"
+/*
+ * crc32c_append.c - the CRC-32C of bytes from the CRCs of their parts, which isa-l does not offer.
+ */
+#include "common/crc32c.h"
 
 /* The product of two polynomials modulo Castagnoli's. The highest bit is the coefficient of x^0. */
 static uint32_t multiply(uint32_t a, uint32_t b)

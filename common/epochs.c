@@ -1,8 +1,6 @@
 /* epochs.c - see epochs.h. */
 #include "common/epochs.h"
 
-#include "common/check.h"
-
 bool epochs_note(struct epochs *epochs, int32_t epoch, int64_t offset)
 {
     if (epoch < 0)

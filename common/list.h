@@ -4,8 +4,6 @@
 #ifndef COMMON_LIST_H
 #define COMMON_LIST_H
 
-#include "common/check.h"
-
 #include <stddef.h>
 
 struct list {

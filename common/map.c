@@ -70,6 +70,14 @@ void map_free(struct map *map)
     *map = (struct map){0};
 }
 
+void map_free_with_values(struct map *map)
+{
+    void *value;
+    for (size_t at = 0; map_next(map, &at, &value);)
+        mem_free(value);
+    map_free(map);
+}
+
 static struct map_slot *find_slot(const struct map *map, uint32_t hash, const void *key, size_t size)
 {
     size_t mask = map->slot_count - 1;

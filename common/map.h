@@ -28,7 +28,8 @@ struct map {
     size_t slot_count;         /* A power of two. */
 };
 
-void map_free(struct map *map); /* All zero is an empty one, ready for use. */
+void map_free(struct map *map);             /* All zero is an empty one, ready for use. */
+void map_free_with_values(struct map *map); /* It frees each value too, with mem_free(). */
 
 void *map_get(const struct map *map, const void *key, size_t size);        /* NULL: not there. */
 void *map_put(struct map *map, const void *key, size_t size, void *value); /* Yields what it replaced. */

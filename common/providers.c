@@ -66,14 +66,6 @@ static struct str take_part(struct str *rest)
     return part;
 }
 
-static bool is_listed(const char *names, struct str name)
-{
-    for (struct str item; name.size > 0 && list_next(&names, &item);)
-        if (str_eq(item, name))
-            return true;
-    return false;
-}
-
 /* The first one from `at` on. What names no provider is ordinary text: a password may look like anything. */
 static bool find_reference(const char *names, struct str text, int32_t at, struct reference *found)
 {
@@ -88,7 +80,7 @@ static bool find_reference(const char *names, struct str text, int32_t at, struc
         found->key = (struct str){start + 2, found->whole.size - 3};
         found->provider = take_part(&found->key);
         found->path = take_part(&found->key);
-        if (is_listed(names, found->provider))
+        if (found->provider.size > 0 && list_has(names, found->provider))
             return true;
         at += found->whole.size - 1;
     }

@@ -53,6 +53,15 @@ static inline void *sort_find(const void *key, const void *items, size_t count, 
     return count ? bsearch(key, items, count, size, compare) : NULL;
 }
 
+/* For ids in any order. */
+static inline bool ids_include(const int32_t *ids, int32_t count, int32_t id)
+{
+    for (int32_t i = 0; i < count; i++)
+        if (ids[i] == id)
+            return true;
+    return false;
+}
+
 /* For a VEC, a wire array, or any other struct with `items` and `count`. */
 #define sort_array(array, compare) \
     sort_items((array)->items, (int64_t)(array)->count, sizeof *(array)->items, compare)

@@ -74,9 +74,21 @@ static inline bool text_ends_with(const char *text, const char *ending)
     return a >= b && strcmp(text + a - b, ending) == 0;
 }
 
+/* What stands before the last slash; empty if there is none. */
+static inline struct str path_directory(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return (struct str){path, slash ? (int32_t)(slash - path) : 0};
+}
+
 static inline bool str_empty(struct str a)
 {
     return a.size <= 0;
+}
+
+static inline bool str_has_char(struct str text, char c)
+{
+    return text.size > 0 && memchr(text.data, c, (size_t)text.size);
 }
 
 /* Messages can carry one; what is kept as a text of C would end there. */
@@ -146,6 +158,16 @@ static inline bool str_is_among(struct str name, const char *const *names)
     while (*names && !str_is(name, *names))
         names++;
     return *names != NULL;
+}
+
+static inline bool char_is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static inline bool char_is_letter(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
 /* -1: it is no hex digit. */

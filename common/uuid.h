@@ -24,6 +24,14 @@ static inline bool uuid_is_zero(struct uuid id)
     return uuid_eq(id, UUID_ZERO);
 }
 
+static inline bool uuid_is_among(struct uuid id, const struct uuid *ids, int64_t count)
+{
+    for (int64_t i = 0; i < count; i++)
+        if (uuid_eq(ids[i], id))
+            return true;
+    return false;
+}
+
 /* A version 4 id from 16 random bytes; never one that begins with '-', which tools take for an option. */
 struct uuid uuid_make(const uint8_t random[16]);
 char *uuid_print(struct uuid id, char text[UUID_TEXT]);

@@ -40,6 +40,14 @@
 
 #define vec_free(vec) (mem_free((vec)->items), (vec)->items = NULL, (vec)->count = 0, (vec)->cap = 0)
 
+/* For a VEC of pointers: it frees each item too, with mem_free(). */
+#define vec_free_with_items(vec)                                 \
+    do {                                                         \
+        for (size_t vec_at = 0; vec_at < (vec)->count; vec_at++) \
+            mem_free((vec)->items[vec_at]);                      \
+        vec_free(vec);                                           \
+    } while (0)
+
 #define vec_last(vec) ((vec)->items[(vec)->count - 1])
 
 #endif

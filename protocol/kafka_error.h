@@ -4,8 +4,6 @@
 #ifndef PROTOCOL_KAFKA_ERROR_H
 #define PROTOCOL_KAFKA_ERROR_H
 
-#include "common/err.h"
-
 #include <stdint.h>
 
 /* X(name, code) */

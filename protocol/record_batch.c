@@ -2,7 +2,6 @@
 #include "protocol/record_batch.h"
 
 #include "common/crc32c.h"
-#include "common/cursor.h"
 
 enum err batch_view(const void *data, size_t size, struct record_batch *batch)
 {

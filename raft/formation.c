@@ -14,8 +14,6 @@
  */
 #include "raft/raft.h"
 
-#include "common/check.h"
-
 enum { PROBE_MS = 50, STEP_MS = 30, CONSENT_MS = 5000 };
 
 /* The first in the list stands at once; the rest give it time. */

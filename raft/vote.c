@@ -3,7 +3,6 @@
 
 #include "common/backoff.h"
 #include "common/bugs.h"
-#include "common/check.h"
 #include "common/minmax.h"
 
 /* Thesis 3.6.1: a candidate must have all that could have been committed. */

@@ -20,7 +20,6 @@
 #include "common/logger.h"
 #include "common/map.h"
 #include "common/uuid.h"
-#include "common/vec.h"
 #include "storage/checkpoint_text.h"
 #include "storage/dir_stamp.h"
 

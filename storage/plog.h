@@ -117,7 +117,7 @@ struct plog {
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */
     VEC(struct empty_run) empty_runs;
-    int64_t marked_start;         /* What the file of start_marker.h says; 0: there is none. */
+    int64_t marked_start;         /* What the file of start_marker.c says; 0: there is none. */
     struct segment_range range;   /* What the file of segment_range.h says. */
     bool keeps_range;             /* It creates those two files. */
     bool lacks_segments;          /* It was opened with fewer segments than the range said. */
@@ -142,7 +142,7 @@ struct plog_how {
     int64_t committed_end;  /* From the checkpoint; 0: it is not known. */
     int64_t durable_end;    /* The records before it were synced, though perhaps not their indexes. */
     bool clean;             /* The node ended in order: nothing needs to be checked. */
-    bool keeps_range;       /* It is a replica, which gets the files of segment_range.h and start_marker.h. */
+    bool keeps_range;       /* It is a replica, which gets the files of segment_range.h and start_marker.c. */
     bool lacks_start;       /* No checkpoint has its log start offset, so the start marker counts. */
 };
 

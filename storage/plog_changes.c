@@ -28,10 +28,7 @@ struct plog_changes {
 static void free_change(struct queued_change *queued)
 {
     struct plog_change *change = &queued->change;
-    for (size_t i = 0; i < change->garbage.count; i++)
-        mem_free(change->garbage.items[i]);
-
-    vec_free(&change->garbage);
+    vec_free_with_items(&change->garbage);
     buf_free(&change->bytes);
     file_unref(change->file);
     mem_free(queued);

@@ -68,4 +68,16 @@ void plog_changes_join_flush(struct plog *log, struct plog_flush *flush);
 NODISCARD enum err plog_changes_await(const struct plog_flush *flush);
 void plog_changes_unref(struct plog_changes *changes); /* NULL is fine. */
 
+/* ---- start_marker.c ---- */
+
+struct plog;
+
+int64_t start_marker_parse(const char *name); /* It returns 0 for any other name. */
+
+/* For each file of a log that is being opened. Of several markers, the highest one counts. */
+void start_marker_take(struct plog *log, const char *name);
+
+/* After the log start offset has changed. The file follows on a background thread, without a sync. */
+void start_marker_save(struct plog *log);
+
 #endif

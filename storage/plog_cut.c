@@ -5,7 +5,6 @@
 #include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
 #include "storage/plog_tiered.h"
-#include "storage/start_marker.h"
 
 enum err plog_set_aside(struct plog *log, const char *path)
 {

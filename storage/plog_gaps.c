@@ -18,7 +18,6 @@
 #include "storage/plog.h"
 
 #include "common/crc32c.h"
-#include "common/cursor.h"
 #include "common/minmax.h"
 #include "storage/epochs_text.h"
 

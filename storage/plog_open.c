@@ -13,9 +13,9 @@
 
 #include "common/bugs.h"
 #include "storage/epochs_text.h"
+#include "storage/plog_changes.h"
 #include "storage/plog_holes.h"
 #include "storage/plog_rolling.h"
-#include "storage/start_marker.h"
 
 #include <stdio.h>
 

@@ -189,8 +189,6 @@ enum err plog_finish_swap(struct plog *log)
                   "recovering from a log compaction that a crash interrupted", "dir=%s", log->dir);
         err = finish(log, &left);
     }
-    for (size_t i = 0; i < left.names.count; i++)
-        mem_free(left.names.items[i]);
-    vec_free(&left.names);
+    vec_free_with_items(&left.names);
     return err;
 }

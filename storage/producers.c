@@ -224,10 +224,7 @@ void producers_expire(struct producers *producers, int64_t last_ms, int64_t hear
 
 void producers_clear(struct producers *producers)
 {
-    struct producer *producer;
-    for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
-        mem_free(producer);
-    map_free(&producers->by_id);
+    map_free_with_values(&producers->by_id);
     vec_free(&producers->open);
     vec_free(&producers->unreplicated);
     producers->gap_end = producers->unknown_before = 0;

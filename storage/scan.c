@@ -2,7 +2,6 @@
 #include "storage/segment.h"
 
 #include "common/crc32c.h"
-#include "common/cursor.h"
 
 enum { LARGE_BATCH = 4 * 1024 * 1024 };
 

@@ -1,6 +1,13 @@
-/* start_marker.c - see start_marker.h. */
-#include "storage/start_marker.h"
-
+/*
+ * start_marker.c - the empty file `OFFSET.start`, whose name is a log start offset within a segment.
+ *
+ * WHY. The checkpoint of the log start offsets stays behind when an operator moves a partition's directory,
+ * and the deleted records of its first segment would return. The marker moves with them, and cannot be taken
+ * for that of another topic. It counts only if the checkpoint has no entry, since Kafka and earlier releases
+ * do not keep it up to date. A rename needs no free space, and retention of whole segments leaves it alone.
+ *
+ * INVARIANTS. A log has at most one marker, which is never above its log start offset.
+ */
 #include "storage/plog_changes.h"
 
 #include <stdio.h>

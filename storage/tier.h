@@ -184,4 +184,12 @@ NODISCARD enum err tier_sweep(struct tier_access *access, struct tier_sweep *swe
  */
 NODISCARD enum err tier_sweep_topic(struct tier_access *access, struct tier_sweep *sweep);
 
+/* ---- tier_epochs.c ---- */
+
+/*
+ * As epochs_end_of(), for an epoch before that of the last remote batch. The offset is at least the log start
+ * offset. If the index that has it is lost, it is the end of that segment.
+ */
+NODISCARD enum err tier_find_epoch_end(struct tier_walk *walk, int32_t epoch, struct epoch_start *end);
+
 #endif

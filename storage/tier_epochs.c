@@ -1,5 +1,5 @@
-/* tier_epochs.c - see tier_epochs.h. */
-#include "storage/tier_epochs.h"
+/* tier_epochs.c - where a leader epoch ends in the remote segments. THREAD: as in tier.h. */
+#include "storage/tier.h"
 
 #include "common/minmax.h"
 

@@ -134,9 +134,7 @@ static enum err remove_listed(struct sweeping *sweeping, const char *prefix, con
         err = store->ops->remove(store, (const char *const *)sweeping->keys.items, sweeping->keys.count,
                                  &access->why);
     sweeping->sweep->removed += err ? 0 : (int64_t)sweeping->keys.count;
-    for (size_t i = 0; i < sweeping->keys.count; i++)
-        mem_free(sweeping->keys.items[i]);
-    vec_free(&sweeping->keys);
+    vec_free_with_items(&sweeping->keys);
     return err;
 }
 

@@ -7,7 +7,6 @@
 #include "storage/tier.h"
 
 #include "common/crc32c.h"
-#include "common/crc32c_append.h"
 
 enum { CRC_APPEND_BYTES_MIN = 32 * 1024 }; /* Below this, reading is faster than crc32c_append(). */
 

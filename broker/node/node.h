@@ -11,7 +11,6 @@
 #define BROKER_NODE_NODE_H
 
 #include "broker/base/metadata/former_topics.h"
-#include "broker/base/metadata/tiers.h"
 #include "broker/base/telemetry/telemetry.h"
 #include "broker/coordinators/coordinator/coordinator.h"
 #include "broker/core/cluster/dirs.h"

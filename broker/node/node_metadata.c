@@ -6,7 +6,6 @@
 #include "broker/base/metadata/rules.h"
 #include "broker/coordinators/group/group.h"
 #include "broker/coordinators/group/renamed_offsets.h"
-#include "broker/coordinators/group/replaced_topics.h"
 #include "broker/coordinators/share/ledger.h"
 #include "broker/core/cluster/access_rules.h"
 #include "broker/core/cluster/identity.h"

@@ -12,4 +12,9 @@ static inline int64_t clock_ms(clockid_t clock)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+/* ---- clock_lag.c ---- */
+
+void clock_lag_set(int64_t lag_ms);
+int64_t clock_lag_ms(void);
+
 #endif

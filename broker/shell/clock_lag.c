@@ -1,5 +1,5 @@
-/* clock_lag.c - see clock_lag.h. */
-#include "broker/shell/clock_lag.h"
+/* clock_lag.c - how far this machine's clock is behind the cluster's agreed time. THREAD: any. */
+#include "broker/shell/clock.h"
 
 #include "common/minmax.h"
 

@@ -32,12 +32,6 @@ static struct {
 
 static _Thread_local bool is_in_task; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 
-static struct str parent_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return (struct str){path, slash ? (int32_t)(slash - path) : 0};
-}
-
 /* The lock is released while the task runs. */
 static void run_first(struct queue *queue)
 {
@@ -87,7 +81,7 @@ void dir_tasks_await(const char *path)
         return;
 
     pthread_mutex_lock(&all.lock);
-    finish(parent_of(path));
+    finish(path_directory(path));
     finish(str_of(path));
     pthread_mutex_unlock(&all.lock);
 }
@@ -105,7 +99,7 @@ void dir_tasks_await_below(const char *path)
         vec_push(&dirs, mem_copy_text(dir.data, (size_t)dir.size));
 
     for (size_t i = 0; i < dirs.count; i++) {
-        if (str_is(parent_of(dirs.items[i]), path))
+        if (str_is(path_directory(dirs.items[i]), path))
             finish(str_of(dirs.items[i]));
         mem_free(dirs.items[i]);
     }
@@ -137,10 +131,10 @@ static void free_job(struct job *job)
 /* Under the lock. A disk that hangs holds up only the tasks of its own log directory. */
 static const void *lane_of(const char *dir)
 {
-    void *lane = map_get_str(&all.lanes, parent_of(dir));
+    void *lane = map_get_str(&all.lanes, path_directory(dir));
     if (!lane) {
         lane = mem_alloc(1);
-        map_put_str(&all.lanes, parent_of(dir), lane);
+        map_put_str(&all.lanes, path_directory(dir), lane);
     }
     return lane;
 }

@@ -71,12 +71,6 @@ static void unlock(void)
 
 /* ---- paths; all under the mutex ---- */
 
-static struct str directory_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return (struct str){path, slash ? (int32_t)(slash - path) : 0};
-}
-
 static bool is_metadata(const char *path)
 {
     return strstr(path, "/" METADATA_TOPIC "-0/") || text_ends_with(path, "/" METADATA_TOPIC "-0");
@@ -85,20 +79,20 @@ static bool is_metadata(const char *path)
 static void set_path(struct cached_file *file, const char *path)
 {
     if (file->path) {
-        struct list *siblings = map_get_str(&cache.directories, directory_of(file->path));
+        struct list *siblings = map_get_str(&cache.directories, path_directory(file->path));
         list_unlink(&file->sibling);
         if (list_empty(siblings))
-            mem_free(map_remove_str(&cache.directories, directory_of(file->path)));
+            mem_free(map_remove_str(&cache.directories, path_directory(file->path)));
         mem_free(file->path);
     }
     file->path = path ? mem_copy_text(path, strlen(path)) : NULL;
     if (!path)
         return;
-    struct list *siblings = map_get_str(&cache.directories, directory_of(path));
+    struct list *siblings = map_get_str(&cache.directories, path_directory(path));
     if (!siblings) {
         siblings = mem_alloc(sizeof *siblings);
         list_init(siblings);
-        map_put_str(&cache.directories, directory_of(path), siblings);
+        map_put_str(&cache.directories, path_directory(path), siblings);
     }
     list_push(siblings, &file->sibling);
 }
@@ -106,7 +100,7 @@ static void set_path(struct cached_file *file, const char *path)
 /* Is `path` that of `name`, or of a file in the directory `name`? */
 static bool is_at(const char *path, const char *name)
 {
-    return name && (strcmp(path, name) == 0 || str_is(directory_of(path), name));
+    return name && (strcmp(path, name) == 0 || str_is(path_directory(path), name));
 }
 
 static bool is_changing(const char *path)
@@ -125,7 +119,7 @@ typedef VEC(struct cached_file *) file_list;
 static file_list find_at(const char *name)
 {
     file_list found = {0};
-    const struct str directories[] = {directory_of(name), str_of(name)};
+    const struct str directories[] = {path_directory(name), str_of(name)};
     for (size_t i = 0; i < countof(directories); i++) {
         struct list *siblings = map_get_str(&cache.directories, directories[i]);
         for (struct list *link = siblings ? siblings->next : NULL; link != siblings; link = link->next) {

@@ -24,6 +24,8 @@
 #define BROKER_SHELL_FILE_CACHE_H
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
 
 struct file_cache_limits {
     int open_max;
@@ -68,5 +70,10 @@ bool file_cache_make_room(const char *path);
 int file_cache_yield_to(int fd);
 
 int file_cache_check(void); /* Verifies the invariants; returns how many descriptors the limits count. */
+
+/* ---- send_file.c ---- */
+
+/* As sendfile(2): how many bytes were sent, 0 at the end of the file, or -1 with errno. */
+ssize_t send_file(int socket, struct cached_file *file, int64_t pos, size_t size);
 
 #endif

@@ -54,17 +54,12 @@ static enum err kind_of(int error)
     }
 }
 
-static enum err err_of(int error)
+enum err shell_file_error(int error)
 {
     enum err err = kind_of(error);
     if (err == ERR_FULL)
         __atomic_add_fetch(&shell_disk.denials, 1, __ATOMIC_RELAXED);
     return err;
-}
-
-enum err shell_file_error(int error)
-{
-    return err_of(error);
 }
 
 struct cached_file *shell_file_cached(struct file *file)
@@ -100,7 +95,7 @@ static enum err read_fd(int fd, int64_t pos, void *data, size_t size, size_t *go
         if (part == 0)
             break;
         if (part < 0 && errno != EINTR)
-            return err_of(errno);
+            return shell_file_error(errno);
         if (part > 0)
             *got += (size_t)part;
     }
@@ -112,7 +107,7 @@ static enum err file_read(struct file *file, int64_t pos, void *data, size_t siz
     int fd = acquire(file);
     *got = 0;
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     enum err err = read_fd(fd, pos, data, size, got);
     release(file);
     return err;
@@ -122,13 +117,13 @@ static enum err file_write(struct file *file, int64_t pos, const void *data, siz
 {
     int fd = acquire(file);
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     enum err err = OK;
     last_write_forget(last_write_of(file));
     for (size_t done = 0; done < size && !err;) {
         ssize_t part = pwrite(fd, (const char *)data + done, size - done, pos + (int64_t)done);
         if (part < 0 && errno != EINTR)
-            err = err_of(errno);
+            err = shell_file_error(errno);
         if (part > 0)
             done += (size_t)part;
     }
@@ -144,9 +139,9 @@ static enum err file_truncate(struct file *file, int64_t size)
 {
     int fd = acquire(file);
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     last_write_forget(last_write_of(file));
-    enum err err = ftruncate(fd, size) ? err_of(errno) : OK;
+    enum err err = ftruncate(fd, size) ? shell_file_error(errno) : OK;
     release(file);
     return err;
 }
@@ -249,7 +244,7 @@ static enum err passing_read(struct file *file, int64_t pos, void *data, size_t 
     int fd = acquire(file);
     *got = 0;
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* Or the kernel reads ahead, and what it brings in stays. */
     while (*got < size && more && !err) {
         unsigned char resident[PASSING_PAGES];
@@ -327,7 +322,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
     int mode = (flags & FILE_READ_ONLY ? O_RDONLY : O_RDWR) | (flags & FILE_CREATE ? O_CREAT : 0);
     struct cached_file *cached = file_cache_open(path, mode);
     if (!cached)
-        return err_of(errno);
+        return shell_file_error(errno);
     int fd = flags & FILE_FRESH ? file_cache_acquire(cached) : -1;
     if (fd >= 0) {
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
@@ -348,7 +343,7 @@ static enum err disk_rename(struct disk *disk, const char *from, const char *to)
     (void)disk;
     dir_tasks_await(from);
     dir_tasks_await(to);
-    return file_jobs_rename(from, to) ? err_of(errno) : OK;
+    return file_jobs_rename(from, to) ? shell_file_error(errno) : OK;
 }
 
 /* A file system without hard links fails in many ways, and a copy shows whether the disk is to blame. */
@@ -364,7 +359,7 @@ static enum err disk_remove(struct disk *disk, const char *path)
 {
     (void)disk;
     dir_tasks_await(path);
-    return file_cache_remove(path) ? err_of(errno) : OK;
+    return file_cache_remove(path) ? shell_file_error(errno) : OK;
 }
 
 static enum err disk_make_dir(struct disk *disk, const char *path)
@@ -376,14 +371,14 @@ static enum err disk_make_dir(struct disk *disk, const char *path)
     if (mkdir(part, file_mode_for_dir(part)) == 0 || errno == EEXIST)
         return OK;
     if (errno != ENOENT)
-        return err_of(errno);
+        return shell_file_error(errno);
     for (char *slash = strchr(part + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(part, 0755) && errno != EEXIST)
-            return err_of(errno);
+            return shell_file_error(errno);
         *slash = '/';
     }
-    return mkdir(part, file_mode_for_dir(part)) && errno != EEXIST ? err_of(errno) : OK;
+    return mkdir(part, file_mode_for_dir(part)) && errno != EEXIST ? shell_file_error(errno) : OK;
 }
 
 static enum err disk_sync_dir(struct disk *disk, const char *path)
@@ -392,7 +387,7 @@ static enum err disk_sync_dir(struct disk *disk, const char *path)
     dir_tasks_await(path);
     int fd = file_cache_open_briefly(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     int status = fsync(fd);
     close(fd);
     file_cache_refill();
@@ -420,7 +415,7 @@ static enum err disk_list(struct disk *disk, const char *path, void (*each)(void
         count = scandir(path, &names, no_dots, by_bytes);
     file_cache_refill();
     if (count < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     for (int i = 0; i < count; i++) {
         each(context, names[i]->d_name);
         free(names[i]);
@@ -448,7 +443,7 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     struct statvfs status;
     (void)disk;
     if (statvfs(path, &status))
-        return err_of(errno);
+        return shell_file_error(errno);
     if (status.f_blocks == 0) { /* It has no limit, or does not tell: ramfs, some of FUSE. */
         *total = *free_bytes = (int64_t)1 << 50;
         return OK;
@@ -463,7 +458,7 @@ static enum err disk_inodes(struct disk *disk, const char *path, int64_t *total,
     struct statvfs status;
     (void)disk;
     if (statvfs(path, &status))
-        return err_of(errno);
+        return shell_file_error(errno);
 
     bool always_says_none = status.f_favail == 0 && !lacks_inodes(path, &status);
     if (status.f_files == 0 || status.f_files > INT64_MAX || always_says_none)
@@ -487,7 +482,7 @@ static enum err disk_sync_all(struct disk *disk, const char *path)
     dir_tasks_await_below(path);
     int fd = file_cache_open_briefly(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
-        return err_of(errno);
+        return shell_file_error(errno);
     enum err err = syncfs(fd) ? ERR_IO : OK;
     close(fd);
     return err;

@@ -1,5 +1,5 @@
-/* heap.c - see heap.h. */
-#include "broker/shell/heap.h"
+/* heap.c - keeps the C library from returning the buffers of large requests to the kernel after each use. */
+#include "broker/shell/process_memory.h"
 
 #include "common/mem.h"
 

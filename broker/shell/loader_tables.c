@@ -1,6 +1,12 @@
-/* loader_tables.c - see loader_tables.h. */
+/*
+ * loader_tables.c - takes what only the start has needed of the shared libraries out of the resident memory.
+ *
+ * WHY. The dynamic loader reads their symbol and relocation tables once, and runs their constructors. Those
+ * pages stay mapped: 2 MB, most of it OpenSSL's. They are unchanged pages of files, so whatever is used later
+ * is mapped again.
+ */
 #define _GNU_SOURCE
-#include "broker/shell/loader_tables.h"
+#include "broker/shell/process_memory.h"
 
 #include <link.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
-/* send_file.c - see send_file.h. */
-#include "broker/shell/send_file.h"
+/* send_file.c - part of a file to a socket: by sendfile(), or by a copy where the file system has none. */
+#include "broker/shell/file_cache.h"
 
 #include "common/minmax.h"
 

@@ -3,7 +3,6 @@
 #include "broker/shell/shell.h"
 
 #include "broker/shell/clock.h"
-#include "broker/shell/clock_lag.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/file_jobs.h"
 #include "broker/shell/handshakes.h"

@@ -5,7 +5,6 @@
 #include "broker/shell/mailbox.h"
 #include "broker/shell/prefetch.h"
 #include "broker/shell/resolver.h"
-#include "broker/shell/send_file.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/tcp.h"
 #include "broker/shell/tls.h"

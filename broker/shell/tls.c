@@ -537,8 +537,3 @@ struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char 
 {
     return wrap(tls, below, host, base);
 }
-
-struct socket *tls_connect(struct tls *tls, struct socket *below, const char *host)
-{
-    return wrap(tls, below, host, tls->owner.base);
-}

@@ -1,7 +1,7 @@
 /*
  * tls.h - TLS over any socket of common/env.h, with the settings ssl.* of Kafka.
  *
- * WHY A LAYER. What tls_accept() and tls_connect() yield is an ordinary `struct socket`: the node does not
+ * WHY A LAYER. What tls_accept() and tls_connect_on() yield is an ordinary `struct socket`: the node does not
  * notice the difference, except that it is told who the other side has proved to be. Below is an ordinary
  * socket as well.
  *
@@ -75,8 +75,7 @@ bool tls_peer_times(struct socket *socket, int64_t *begin_ms, int64_t *end_ms);
 struct socket *tls_accept(struct tls *tls, struct socket *below);
 /* The same, with a handshake that waits for its turns (handshakes.h). `internal`: it is no Kafka client. */
 struct socket *tls_accept_on(struct tls *tls, struct socket *below, struct shell *shell, bool internal);
-struct socket *tls_connect(struct tls *tls, struct socket *below, const char *host);
-/* The same on any event loop. The owner's callbacks run on the loop that has the socket. */
+/* On any event loop. The owner's callbacks run on the loop that has the socket. */
 struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char *host,
                               struct event_base *base);
 

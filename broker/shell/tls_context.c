@@ -5,8 +5,6 @@
 #include "broker/shell/tls_expiry.h"
 #include "common/timers.h"
 
-#include <stdio.h>
-
 static bool make_context(struct tls *tls)
 {
     bool server = tls->side == TLS_SERVER;

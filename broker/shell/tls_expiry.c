@@ -1,7 +1,7 @@
 /* tls_expiry.c - see tls_expiry.h. */
 #include "broker/shell/tls_expiry.h"
 
-#include "broker/shell/clock_lag.h"
+#include "broker/shell/clock.h"
 #include "common/minmax.h"
 
 #include <string.h>

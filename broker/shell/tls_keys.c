@@ -7,7 +7,6 @@
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
-#include <stdio.h>
 #include <sys/stat.h>
 
 enum { STORE_SIZE_MAX = 16 * 1024 * 1024 };

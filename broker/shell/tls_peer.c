@@ -1,7 +1,7 @@
 /* tls_peer.c - see tls_peer.h. */
 #include "broker/shell/tls_peer.h"
 
-#include "broker/shell/clock_lag.h"
+#include "broker/shell/clock.h"
 #include "broker/shell/tls_parts.h"
 
 #include <openssl/err.h>

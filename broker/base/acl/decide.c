@@ -1,10 +1,6 @@
 /* decide.c - may he? See acl.h. */
 #include "broker/base/acl/acl.h"
 
-#include "common/check.h"
-
-#include <stdlib.h>
-
 #define STANDARD "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 #define USER_TYPE "User:"
 enum { USER_TYPE_SIZE = sizeof USER_TYPE - 1 };

@@ -3,15 +3,10 @@
 
 #include "common/address.h"
 
-static bool has(struct str text, char c)
-{
-    return text.size > 0 && memchr(text.data, c, (size_t)text.size);
-}
-
 /* "10.1.2.3", "10.1.0.0/16", "2001:db8::/32". Yields how many bits count; -1: it is none of these. */
 static int parse(struct str text, struct address *address)
 {
-    const char *slash = has(text, '/') ? memchr(text.data, '/', (size_t)text.size) : NULL;
+    const char *slash = str_has_char(text, '/') ? memchr(text.data, '/', (size_t)text.size) : NULL;
     int32_t size = slash ? (int32_t)(slash - text.data) : text.size;
     int bits = 0, digits = 0;
     *address = address_parse((struct str){text.data, size});
@@ -30,7 +25,8 @@ bool acl_host_fits(struct str pattern, struct str host)
     struct address net, one;
     if (str_eq(pattern, host) || str_is(pattern, "*"))
         return true;
-    if (!has(pattern, '/') && !has(pattern, ':')) /* An address of IPv4 is written in one way. */
+    /* An address of IPv4 is written in one way. */
+    if (!str_has_char(pattern, '/') && !str_has_char(pattern, ':'))
         return false;
     int bits = parse(pattern, &net);
     if (bits < 0 || parse(host, &one) < 0 || net.size != one.size)
@@ -44,5 +40,5 @@ bool acl_host_fits(struct str pattern, struct str host)
 bool acl_host_good(struct str pattern)
 {
     struct address net;
-    return !has(pattern, '/') || parse(pattern, &net) >= 0;
+    return !str_has_char(pattern, '/') || parse(pattern, &net) >= 0;
 }

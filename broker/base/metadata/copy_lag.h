@@ -2,7 +2,7 @@
  * copy_lag.h - the configs remote.copy.lag.ms and remote.copy.lag.bytes, which delay a tiered topic's
  * uploads.
  *
- * tier/lag.h applies them to a log. PURE. SPEC: KIP-1241; LogConfig and DynamicLogConfig of Kafka 4.4.
+ * tier/lag.c applies them to a log. PURE. SPEC: KIP-1241; LogConfig and DynamicLogConfig of Kafka 4.4.
  */
 #ifndef BROKER_METADATA_COPY_LAG_H
 #define BROKER_METADATA_COPY_LAG_H

@@ -10,7 +10,7 @@
  *
  *   RESOURCE_DELETED_TOPIC, under the topic's present name
  *     "name", "time.ms", "principal"   of the deletion, while the topic is deleted
- *     "had:NAME"                       the metadata offset at which it lost this name; see txn/namesakes.h
+ *     "had:NAME"                       the metadata offset at which it lost this name; see txn/namesakes.c
  *   RESOURCE_DELETED_TOPIC, without a name
  *     "default.ms"                     the default of deleted.topic.retention.ms; only new clusters have one
  *     "full.disk"                      the last topic whose wait a full disk has ended, as a sentence

@@ -168,10 +168,7 @@ static size_t config_key(int32_t type, struct str name, char key[CONFIG_KEY_MAX]
 
 static void config_set_free(struct config_set *set)
 {
-    char *value;
-    for (size_t at = 0; map_next(&set->values, &at, &value);)
-        mem_free(value);
-    map_free(&set->values);
+    map_free_with_values(&set->values);
     mem_free(set->name);
     mem_free(set);
 }

@@ -6,7 +6,6 @@
 #include "broker/base/metadata/reach.h"
 #include "common/bugs.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /* It runs for each config of each partition, for which snprintf() is too slow. */

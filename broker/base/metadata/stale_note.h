@@ -3,7 +3,7 @@
  *
  *     FIRST-LAST END [BROKER_EPOCH...]
  *
- * The leader writes it without broker epochs. A replica that has removed those keys (mirror/recopy.h) sends
+ * The leader writes it without broker epochs. A replica that has removed those keys (mirror/recopy.c) sends
  * it with its own, which the controller adds. A restart voids that entry, as the log may have been replaced.
  *
  * PURE.

@@ -14,14 +14,6 @@ void admission_set(struct admission_limit *limit, int64_t most, int64_t per_seco
     rate_set(&limit->rate, per_second > 1 ? (double)per_second : 1, SAVED_S, now_ms);
 }
 
-static void free_hosts(struct map *hosts)
-{
-    char *ip;
-    for (size_t at = 0; map_next(hosts, &at, &ip);)
-        mem_free(ip);
-    map_free(hosts);
-}
-
 static void apply_overrides(struct admission *admission)
 {
     struct str item, host;
@@ -63,7 +55,7 @@ void admission_override(struct admission *admission, const char *overrides)
         if (ip)
             map_put_str(&kept, host, ip);
     }
-    free_hosts(&admission->hosts);
+    map_free_with_values(&admission->hosts);
     admission->hosts = kept;
     admission->hosts_changed = true;
     apply_overrides(admission);
@@ -155,7 +147,7 @@ void admission_free(struct admission *admission)
 {
     mem_free(admission->overrides);
     admission->overrides = NULL;
-    free_hosts(&admission->hosts);
+    map_free_with_values(&admission->hosts);
     map_free(&admission->ips);
     map_free(&admission->ip_limits);
 }

@@ -41,7 +41,7 @@ struct admission {
     struct map ips;       /* Address -> how many come from there. */
     char *overrides;      /* max.connections.per.ip.overrides */
     struct map hosts;     /* Name in there -> its address as text, once it is known. */
-    bool hosts_changed;   /* The shell looks them up anew: see server/hosts.h. */
+    bool hosts_changed;   /* The shell looks them up anew: see server/hosts.c. */
 };
 
 void admission_set(struct admission_limit *limit, int64_t most, int64_t per_second, int64_t now_ms);

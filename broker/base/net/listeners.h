@@ -11,6 +11,11 @@ enum { LISTENERS_MAX = 16, HOST_MAX = 256 };
 
 enum { SECURITY_PLAINTEXT, SECURITY_SSL, SECURITY_SASL_PLAINTEXT, SECURITY_SASL_SSL };
 
+static inline bool security_has_tls(int security)
+{
+    return security == SECURITY_SSL || security == SECURITY_SASL_SSL;
+}
+
 struct listener {
     char name[64];
     char host[HOST_MAX];       /* To bind; empty: all addresses. */

@@ -168,8 +168,5 @@ struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quo
 
 void quotas_free(struct quotas *quotas)
 {
-    struct rate *rate;
-    for (size_t at = 0; map_next(&quotas->rates, &at, &rate);)
-        mem_free(rate);
-    map_free(&quotas->rates);
+    map_free_with_values(&quotas->rates);
 }

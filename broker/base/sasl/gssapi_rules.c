@@ -169,14 +169,9 @@ struct mapping {
     const char *failure;
 };
 
-static bool has_byte(struct str text, char byte)
-{
-    return text.size > 0 && memchr(text.data, byte, (size_t)text.size);
-}
-
 static bool is_simple(struct str text)
 {
-    return !has_byte(text, '/') && !has_byte(text, '@');
+    return !str_has_char(text, '/') && !str_has_char(text, '@');
 }
 
 static bool is_utf8(struct str text)
@@ -256,7 +251,7 @@ const char *gssapi_rules_apply(const struct gssapi_rules *rules, struct gssapi_n
     struct mapping mapping = {.default_realm = name.default_realm, .steps = STEPS_MAX};
     if (name.principal.size > GSSAPI_NAME_SIZE_MAX || !is_utf8(name.principal))
         return "the principal is too long, or is not UTF-8";
-    if (!has_byte(name.principal, '@')) {
+    if (!str_has_char(name.principal, '@')) {
         buf_put(user, name.principal.data, (size_t)name.principal.size);
         return NULL;
     }

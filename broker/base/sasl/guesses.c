@@ -45,8 +45,5 @@ bool guesses_is_marked(const struct guesses *guesses, struct str ip, int64_t now
 
 void guesses_free(struct guesses *guesses)
 {
-    struct rate *rate;
-    for (size_t at = 0; map_next(&guesses->rates, &at, &rate);)
-        mem_free(rate);
-    map_free(&guesses->rates);
+    map_free_with_values(&guesses->rates);
 }

@@ -147,10 +147,7 @@ const char *jaas_option(const struct jaas *jaas, const char *name)
 
 void jaas_free(struct jaas *jaas)
 {
-    char *value;
-    for (size_t at = 0; map_next(&jaas->options, &at, &value);)
-        mem_free(value);
-    map_free(&jaas->options);
+    map_free_with_values(&jaas->options);
 }
 
 static void put_quoted(struct buf *out, struct str text)

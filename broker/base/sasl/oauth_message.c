@@ -7,11 +7,6 @@
 
 #define SEPARATOR "\001"
 
-static bool is_letter(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
 static bool is_value_char(char c)
 {
     return (c >= ' ' && c <= '~') || c == '\t' || c == '\r' || c == '\n';
@@ -19,7 +14,7 @@ static bool is_value_char(char c)
 
 static bool is_token_char(char c)
 {
-    return is_letter(c) || (c >= '0' && c <= '9') || (c && strchr("-_~+/.", c));
+    return char_is_letter(c) || (c >= '0' && c <= '9') || (c && strchr("-_~+/.", c));
 }
 
 static bool is_user_char(char c)
@@ -66,7 +61,7 @@ static bool take_header(struct str *rest, struct str *user)
 static bool take_pairs(struct str *rest, struct str *auth)
 {
     while (!str_take_prefix(rest, SEPARATOR)) {
-        struct str name = take_while(rest, is_letter);
+        struct str name = take_while(rest, char_is_letter);
         if (str_empty(name) || !str_take_prefix(rest, "="))
             return false;
         struct str value = take_while(rest, is_value_char);
@@ -86,7 +81,8 @@ enum err oauth_message_parse(struct str text, struct oauth_message *message, str
         buf_printf(why, "the OAUTHBEARER message does not follow RFC 7628");
         return ERR_INVALID;
     }
-    bool is_bearer = str_is_any_case(take_while(&auth, is_letter), "bearer") && str_take_prefix(&auth, " ");
+    bool is_bearer =
+        str_is_any_case(take_while(&auth, char_is_letter), "bearer") && str_take_prefix(&auth, " ");
     while (str_take_prefix(&auth, " "))
         continue;
     if (!is_bearer || !oauth_message_is_token(auth)) {
@@ -107,7 +103,7 @@ void oauth_message_put(struct buf *out, struct str token, const struct buf *exte
 bool oauth_message_put_extension(struct buf *extensions, struct str name, struct str value)
 {
     struct str name_rest = name, value_rest = value;
-    if (str_empty(take_while(&name_rest, is_letter)) || name_rest.size > 0 || str_is(name, "auth") ||
+    if (str_empty(take_while(&name_rest, char_is_letter)) || name_rest.size > 0 || str_is(name, "auth") ||
         str_empty(take_while(&value_rest, is_value_char)) || value_rest.size > 0)
         return false;
     buf_printf(extensions, "%.*s=%.*s" SEPARATOR, STR_ARG(name), STR_ARG(value));

@@ -1,6 +1,5 @@
 /* oauth_settings.c - see oauth.h. */
 #include "broker/base/sasl/jaas.h"
-#include "broker/base/sasl/jwt.h"
 #include "broker/base/sasl/oauth.h"
 #include "common/logger.h"
 #include "common/oauth.h"

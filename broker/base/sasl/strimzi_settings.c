@@ -1,7 +1,6 @@
 /* strimzi_settings.c - see strimzi.h. The defaults are Strimzi's. */
 #include "broker/base/sasl/oauth_message.h"
 #include "broker/base/sasl/strimzi.h"
-#include "common/config.h"
 #include "common/crypto.h"
 #include "common/logger.h"
 #include "common/minmax.h"

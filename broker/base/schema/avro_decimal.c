@@ -82,11 +82,6 @@ struct decimal {
     bool is_negative;
 };
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool read_exponent(const char *at, const char *end, int64_t *exponent)
 {
     bool is_negative = at < end && *at == '-';
@@ -95,7 +90,7 @@ static bool read_exponent(const char *at, const char *end, int64_t *exponent)
         return false;
 
     int64_t value = 0;
-    for (; at < end && is_digit(*at); at++)
+    for (; at < end && char_is_digit(*at); at++)
         value = value * 10 + (*at - '0');
 
     *exponent += is_negative ? -value : value;
@@ -110,7 +105,7 @@ static bool read_digits(struct str text, struct decimal *number)
 
     bool has_point = false, has_digit = false;
     int64_t zeros = 0; /* Since the last other digit. */
-    for (; at < end && (is_digit(*at) || (*at == '.' && !has_point)); at++) {
+    for (; at < end && (char_is_digit(*at) || (*at == '.' && !has_point)); at++) {
         if (*at == '.') {
             has_point = true;
             continue;

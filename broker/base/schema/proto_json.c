@@ -17,11 +17,6 @@ const char *proto_wire_key(enum proto_wire_type type)
     return KEYS[type];
 }
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static void put_fraction(struct buf *out, int32_t nanos)
 {
     if (nanos % 1000)
@@ -91,7 +86,7 @@ static int32_t read_fraction(struct cursor *in)
         return 0;
 
     int32_t nanos = 0, unit = SECOND_NANOS;
-    for (in->at++; cursor_left(in) && is_digit((char)*in->at); in->at++) {
+    for (in->at++; cursor_left(in) && char_is_digit((char)*in->at); in->at++) {
         unit /= 10;
         in->bad |= !unit && *in->at != '0';
         nanos += (*in->at - '0') * unit;
@@ -123,8 +118,8 @@ static bool read_duration(struct str text, struct buf *out)
     int64_t sign = cursor_left(&in) && *in.at == '-' ? -1 : 1, seconds = 0;
     in.at += sign < 0;
 
-    in.bad = !cursor_left(&in) || !is_digit((char)*in.at);
-    while (cursor_left(&in) && is_digit((char)*in.at) && seconds <= DURATION_SECONDS_MAX)
+    in.bad = !cursor_left(&in) || !char_is_digit((char)*in.at);
+    while (cursor_left(&in) && char_is_digit((char)*in.at) && seconds <= DURATION_SECONDS_MAX)
         seconds = seconds * 10 + (*in.at++ - '0');
 
     put_unless_zero(out, 1, sign * seconds);
@@ -144,7 +139,7 @@ static bool read_decimal(struct str text, struct buf *out)
             return false;
 
         scale += has_point;
-        precision += is_digit(c) && (precision || c != '0');
+        precision += char_is_digit(c) && (precision || c != '0');
         has_point |= c == '.';
     }
 
@@ -161,7 +156,7 @@ static bool read_decimal(struct str text, struct buf *out)
 
 static bool is_path_character(char c)
 {
-    return (c >= 'a' && c <= 'z') || is_digit(c) || c == '.';
+    return (c >= 'a' && c <= 'z') || char_is_digit(c) || c == '.';
 }
 
 bool proto_mask_put(struct str path, struct buf *out)

@@ -10,11 +10,6 @@
 
 enum { QUOTED_MAX = 40, NO_DIGIT = 99, CODE_MAX = 0x10ffff };
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_letter(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
@@ -22,7 +17,7 @@ static bool is_letter(char c)
 
 static unsigned digit_value(char c)
 {
-    if (is_digit(c))
+    if (char_is_digit(c))
         return (unsigned)(c - '0');
 
     char lower = (char)(c | 0x20);
@@ -80,7 +75,8 @@ static void scan_word(struct proto_lexer *lexer)
 {
     /* Confluent stores names with dashes, although no compiler takes them. */
     bool allows_dash = !proto_is_strict(lexer->build);
-    while (is_letter(peek(lexer, 0)) || is_digit(peek(lexer, 0)) || (allows_dash && peek(lexer, 0) == '-'))
+    while (is_letter(peek(lexer, 0)) || char_is_digit(peek(lexer, 0)) ||
+           (allows_dash && peek(lexer, 0) == '-'))
         lexer->pos++;
 }
 
@@ -89,7 +85,7 @@ static void scan_number(struct proto_lexer *lexer)
     for (char before = '\0';; before = peek(lexer, 0), lexer->pos++) {
         char c = peek(lexer, 0);
         bool is_exponent_sign = (c == '+' || c == '-') && (before == 'e' || before == 'E');
-        if (!is_digit(c) && !is_letter(c) && c != '.' && !is_exponent_sign)
+        if (!char_is_digit(c) && !is_letter(c) && c != '.' && !is_exponent_sign)
             return;
     }
 }
@@ -113,7 +109,7 @@ static enum proto_token scan_token(struct proto_lexer *lexer)
         scan_word(lexer);
         return PROTO_TOKEN_WORD;
     }
-    if (is_digit(c) || (c == '.' && is_digit(peek(lexer, 1)))) {
+    if (char_is_digit(c) || (c == '.' && char_is_digit(peek(lexer, 1)))) {
         scan_number(lexer);
         return PROTO_TOKEN_NUMBER;
     }
@@ -335,7 +331,7 @@ bool proto_is_name(struct str text)
     int32_t first = char_at(text, 0) == '.';
     for (int32_t i = first; i < text.size; i++) {
         char c = text.data[i];
-        if (!is_letter(c) && (starts_word || (!is_digit(c) && c != '.')))
+        if (!is_letter(c) && (starts_word || (!char_is_digit(c) && c != '.')))
             return false;
         starts_word = c == '.';
     }
@@ -374,7 +370,7 @@ static bool read_magnitude(struct str text, double *real)
         *real = (text.data[0] | 0x20) == 'n' ? NAN : INFINITY;
         return true;
     }
-    if (text.size > PROTO_NAME_MAX || !(is_digit(char_at(text, 0)) || char_at(text, 0) == '.'))
+    if (text.size > PROTO_NAME_MAX || !(char_is_digit(char_at(text, 0)) || char_at(text, 0) == '.'))
         return false;
     if (proto_read_integer(text, &integer)) {
         *real = (double)integer.magnitude;

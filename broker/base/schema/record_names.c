@@ -1,5 +1,5 @@
-/* record_names.c - see record_names.h. */
-#include "broker/base/schema/record_names.h"
+/* record_names.c - the names under which the record name strategies may register a schema. PURE. */
+#include "broker/base/schema/schema.h"
 
 #include "broker/base/schema/proto_model.h"
 

@@ -102,4 +102,13 @@ struct schema_input {
 NODISCARD enum err schema_encode(const struct schema *schema, const struct schema_input *input,
                                  struct buf *out, struct buf *why);
 
+/* ---- record_names.c ---- */
+
+/*
+ * Visits schema_name(), unless that is empty. For Protobuf it visits every message of the file instead,
+ * because a serializer names the subject after the message that it writes.
+ */
+void schema_each_record_name(const struct schema *schema, void (*visit)(void *context, struct str name),
+                             void *context);
+
 #endif

@@ -22,19 +22,14 @@ struct reading {
 
 /* ---- names ---- */
 
-static bool is_letter(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
 /* false: there is nothing left of it, or too much. */
 static bool clean(const char *from, char *to, size_t room)
 {
     size_t size = 0;
-    while (*from && !is_letter(*from)) /* Prometheus keeps "__" for itself. */
+    while (*from && !char_is_letter(*from)) /* Prometheus keeps "__" for itself. */
         from++;
     for (; *from && size < room; from++)
-        to[size++] = (char)(is_letter(*from) || (*from >= '0' && *from <= '9') ? *from : '_');
+        to[size++] = (char)(char_is_letter(*from) || (*from >= '0' && *from <= '9') ? *from : '_');
     if (size == 0 || size == room)
         return false;
     to[size] = '\0';

@@ -170,4 +170,10 @@ struct shard_wait {
 };
 void coordinator_wait(struct shard *shard, struct shard_wait *wait);
 
+/* ---- coordinator_check.c ---- */
+
+struct coordinators;
+
+void coordinators_check(const struct coordinators *coordinators);
+
 #endif

@@ -1,6 +1,6 @@
-/* coordinator_check.c - see coordinator_check.h. */
-#include "broker/coordinators/coordinator/coordinator_check.h"
-
+/*
+ * coordinator_check.c - the invariants that all coordinators share; see node_check().
+ */
 #include "broker/coordinators/coordinator/coordinator.h"
 
 /* The state is valid only in the leader epoch in which it was loaded. */

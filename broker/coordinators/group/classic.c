@@ -52,7 +52,7 @@ static void complete_join(struct group *group)
     if (!empty && !elect_leader(group)) { /* Static members alone, and none is back yet. */
         enum { LEAST_MS = 100 }; /* However little time they ask for, the node has other things to do. */
         int32_t ms = longest_rebalance(group);
-        timer_set(timers_of(group), &classic->phase, now_ms(group) + (ms > LEAST_MS ? ms : LEAST_MS));
+        timer_set(timers_of(group), &classic->phase, group_now(group) + (ms > LEAST_MS ? ms : LEAST_MS));
         return;
     }
     const char *chosen = empty ? NULL : classic_choose(group);
@@ -76,7 +76,7 @@ static void complete_join(struct group *group)
             classic_heard(member);
         classic_answer_join(member, KE_NONE);
     }
-    timer_set(timers_of(group), &classic->phase, now_ms(group) + longest_rebalance(group));
+    timer_set(timers_of(group), &classic->phase, group_now(group) + longest_rebalance(group));
 }
 
 static void complete_if_all_joined(struct group *group)
@@ -112,11 +112,11 @@ static void prepare(struct group *group, const char *reason, const struct classi
         classic->more_came = false;
         classic->delay_ms = delay;
         classic->delay_left_ms = left > 0 ? left : 0;
-        timer_set(timers_of(group), &classic->phase, now_ms(group) + delay);
+        timer_set(timers_of(group), &classic->phase, group_now(group) + delay);
     } else if (all_joined(group)) {
         complete_join(group);
     } else {
-        timer_set(timers_of(group), &classic->phase, now_ms(group) + longest_rebalance(group));
+        timer_set(timers_of(group), &classic->phase, group_now(group) + longest_rebalance(group));
     }
 }
 
@@ -140,7 +140,7 @@ void classic_on_phase(struct timer *timer)
     struct classic *classic = container_of(timer, struct classic, phase);
     struct group *group = container_of(classic, struct group, classic);
     if (!coordinator_writable(group->groups->shard)) {
-        timer_set(timers_of(group), timer, now_ms(group) + 1000);
+        timer_set(timers_of(group), timer, group_now(group) + 1000);
     } else if (classic->state != CLASSIC_PREPARING) {
         end_of_sync_phase(group);
     } else if (classic->first_phase && classic->more_came && classic->delay_left_ms > 0) {
@@ -148,7 +148,7 @@ void classic_on_phase(struct timer *timer)
             classic->delay_ms < classic->delay_left_ms ? classic->delay_ms : classic->delay_left_ms;
         classic->more_came = false;
         classic->delay_left_ms -= next;
-        timer_set(timers_of(group), timer, now_ms(group) + next);
+        timer_set(timers_of(group), timer, group_now(group) + next);
     } else {
         classic->first_phase = false;
         complete_join(group);
@@ -228,7 +228,7 @@ static void join_as_new(struct group *group, struct request *request, struct cla
     update_member(member, request);
     if (classic->state == CLASSIC_PREPARING && classic->first_phase)
         classic->more_came = true;
-    timer_set(timers_of(group), &member->session, now_ms(group) + NEW_MEMBER_MS);
+    timer_set(timers_of(group), &member->session, group_now(group) + NEW_MEMBER_MS);
     prepare(group, "a member joined", member);
 }
 

@@ -5,8 +5,6 @@
 #include "common/bugs.h"
 #include "common/marks.h"
 
-#include <stdio.h>
-
 void classic_enter(struct group *group, enum classic_state state)
 {
     group->classic.state = state;
@@ -100,7 +98,7 @@ int32_t classic_size(const struct group *group)
 
 void classic_heard(struct classic_member *member)
 {
-    timer_set(timers_of(member->group), &member->session, now_ms(member->group) + member->session_ms);
+    timer_set(timers_of(member->group), &member->session, group_now(member->group) + member->session_ms);
 }
 
 int16_t classic_check_member(struct group *group, struct str member_id, struct str instance_id)

@@ -6,16 +6,6 @@
 
 #include "broker/coordinators/group/group.h"
 
-static inline struct timers *timers_of(const struct group *group)
-{
-    return coordinators_of(group->groups)->timers;
-}
-
-static inline int64_t now_ms(const struct group *group)
-{
-    return env_now(coordinators_of(group->groups)->env);
-}
-
 /* Of a member. Clients have one or two, and each is held against those of all others. */
 enum { PROTOCOLS_MAX = 32 };
 

@@ -8,16 +8,6 @@
 
 #include <stdlib.h>
 
-static struct timers *timers_of(const struct group *group)
-{
-    return coordinators_of(group->groups)->timers;
-}
-
-static int64_t now_ms(const struct group *group)
-{
-    return env_now(coordinators_of(group->groups)->env);
-}
-
 /* ---- members ---- */
 
 struct consumer_member *consumer_find(const struct group *group, struct str id)
@@ -182,13 +172,14 @@ void consumer_heard(struct consumer_member *member)
                           ? member->classic_session_ms
                           : group_setting_int(coordinators_of(group->groups)->settings, str_of(group->id),
                                               "consumer.session.timeout.ms");
-    timer_set(timers_of(member->group), &member->session, now_ms(member->group) + session);
+    timer_set(timers_of(member->group), &member->session, group_now(member->group) + session);
 }
 
 void consumer_set_deadline(struct consumer_member *member)
 {
     if (member->state == MEMBER_REVOKING && !member->classic_session_ms)
-        timer_set(timers_of(member->group), &member->rebalance, now_ms(member->group) + member->rebalance_ms);
+        timer_set(timers_of(member->group), &member->rebalance,
+                  group_now(member->group) + member->rebalance_ms);
     else
         timer_cancel(timers_of(member->group), &member->rebalance);
 }
@@ -227,7 +218,7 @@ static void on_slow(struct timer *timer)
     if (coordinator_writable(member->group->groups->shard))
         fence(member, "a member did not revoke its partitions in time");
     else
-        timer_set(timers_of(member->group), timer, now_ms(member->group) + 1000);
+        timer_set(timers_of(member->group), timer, group_now(member->group) + 1000);
 }
 
 /* ---- topics ---- */
@@ -394,7 +385,7 @@ static void make_target_in_time(struct group *group)
     struct consumer *consumer = group->consumer;
     int64_t wait = group_target_wait_ms(group, "consumer.assignment.interval.ms", consumer->target_ms);
     if (wait)
-        timer_set(timers_of(group), &consumer->delay, now_ms(group) + wait);
+        timer_set(timers_of(group), &consumer->delay, group_now(group) + wait);
     else
         make_target(group);
 }

@@ -83,6 +83,16 @@ static inline struct coordinators *coordinators_of(const struct groups *groups)
     return groups->shard->coordinators;
 }
 
+static inline struct timers *timers_of(const struct group *group)
+{
+    return coordinators_of(group->groups)->timers;
+}
+
+static inline int64_t group_now(const struct group *group)
+{
+    return env_now(coordinators_of(group->groups)->env);
+}
+
 struct group *group_find(const struct groups *groups, struct str id); /* NULL: none. */
 bool group_has_room(const struct groups *groups,
                     struct str id); /* For one more without members: see room.h. */
@@ -158,5 +168,17 @@ void offsets_replay(struct groups *groups, const struct offset_commit_key *key,
                     const struct record_batch *batch);
 void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit);
 void offsets_free_txns(struct groups *groups);
+
+/* ---- group_check.c ---- */
+
+struct coordinators;
+
+/* It assumes that only coordinators have written the records that were loaded. */
+void groups_check(const struct coordinators *coordinators);
+
+/* ---- replaced_topics.c ---- */
+
+/* The image has undeleted this topic. */
+void groups_topic_undeleted(struct coordinators *coordinators, const struct topic *topic);
 
 #endif

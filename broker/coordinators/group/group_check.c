@@ -1,7 +1,10 @@
-/* group_check.c - see group_check.h. The check of a group returns the memory that is counted for it. */
-#include "broker/coordinators/group/group_check.h"
-
+/*
+ * group_check.c - the invariants of the group coordinator; see node_check().
+ *
+ * The check of a group returns the memory that is counted for it.
+ */
 #include "broker/coordinators/group/group.h"
+
 #include "common/bugs.h"
 
 static void check_sorted(const struct partition_set *set)

@@ -411,7 +411,7 @@ int16_t migrate_heartbeat(struct group *group, const struct heartbeat_request *b
     bool behind = is_behind(member) || member->state == MEMBER_REVOKING ||
                   (member->state == MEMBER_WAITING && can_go_on(member));
     if (behind && !timer_is_set(&member->rebalance))
-        timer_set(timers_of(group), &member->rebalance, now_ms(group) + member->rebalance_ms);
+        timer_set(timers_of(group), &member->rebalance, group_now(group) + member->rebalance_ms);
     return behind ? KE_REBALANCE_IN_PROGRESS : KE_NONE;
 }
 

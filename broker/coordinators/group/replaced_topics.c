@@ -1,5 +1,11 @@
-/* replaced_topics.c - see replaced_topics.h. */
-#include "broker/coordinators/group/replaced_topics.h"
+/*
+ * replaced_topics.c - a group's members join again when an undeleted topic takes the place of their topic.
+ *
+ * A consumer keeps its position for as long as it has a partition of the same name. In the undeleted topic it
+ * would skip records, and commit over the offsets that have just returned. So the coordinator removes it, as
+ * after a session timeout: its commits are rejected, and it begins again at the group's offsets.
+ */
+#include "broker/coordinators/group/group.h"
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/coordinators/group/classic_parts.h"

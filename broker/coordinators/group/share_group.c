@@ -4,11 +4,6 @@
 #include "broker/coordinators/group/group.h"
 #include "common/marks.h"
 
-static struct timers *timers_of(const struct group *group)
-{
-    return coordinators_of(group->groups)->timers;
-}
-
 /* ---- members ---- */
 
 struct share_member *share_member_find(const struct group *group, struct str id)

@@ -3,14 +3,6 @@
 
 #include "common/marks.h"
 
-static bool is_ending(const struct share_group *share, struct uuid topic_id)
-{
-    for (size_t i = 0; i < share->ending.count; i++)
-        if (uuid_eq(share->ending.items[i], topic_id))
-            return true;
-    return false;
-}
-
 static void forget_ending(struct share_group *share, struct uuid topic_id)
 {
     for (size_t i = share->ending.count; i > 0; i--)
@@ -310,7 +302,7 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
     for (size_t i = 0; i < partitions.list.count; i++) {
         struct group_partition partition = partitions.list.items[i];
-        if (!is_ending(share, partition.topic_id))
+        if (!uuid_is_among(partition.topic_id, share->ending.items, share->ending.count))
             vec_push(&share->ending, partition.topic_id);
         pset_remove(&share->ready, partition);
         pset_remove(&share->beginning, partition);

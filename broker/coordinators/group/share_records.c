@@ -2,7 +2,6 @@
 #include "broker/coordinators/group/group.h"
 
 #include "common/marks.h"
-#include "storage/partition_metadata.h"
 
 #define PUT(group, kind, key, value) \
     coordinator_put((group)->groups->shard, &kind##_key_message, key, &kind##_value_message, 0, value)

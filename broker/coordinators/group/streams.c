@@ -7,16 +7,6 @@
 #include "common/bugs.h"
 #include "common/marks.h"
 
-static struct timers *timers_of(const struct group *group)
-{
-    return coordinators_of(group->groups)->timers;
-}
-
-static int64_t now_ms(const struct group *group)
-{
-    return env_now(coordinators_of(group->groups)->env);
-}
-
 static int64_t setting(const struct group *group, const char *name)
 {
     return group_setting_int(coordinators_of(group->groups)->settings, str_of(group->id), name);
@@ -105,13 +95,13 @@ static void on_slow(struct timer *timer)
     if (coordinator_writable(member->group->groups->shard))
         end_member(member, "a member did not revoke its tasks in time");
     else
-        timer_set(timers_of(member->group), timer, now_ms(member->group) + 1000);
+        timer_set(timers_of(member->group), timer, group_now(member->group) + 1000);
 }
 
 void streams_heard(struct streams_member *member)
 {
     timer_set(timers_of(member->group), &member->session,
-              now_ms(member->group) + setting(member->group, "streams.session.timeout.ms"));
+              group_now(member->group) + setting(member->group, "streams.session.timeout.ms"));
 }
 
 void streams_set_deadline(struct streams_member *member)
@@ -119,7 +109,7 @@ void streams_set_deadline(struct streams_member *member)
     struct group *group = member->group;
     if (member->state == STREAMS_REVOKING)
         timer_set(timers_of(group), &member->rebalance,
-                  now_ms(group) + streams_info(member)->rebalance_timeout_ms);
+                  group_now(group) + streams_info(member)->rebalance_timeout_ms);
     else
         timer_cancel(timers_of(group), &member->rebalance);
 }
@@ -217,7 +207,7 @@ static void make_target_in_time(struct group *group)
     struct streams *streams = group->streams;
     int64_t wait = group_target_wait_ms(group, "streams.assignment.interval.ms", streams->target_ms);
     if (wait)
-        timer_set(timers_of(group), &streams->delay, now_ms(group) + wait);
+        timer_set(timers_of(group), &streams->delay, group_now(group) + wait);
     else
         make_target(group);
 }

@@ -120,4 +120,18 @@ void streams_replay(struct groups *groups, int16_t kind, struct cursor key, int1
                     struct cursor value, bool removed, struct arena *arena);
 void streams_loaded(struct group *group);
 
+/* ---- streams_offsets.c ---- */
+
+/* A list that the heartbeat leaves out stays as it was. */
+void task_offsets_store(struct streams_member *member, const struct streams_group_heartbeat_request *beat);
+
+/* `out` then points into the member's memory. */
+void task_offsets_show(const struct streams_member *member,
+                       struct streams_group_describe_response_member *out);
+
+/* ---- streams_tags.c ---- */
+
+/* The detail of the status MISSING_CLIENT_TAGS; NULL: the member has all of them. */
+const char *streams_missing_tags(const struct streams_member *member, struct arena *arena);
+
 #endif

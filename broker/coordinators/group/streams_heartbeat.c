@@ -1,9 +1,8 @@
 /* streams_heartbeat.c - StreamsGroupHeartbeat: joining, staying and leaving; see streams.h. */
 #include "broker/coordinators/group/group.h"
+#include "broker/coordinators/group/streams.h"
 #include "broker/coordinators/group/streams_description.h"
-#include "broker/coordinators/group/streams_offsets.h"
 #include "broker/coordinators/group/streams_static.h"
-#include "broker/coordinators/group/streams_tags.h"
 #include "common/marks.h"
 
 /* Whoever waits for others, or for topics that are being made, is asked to come back so soon. */

@@ -1,5 +1,11 @@
-/* streams_offsets.c - see streams_offsets.h. */
-#include "broker/coordinators/group/streams_offsets.h"
+/*
+ * streams_offsets.c - how far a member of a streams group has restored its tasks' changelogs.
+ *
+ * Members report this in their heartbeats, and StreamsGroupDescribe shows it. As in Kafka it is kept in
+ * memory only. A report for which the groups have no memory left (room.h) is dropped, and so is one of more
+ * than TASKS_MAX tasks: the member goes on without it.
+ */
+#include "broker/coordinators/group/streams.h"
 
 #include "broker/coordinators/group/group.h"
 

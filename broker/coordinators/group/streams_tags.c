@@ -1,5 +1,9 @@
-/* streams_tags.c - see streams_tags.h. */
-#include "broker/coordinators/group/streams_tags.h"
+/*
+ * streams_tags.c - the client tags that streams.rack.aware.assignment.tags asks of a streams group's members.
+ *
+ * As in Kafka 4.4, whose sticky assignor does not read tags either, a member that lacks one is only told so.
+ */
+#include "broker/coordinators/group/streams.h"
 
 #include "broker/coordinators/group/group.h"
 #include "common/minmax.h"

@@ -1,7 +1,6 @@
 /* subscription.c - see subscription.h. */
 #include "broker/coordinators/group/subscription.h"
 
-#include "broker/base/metadata/settings.h"
 #include "broker/coordinators/group/room.h"
 #include "common/sort.h"
 
@@ -9,9 +8,7 @@
 
 void names_free(name_list *names)
 {
-    for (size_t i = 0; i < names->count; i++)
-        mem_free(names->items[i]);
-    vec_free(names);
+    vec_free_with_items(names);
 }
 
 bool names_set(name_list *names, const struct str *items, int32_t count)

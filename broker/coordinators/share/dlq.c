@@ -4,7 +4,6 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/coordinators/share/dlq_batch.h"
 #include "broker/coordinators/share/leader.h"
-#include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
 #include "common/backoff.h"
 #include "common/bugs.h"
@@ -515,16 +514,13 @@ void dlq_writer_init(struct share_leaders *leaders)
 
 void dlq_writer_free(struct share_leaders *leaders)
 {
-    struct dlq_counts *counts;
     verify(list_empty(&leaders->dlq.queue));
     timer_cancel(leaders->coordinators->timers, &leaders->dlq.start);
     list_each_safe(&leaders->dlq.writes, link) {
         ((struct dlq_write *)(void *)link)->leaders = NULL;
         list_unlink(link);
     }
-    for (size_t at = 0; map_next(&leaders->coordinators->dlq_counts, &at, &counts);)
-        mem_free(counts);
-    map_free(&leaders->coordinators->dlq_counts);
+    map_free_with_values(&leaders->coordinators->dlq_counts);
 }
 
 void dlq_check(const struct share_leaders *leaders)

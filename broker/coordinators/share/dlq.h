@@ -26,7 +26,6 @@
 #define BROKER_SHARE_DLQ_H
 
 #include "broker/coordinators/share/dlq_counts.h"
-#include "broker/coordinators/share/ledger.h"
 
 enum { SHARE_VERSION_DLQ = 2, DLQ_WRITES_MAX = 8 };
 

@@ -2,7 +2,6 @@
 #include "broker/coordinators/share/letter.h"
 
 #include "common/marks.h"
-#include "messages.h"
 
 enum { AGAIN_MS = 50, CALL_MS = 10000 };
 

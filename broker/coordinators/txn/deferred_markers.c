@@ -1,5 +1,19 @@
-/* deferred_markers.c - see deferred_markers.h. */
-#include "broker/coordinators/txn/deferred_markers.h"
+/*
+ * deferred_markers.c - a transaction ends without waiting for its markers in deleted topics.
+ *
+ * WHY. A deleted topic may be offline or lack in-sync replicas for as long as it is kept. Its marker cannot
+ * be dropped either, since the topic may be undeleted.
+ *
+ * So the decision is copied, for each such partition, to an entry of __transaction_state that no client sees.
+ * Its transactional id is made of the producer id, the topic id and the partition. It is an ordinary decided
+ * transaction, which each coordinator resumes, and it is removed when it has its marker or the topic is gone.
+ *
+ * Until then the producer cannot add that partition to a later transaction, whose records the marker would
+ * end. So a later transaction needs no marker there, and sends none that could overtake this one.
+ *
+ * It needs CAIRN_JOURNAL. OWNER: the shard.
+ */
+#include "broker/coordinators/txn/txn.h"
 
 #include "broker/base/metadata/levels.h"
 #include "common/bugs.h"

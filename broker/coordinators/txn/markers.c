@@ -9,8 +9,6 @@
 #include "broker/base/metadata/mirrors.h"
 #include "broker/base/metadata/tiers.h"
 #include "broker/coordinators/coordinator/partition_key.h"
-#include "broker/coordinators/txn/deferred_markers.h"
-#include "broker/coordinators/txn/namesakes.h"
 #include "broker/coordinators/txn/txn.h"
 #include "common/bugs.h"
 #include "common/marks.h"

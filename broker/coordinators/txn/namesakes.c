@@ -1,5 +1,13 @@
-/* namesakes.c - see namesakes.h. */
-#include "broker/coordinators/txn/namesakes.h"
+/*
+ * namesakes.c - a transaction's markers also reach the topics that have lost their names since it began.
+ *
+ * __transaction_state knows a partition by its topic's name. Without its marker a transaction would stay open
+ * in a deleted topic, and block its consumers after an undelete.
+ *
+ * A coordinator that has loaded a transaction does not know when it began, and takes all topics that ever had
+ * the name. A marker does no harm where its producer has no transaction open.
+ */
+#include "broker/coordinators/txn/txn.h"
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/coordinators/coordinator/partition_key.h"

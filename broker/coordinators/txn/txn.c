@@ -2,7 +2,6 @@
 #include "broker/coordinators/txn/txn.h"
 
 #include "broker/coordinators/coordinator/partition_key.h"
-#include "broker/coordinators/txn/deferred_markers.h"
 #include "broker/coordinators/txn/timeout.h"
 #include "common/bugs.h"
 #include "common/marks.h"

@@ -63,11 +63,11 @@ struct txn {
     int32_t timeout_ms;
     int8_t version;   /* Of the protocol by which it last ended: 2 raises the epoch. */
     bool raised;      /* The epoch in which it ends is later than that of its records. */
-    bool is_deferred; /* It is only a marker for a deleted topic; see deferred_markers.h. */
+    bool is_deferred; /* It is only a marker for a deleted topic; see deferred_markers.c. */
     enum txn_state state;
     int64_t start_ms, update_ms; /* Since 1970; the former -1: none has begun. */
     int64_t begun_ms;            /* Of an ongoing one, by this node's monotonic clock; see timeout.h. */
-    int64_t metadata_offset; /* What this node had applied when it began; 0: not known. See namesakes.h. */
+    int64_t metadata_offset; /* What this node had applied when it began; 0: not known. See namesakes.c. */
     struct map partitions;   /* struct txn_partition: without a marker yet, once it ends. */
     struct timer timer;      /* For its timeout, or for the next try to write markers. */
     struct list waiting;     /* Requests that want to begin something when this has ended. */
@@ -133,5 +133,25 @@ void txn_ended(struct txn *txn);                  /* Frees a deferred one. */
 void txn_mark(struct txn *txn);                   /* markers.c: sends what is missing. */
 /* Aborts it under a new epoch. `goes_on`: as which its producer may go on, when he has heard of it. */
 void txn_fence(struct txn *txn, const char *why, bool goes_on);
+
+/* ---- deferred_markers.c ---- */
+
+bool deferred_markers_own_id(struct str transactional_id);
+/* Does this partition still lack the marker of an earlier transaction of this producer? */
+bool deferred_markers_have(const struct txn *txn, const struct topic *topic, int32_t index);
+/* For a decided transaction. true: it need not write this partition's marker. */
+bool deferred_markers_take(struct txn *txn, const struct topic *topic, int32_t index);
+
+/* ---- namesakes.c ---- */
+
+/* For each partition whose marker is yet to be sent. They are added under their topics' reserved names. */
+void txn_add_namesakes(struct txn *txn, const struct image *image);
+
+/* ---- txn_check.c ---- */
+
+struct coordinators;
+
+/* It assumes that only coordinators have written the records that were loaded. */
+void txns_check(const struct coordinators *coordinators);
 
 #endif

@@ -1,7 +1,8 @@
-/* txn_check.c - see txn_check.h. */
-#include "broker/coordinators/txn/txn_check.h"
-
+/*
+ * txn_check.c - the invariants of the transaction coordinator; see node_check().
+ */
 #include "broker/coordinators/txn/txn.h"
+
 #include "common/bugs.h"
 
 static void check_producer(const struct txn *txn)

@@ -273,8 +273,5 @@ void moves_cancel_all(struct balancer *balancer)
 
 void moves_free(struct balancer *balancer)
 {
-    struct own_move *move;
-    for (size_t at = 0; map_next(&balancer->moves, &at, &move);)
-        mem_free(move);
-    map_free(&balancer->moves);
+    map_free_with_values(&balancer->moves);
 }

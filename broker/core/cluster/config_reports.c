@@ -2,7 +2,6 @@
 #include "broker/core/cluster/config_reports.h"
 
 #include "broker/base/metadata/client_auth.h"
-#include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/rules.h"
 #include "broker/core/cluster/login_report.h"

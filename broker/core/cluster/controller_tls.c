@@ -3,7 +3,7 @@
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/core/cluster/login_report.h"
-#include "broker/core/cluster/replay_log.h"
+#include "broker/core/cluster/replay.h"
 
 static bool find_gap(const struct cluster_view *view, const struct image *image, bool only_early,
                      struct buf *why)

@@ -37,16 +37,9 @@ void findings_skip(struct findings *findings, const char *format, ...)
     va_end(arguments);
 }
 
-static void free_list(finding_list *list)
-{
-    for (size_t i = 0; i < list->count; i++)
-        mem_free(list->items[i]);
-    vec_free(list);
-}
-
 void findings_free(struct findings *findings)
 {
-    free_list(&findings->refusals);
-    free_list(&findings->differences);
-    free_list(&findings->not_examined);
+    vec_free_with_items(&findings->refusals);
+    vec_free_with_items(&findings->differences);
+    vec_free_with_items(&findings->not_examined);
 }

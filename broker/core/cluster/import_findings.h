@@ -6,7 +6,6 @@
 #ifndef BROKER_CLUSTER_IMPORT_FINDINGS_H
 #define BROKER_CLUSTER_IMPORT_FINDINGS_H
 
-#include "common/arena.h"
 #include "common/buf.h"
 #include "common/vec.h"
 

@@ -1,6 +1,4 @@
-/* replay_log.c - see replay_log.h. */
-#include "broker/core/cluster/replay_log.h"
-
+/* replay_log.c - what a node's own metadata log says, before it is known how much of that is committed. */
 #include "broker/core/cluster/replay.h"
 
 enum { READ_BYTES = 1024 * 1024 };

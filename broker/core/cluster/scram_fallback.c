@@ -3,7 +3,7 @@
 
 #include "broker/base/net/login.h"
 #include "broker/core/cluster/peers.h"
-#include "broker/core/cluster/replay_log.h"
+#include "broker/core/cluster/replay.h"
 #include "common/shell_word.h"
 #include "storage/plog.h"
 

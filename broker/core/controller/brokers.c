@@ -10,7 +10,6 @@
 
 #include "broker/core/controller/directories.h"
 #include "broker/core/controller/replica_changes.h"
-#include "broker/core/controller/restored.h"
 #include "common/bugs.h"
 #include "common/minmax.h"
 #include "common/timers.h"
@@ -144,24 +143,19 @@ void controller_cut_off(struct controller *controller, int32_t id)
     live_broker(controller, id)->cut_off = true;
 }
 
-static bool has_dir(const struct broker_registration_request *request, struct uuid id)
-{
-    for (int32_t i = 0; i < request->log_dirs.count; i++)
-        if (uuid_eq(request->log_dirs.items[i], id))
-            return true;
-    return false;
-}
-
 static enum disks compare_disks(const struct meta_broker *old,
                                 const struct broker_registration_request *request)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < old->directory_count; i++)
-        count += has_dir(request, old->directories[i]);
-    return count == old->directory_count   ? DISKS_SAME
-           : count                         ? DISKS_LESS
-           : has_dir(request, old->former) ? DISKS_BACK
-                                           : DISKS_NEW;
+        count += uuid_is_among(old->directories[i], request->log_dirs.items, request->log_dirs.count);
+
+    if (count == old->directory_count)
+        return DISKS_SAME;
+    if (count)
+        return DISKS_LESS;
+    return uuid_is_among(old->former, request->log_dirs.items, request->log_dirs.count) ? DISKS_BACK
+                                                                                        : DISKS_NEW;
 }
 
 /* Of a broker that was unregistered its disks are remembered, a setting for each: another may come with its

@@ -1,5 +1,5 @@
-/* config_values.c - see config_values.h. */
-#include "broker/core/controller/config_values.h"
+/* config_values.c - which names and values the configs of each type of resource can have. */
+#include "broker/core/controller/controller.h"
 
 #include "broker/base/metadata/balancing.h"
 #include "broker/base/metadata/dynamic_configs.h"

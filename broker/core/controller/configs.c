@@ -7,7 +7,7 @@
 #include "broker/base/config/dynamic_review.h"
 #include "broker/base/metadata/copy_lag.h"
 #include "broker/core/controller/config_request.h"
-#include "broker/core/controller/config_values.h"
+#include "broker/core/controller/controller.h"
 #include "broker/core/controller/policy.h"
 #include "broker/core/controller/roster.h"
 

@@ -403,4 +403,37 @@ extern const struct feature_range features[];
 extern const size_t feature_count;
 const struct feature_range *feature_range(struct str name); /* NULL: unknown. */
 
+/* ---- config_values.c ---- */
+
+/* A topic config that Kafka 4 has removed: accepted, and not stored. */
+bool topic_config_is_retired(struct str key);
+/* `name`: of the resource. `value` is not null. Returns a Kafka error code, with its message in `why`. */
+int16_t config_value_check(const struct controller *controller, int32_t type, struct str name, struct str key,
+                           struct str value, struct buf *why);
+
+/* ---- controller_check.c ---- */
+
+void controller_check(const struct controller *controller);
+
+/* ---- restored.c ---- */
+
+/* It is the broker's first registration in a restored cluster, and has no directory of the restore. */
+bool restored_is_skipped(const struct image *image, const struct broker_registration_request *request);
+/* true: the registration has to wait for a restore of that broker. The reason is logged. */
+bool restored_rejects(struct controller *controller, const struct broker_registration_request *request);
+
+/* ---- data_loss.c ---- */
+
+/*
+ * The replica with the best log; -1: none may lead yet. `first` is the first one that is in service and not
+ * blank, or -1, and is taken where no log is known to be better.
+ */
+int32_t data_loss_best_replica(const struct controller *controller, const struct meta_partition *partition,
+                               int32_t first);
+/* Why no replica may lead although a blank one is in service; NULL: that is not the reason. */
+const char *data_loss_obstacle(const struct controller *controller, const struct meta_partition *partition);
+/* For the operator. `before` is the partition as it was without a leader. */
+struct str data_loss_describe(const struct controller *controller, const struct meta_partition *before,
+                              int32_t leader, struct arena *arena);
+
 #endif

@@ -1,7 +1,8 @@
-/* controller_check.c - see controller_check.h. */
-#include "broker/core/controller/controller_check.h"
-
+/*
+ * controller_check.c - the invariants of the active controller; see node_check().
+ */
 #include "broker/core/controller/controller.h"
+
 #include "common/bugs.h"
 
 static void check_brokers(const struct controller *controller)

@@ -1,5 +1,9 @@
-/* data_loss.c - see data_loss.h. */
-#include "broker/core/controller/data_loss.h"
+/*
+ * data_loss.c - the unclean election that an operator asks for: which replica leads, and what is lost by it.
+ *
+ * PURE.
+ */
+#include "broker/core/controller/controller.h"
 
 #include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/levels.h"

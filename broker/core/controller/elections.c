@@ -2,7 +2,6 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/large.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/controller/data_loss.h"
 #include "broker/core/controller/maintenance.h"
 #include "broker/core/controller/policy.h"
 #include "common/vec.h"

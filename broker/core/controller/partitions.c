@@ -6,11 +6,10 @@
  * too few to commit anything, so it lacks nothing); then, when nobody is left who could know more, the
  * last one that was, unless another log is better (recovery.c). Only an operator's word lets another replica
  * lead, which may lose records, or one that is damaged where no other has any. A blank replica
- * (metadata/directories.h) leads only by an operator's command, never by a config (data_loss.h).
+ * (metadata/directories.h) leads only by an operator's command, never by a config (data_loss.c).
  */
 #include "broker/base/metadata/levels.h"
 #include "broker/core/controller/controller.h"
-#include "broker/core/controller/data_loss.h"
 #include "broker/core/controller/directories.h"
 #include "broker/core/controller/lost_records.h"
 #include "broker/core/controller/maintenance.h"

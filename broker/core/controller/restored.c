@@ -1,5 +1,10 @@
-/* restored.c - see restored.h. */
-#include "broker/core/controller/restored.h"
+/*
+ * restored.c - which brokers a restored cluster admits.
+ *
+ * A directory from before the restore has other records at the same offsets and epochs, so it may not even
+ * follow. A broker that has skipped the restore has to stay restorable while it has a last replica. PURE.
+ */
+#include "broker/core/controller/controller.h"
 
 #include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/registry_topic.h"

@@ -10,7 +10,7 @@
  *                                     other directories recorded for it at the last shutdown
  *
  * A log has arrived if its directory is new, or was shut down cleanly and has no checkpoint of it. Its log
- * start offset comes with it in any case: see storage/start_marker.h.
+ * start offset comes with it in any case: see storage/start_marker.c.
  *
  * THREAD: the control loop.
  */

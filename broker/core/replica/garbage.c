@@ -1,6 +1,5 @@
 /* garbage.c - renamed segments and replica directories are removed on background threads; see replicas.h. */
 #include "broker/core/replica/replicas.h"
-#include "storage/plog_changes.h"
 
 #include <stdio.h>
 
@@ -34,9 +33,7 @@ static void remove_work(struct job *job)
         snprintf(path, sizeof path, "%s/%s", removal->path, names.list.items[i]);
         removal->err = disk->ops->remove(disk, path);
     }
-    for (size_t i = 0; i < names.list.count; i++)
-        mem_free(names.list.items[i]);
-    vec_free(&names.list);
+    vec_free_with_items(&names.list);
     if (!disk->ops->remove(disk, removal->path))
         removal->err = OK;
 }

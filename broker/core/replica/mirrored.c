@@ -6,7 +6,6 @@
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
 #include "common/minmax.h"
-#include "protocol/kafka_error.h"
 
 /* Offsets in a segment's index are 32 bits wide, so a longer gap is bridged by empty batches: up to 1024. */
 static const int64_t SPAN_MAX = INT32_MAX, GAP_MAX = (int64_t)1 << 41;

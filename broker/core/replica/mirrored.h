@@ -24,7 +24,7 @@ void mirrored_recall_epoch(struct partition *partition);
 
 /* After log->config was set from the topic's configs: only the source's start offset deletes records. */
 void mirrored_configure(struct partition *partition);
-/* As of when the log cleaner may compact any partition: see mirror/cleanable.h. */
+/* As of when the log cleaner may compact any partition: see mirror/cleanable.c. */
 struct log_moment partition_cleanable(const struct partition *partition, int64_t wall_ms);
 
 /*

@@ -1,5 +1,4 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
-#include "broker/base/metadata/rules.h"
 #include "broker/core/replica/replicas.h"
 
 #include "broker/core/replica/ownership.h"

@@ -22,7 +22,6 @@
 #include "broker/core/replica/retention_wait.h"
 #include "broker/core/replica/traffic.h"
 #include "common/list.h"
-#include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 #include "protocol/wire.h"
@@ -121,7 +120,7 @@ struct partition_mirror { /* See mirrored.h. */
     struct offered_batch offered;
     struct mirror_copy *copy;    /* Of a leader: see mirror/copy.h. */
     struct log_moment asked;     /* When the source was last asked for the topic's configs. */
-    struct log_moment cleanable; /* The last such moment that it has confirmed: see mirror/cleanable.h. */
+    struct log_moment cleanable; /* The last such moment that it has confirmed: see mirror/cleanable.c. */
     bool ranges_removed;         /* The last compaction_remove() has ended well. */
 };
 

@@ -4,7 +4,6 @@
 #include "broker/core/replica/mirrored.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
-#include "broker/core/replica/tiered_epochs.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 

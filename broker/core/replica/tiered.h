@@ -25,7 +25,7 @@ struct tier_work;
 struct tiered {
     struct tier_state state;                /* Committed. */
     bool copies;                            /* Not remote.log.copy.disable. */
-    struct copy_lag lag;                    /* See tier/lag.h. */
+    struct copy_lag lag;                    /* See tier/lag.c. */
     int64_t held_until_ms, held_until_size; /* When the lag lets the next upload go; 0: it holds none back. */
     int64_t retention_ms, retention_bytes;  /* Of both tiers; -1: none. */
     int64_t wanted_start;                   /* Of a leader, until the metadata has it. */
@@ -115,5 +115,13 @@ int16_t tiered_search(struct partition *partition, int64_t timestamp, struct plo
 int32_t tiered_start_epoch(const struct partition *partition); /* -1: not known yet. */
 /* OFFSET_TIERED or OFFSET_PENDING. */
 struct plog_time tiered_offset(const struct partition *partition, int64_t which);
+
+/* ---- tiered_epochs.c ---- */
+
+/* tier_hooks.search takes this plus an epoch in place of a timestamp, and then finds that epoch's end. */
+#define SEARCH_EPOCH_END INT64_MIN
+
+/* Corrects `end`, which is the local log's answer. Yields a retriable error until the store has answered. */
+int16_t tiered_end_of_epoch(struct partition *partition, int32_t epoch, struct epoch_start *end);
 
 #endif

@@ -1,8 +1,14 @@
-/* tiered_epochs.c - see tiered_epochs.h. */
-#include "broker/core/replica/tiered_epochs.h"
+/*
+ * tiered_epochs.c - OffsetForLeaderEpoch for an epoch that has ended in the remote segments.
+ *
+ * WHY. The local log forgets epochs with its segments. An end that is too late would hide from a consumer
+ * that an unclean election has replaced records that it has read (KIP-320).
+ *
+ * THREAD: the control loop, with the partition's loop paused.
+ */
+#include "broker/core/replica/tiered.h"
 
 #include "broker/core/replica/replicas.h"
-#include "broker/core/replica/tiered.h"
 #include "protocol/kafka_error.h"
 
 int16_t tiered_end_of_epoch(struct partition *partition, int32_t epoch, struct epoch_start *end)

@@ -17,7 +17,6 @@
 #include "broker/core/replication/fetcher.h"
 
 #include "broker/core/cluster/peers.h"
-#include "broker/core/replica/ownership.h"
 #include "common/bugs.h"
 
 enum { MISSED_MS = 250 }; /* So long the controller may take to say what became of a leader. */

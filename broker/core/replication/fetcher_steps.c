@@ -11,7 +11,6 @@
  * a checkpoint is left to fetcher_deliver(). The fetcher sends no request while it is appending, and a
  * response or error that comes meanwhile waits behind the kept one.
  */
-#include "broker/base/net/conn.h"
 #include "broker/core/replication/fetcher.h"
 #include "common/minmax.h"
 

@@ -1,5 +1,6 @@
-/* audit_wait.c - see audit_wait.h. */
-#include "broker/front/api/audit_wait.h"
+/* audit_wait.c - holds back audited changes while the audit log's buffer is full, so that none loses its
+ * line. */
+#include "broker/front/api/request_waits.h"
 
 #include "broker/base/metadata/settings.h"
 #include "broker/base/net/forwarded.h"

@@ -2,11 +2,9 @@
 #include "broker/front/api/coordinator_routes.h"
 
 #include "broker/base/net/migration.h"
-#include "broker/core/replica/ownership.h"
-#include "broker/front/api/group/distinct_groups.h"
+#include "broker/front/api/group/group_api.h"
 #include "broker/front/api/share/share_api.h"
 #include "broker/front/api/split.h"
-#include "broker/front/api/split_share_state.h"
 
 enum { FIRST_BROKER_ADD_VERSION = 4, FIRST_BATCHED_FETCH_VERSION = 8 };
 

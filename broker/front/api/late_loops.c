@@ -1,5 +1,10 @@
-/* late_loops.c - see late_loops.h. */
-#include "broker/front/api/late_loops.h"
+/*
+ * late_loops.c - requests whose handlers pause data loops wait here while one of those is late.
+ *
+ * Later requests on the same connection wait too. After some seconds a request that describes partitions is
+ * handled without those of the late loop; any other ends with its connection, and its client tries again.
+ */
+#include "broker/front/api/request_waits.h"
 
 #include "broker/coordinators/coordinator/owners.h"
 #include "broker/core/replica/ownership.h"

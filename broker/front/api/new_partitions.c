@@ -1,7 +1,6 @@
 /* new_partitions.c - see new_partitions.h. */
 #include "broker/front/api/new_partitions.h"
 
-#include "broker/core/replica/ownership.h"
 #include "broker/front/api/common/access.h"
 #include "broker/front/api/common/seekers.h"
 #include "broker/front/api/data/fetch_api.h"

@@ -13,6 +13,7 @@
 #define BROKER_API_SPLIT_H
 
 #include "broker/coordinators/coordinator/owners.h"
+#include "broker/coordinators/share/letter.h"
 #include "broker/front/api/common/api_common.h"
 
 struct split_shape { /* Names of arrays, as the schema has them. */
@@ -31,5 +32,11 @@ int split_target(const struct api_common *common, int owner);
 /* false: the caller's loop has to handle all of it. */
 bool request_split(struct request *request, const struct split_shape *shape);
 bool request_pass_on(struct request *request, int owner); /* The same for a request with one id. */
+
+/* ---- split_share_state.c ---- */
+
+/* The loop of its only partition; NO_COORDINATOR also if it has several. */
+int share_state_loop(const struct coordinators *coordinators, const struct share_question *body);
+bool share_state_split(struct request *request); /* See request_split(). */
 
 #endif

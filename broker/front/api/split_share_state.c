@@ -1,8 +1,7 @@
-/* split_share_state.c - see split_share_state.h. */
-#include "broker/front/api/split_share_state.h"
+/* split_share_state.c - split.h for the requests to share coordinators, whose ids are nested in topics. */
+#include "broker/front/api/split.h"
 
 #include "broker/front/api/common/group_lookup.h"
-#include "broker/front/api/split.h"
 
 struct flat_question { /* The same request with one topic entry for each partition. */
     struct share_question body;

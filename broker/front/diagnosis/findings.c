@@ -3,6 +3,7 @@
 #include "broker/base/metadata/min_isr.h"
 #include "common/minmax.h"
 #include "common/shell_word.h"
+#include "common/sort.h"
 
 enum { LATE_MS = 1000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
 
@@ -141,14 +142,6 @@ void diagnose_certificate(struct diagnosis *diagnosis, int32_t broker, double da
 
 /* ---- partitions ---- */
 
-static bool includes(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 static void count_one(struct diagnosis *diagnosis, struct partition_tally *tally,
                       const struct diagnosed_partition *partition)
 {
@@ -199,7 +192,7 @@ static struct diagnosed_broker *broker_of_replica(struct diagnosis *diagnosis, i
 static bool is_catching_up(struct diagnosis *diagnosis, const struct diagnosed_partition *partition,
                            int32_t id)
 {
-    if (!includes(partition->adding, partition->adding_count, id))
+    if (!ids_include(partition->adding, partition->adding_count, id))
         return false;
 
     const struct diagnosed_broker *broker = find_broker(diagnosis, id);
@@ -212,7 +205,7 @@ static int32_t count_out_of_sync(struct diagnosis *diagnosis, const struct diagn
     int32_t count = 0;
     for (int32_t i = 0; i < partition->replica_count; i++) {
         int32_t id = partition->replicas[i];
-        if (includes(partition->isr, partition->isr_count, id) || is_catching_up(diagnosis, partition, id))
+        if (ids_include(partition->isr, partition->isr_count, id) || is_catching_up(diagnosis, partition, id))
             continue;
         count_one(diagnosis, &broker_of_replica(diagnosis, id)->out_of_sync, partition);
         count++;
@@ -227,7 +220,7 @@ static bool could_elect_preferred(const struct diagnosis *diagnosis,
         return false;
 
     int32_t preferred = partition->replicas[0];
-    return partition->leader != preferred && includes(partition->isr, partition->isr_count, preferred) &&
+    return partition->leader != preferred && ids_include(partition->isr, partition->isr_count, preferred) &&
            !diagnosis_is_in_maintenance(diagnosis, preferred);
 }
 

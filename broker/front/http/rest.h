@@ -143,6 +143,7 @@ bool rest_may(const struct rest_call *call, enum acl_operation operation, enum a
 bool rest_authorize(struct rest_call *call, enum acl_operation operation, enum acl_resource resource,
                     struct str name);
 
+int64_t rest_now(const struct rest_call *call);      /* As env_now(). */
 void rest_reply(struct rest_call *call, int status); /* With call->out, which may be empty. */
 void rest_fail(struct rest_call *call, int status, const char *code, const char *format, ...) PRINTF(4, 5);
 /* With the status that fits a Kafka error code. `message` may be null. false: it is KE_NONE. */

@@ -35,6 +35,11 @@ size_t rest_unsent(const struct rest_call *call)
     return call->ended ? 0 : call->client->unsent(call->client);
 }
 
+int64_t rest_now(const struct rest_call *call)
+{
+    return env_now(call->admin->runtime->env);
+}
+
 void rest_reply(struct rest_call *call, int status)
 {
     if (call->ended)

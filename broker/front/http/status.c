@@ -116,7 +116,6 @@ static void print_summary(const struct image *image, const struct http_conn *con
 {
     struct summary summary = {0};
     const struct topic *topic;
-    struct broker_row *row;
     for (size_t at = 0; image_next_visible(image, &at, &topic);)
         if (access_may_describe(conn, ACL_TOPIC, str_of(topic->name)))
             add_topic(&summary, topic);
@@ -138,9 +137,7 @@ static void print_summary(const struct image *image, const struct http_conn *con
             found->lacking, topic_is_internal(str_of(found->topic->name)) ? "true" : "false");
     }
     buf_printf(out, "]");
-    for (size_t at = 0; map_next(&summary.brokers, &at, &row);)
-        mem_free(row);
-    map_free(&summary.brokers);
+    map_free_with_values(&summary.brokers);
     vec_free(&summary.topics);
 }
 

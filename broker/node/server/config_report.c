@@ -1,5 +1,6 @@
-/* config_report.c - see config_report.h. */
-#include "broker/node/server/config_report.h"
+/* config_report.c - what a starting node says about its configs; broker/base/config/config_review.h decides
+ * it. */
+#include "broker/node/server/server.h"
 
 #include "broker/base/config/config_review.h"
 #include "common/config_dirs.h"

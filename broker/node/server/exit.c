@@ -1,6 +1,6 @@
-/* exit.c - see exit.h. */
+/* exit.c - ends the process of a node, after the reader of its log has had time for the last lines. */
 #define _GNU_SOURCE
-#include "broker/node/server/exit.h"
+#include "broker/node/server/server_parts.h"
 
 #include "broker/shell/log_output.h"
 

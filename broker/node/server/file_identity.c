@@ -1,6 +1,6 @@
-/* file_identity.c - see file_identity.h. */
+/* file_identity.c - implements `identify_file` of common/env.h. */
 #define _GNU_SOURCE
-#include "broker/node/server/file_identity.h"
+#include "broker/node/server/server.h"
 
 #include "common/crc32c.h"
 

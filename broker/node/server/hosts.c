@@ -1,5 +1,13 @@
-/* hosts.c - see hosts.h. */
-#include "broker/node/server/hosts.h"
+/*
+ * hosts.c - finds the addresses of the names in max.connections.per.ip.overrides.
+ *
+ * WHY. They are looked up when the setting is read or changed, as in Kafka. But a name server that is dead
+ * must keep no node from starting or serving: so nobody waits, and a name counts from when it is found. Those
+ * that were not are tried again. One after the other, so that no list takes many threads.
+ *
+ * OWNER: the process, for life. THREAD: the node's.
+ */
+#include "broker/node/server/server_parts.h"
 
 #include "broker/shell/resolver.h"
 

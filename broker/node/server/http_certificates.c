@@ -1,5 +1,5 @@
-/* http_certificates.c - see http_certificates.h. */
-#include "broker/node/server/http_certificates.h"
+/* http_certificates.c - implements http/client_certificates.h with the node's truststores. */
+#include "broker/node/server/keys.h"
 
 #include "broker/base/net/principal.h"
 #include "broker/front/http/access.h"

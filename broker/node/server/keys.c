@@ -131,11 +131,6 @@ static uint64_t look_at_all(const struct keys *keys)
 
 /* ---- the beginning ---- */
 
-static bool has_tls(int security)
-{
-    return security == SECURITY_SSL || security == SECURITY_SASL_SSL;
-}
-
 static enum err open_lock(struct keys *keys, int number, const char *listener, struct tls_owner owner,
                           struct buf *why)
 {
@@ -193,12 +188,12 @@ enum err keys_open(struct shell *shell, const struct config *config, struct keys
     if (!err) /* As in Kafka, also where no listener uses it. */
         err = tls_check_client_auth(config_text(config, "ssl.client.auth"), why);
     for (int i = 0; i < REMOTE_KINDS && !err; i++) {
-        if (has_tls(listeners.ways[i].security))
+        if (security_has_tls(listeners.ways[i].security))
             err = open_lock(keys, LISTENERS_MAX + i, listeners.ways[i].listener, owner, why);
         shell->tls[i] = keys->locks[LISTENERS_MAX + i].tls;
     }
     for (int i = 0; !err && i < listeners.count; i++)
-        if (has_tls(listeners.list[i].security))
+        if (security_has_tls(listeners.list[i].security))
             err = open_listener(keys, i, &listeners.list[i], owner, why);
     if (!err)
         err = open_https(keys, ADMIN_LISTENER, owner, why);
@@ -498,7 +493,7 @@ void keys_serve(struct keys *keys, struct node *node)
 enum err keys_prepare(struct keys *keys, const struct listener *listener, const struct config *config,
                       const struct map *own, struct listener_keys *prepared, struct buf *why)
 {
-    if (!has_tls(listener->security))
+    if (!security_has_tls(listener->security))
         return OK;
     struct tls_owner owner = {.base = ((struct shell *)(void *)keys->node->runtime.env)->base,
                               .on_peer = listener->security == SECURITY_SSL ? on_peer : NULL,

@@ -12,6 +12,7 @@
 #ifndef BROKER_SERVER_KEYS_H
 #define BROKER_SERVER_KEYS_H
 
+#include "broker/front/http/admin.h"
 #include "broker/front/http/client_certificates.h"
 #include "broker/node/node.h"
 #include "broker/shell/shell.h"
@@ -47,5 +48,11 @@ void keys_discard(struct listener_keys *unused); /* When no connection uses them
 /* From now on they are kept up to date, and the node knows how long they hold. */
 void keys_serve(struct keys *keys, struct node *node);
 void keys_settle(struct keys *keys); /* At the end of each turn: have settings changed? */
+
+/* ---- http_certificates.c ---- */
+
+struct client_certificates http_certificates_of(struct keys *keys);
+/* Before an HTTPS connection is accepted: its handshake asks for a certificate if a login could use one. */
+void http_certificates_prepare(const struct keys *keys, struct admin *admin, enum http_listener http);
 
 #endif

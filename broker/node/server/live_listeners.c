@@ -97,14 +97,6 @@ static bool find_addresses(struct live_listeners *live, const struct listeners *
     return true;
 }
 
-static void forget_addresses(struct live_listeners *live)
-{
-    char *ip;
-    for (size_t at = 0; map_next(&live->addresses, &at, &ip);)
-        mem_free(ip);
-    map_free(&live->addresses);
-}
-
 /* ---- the parts of a listener ---- */
 
 static enum err bind_socket(const struct live_listeners *live, const struct listener *listener, int *fd,
@@ -459,7 +451,7 @@ bool live_listeners_settle(struct live_listeners *live)
         log_stored_mistakes(node);
     live->ready = true;
     if (!node->auth.listeners_changed)
-        forget_addresses(live);
+        map_free_with_values(&live->addresses);
     return changes;
 }
 

@@ -1,5 +1,8 @@
-/* log4j.c - see log4j.h. */
-#include "broker/node/server/log4j.h"
+/*
+ * log4j.c - how much is told, as the variables of the JVM's images say it: by Log4j's levels, and for
+ * Kafka's packages.
+ */
+#include "broker/node/server/server_parts.h"
 
 #include "common/config.h"
 

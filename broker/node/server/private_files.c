@@ -1,5 +1,5 @@
-/* private_files.c - see private_files.h. */
-#include "broker/node/server/private_files.h"
+/* private_files.c - files with credentials that other users can read when a node starts. */
+#include "broker/node/server/server_parts.h"
 
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/shell/lookup.h"

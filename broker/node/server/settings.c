@@ -5,7 +5,7 @@
 #include "broker/base/net/listeners.h"
 #include "broker/front/http/access.h"
 #include "broker/node/server/container.h"
-#include "broker/node/server/log4j.h"
+#include "broker/node/server/server_parts.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/shell.h"
@@ -137,11 +137,6 @@ static bool stores_open_for(const struct config *config, const char *listener)
     return !err;
 }
 
-static bool is_tls(int security)
-{
-    return security == SECURITY_SSL || security == SECURITY_SASL_SSL;
-}
-
 static bool stores_open(const struct config *config)
 {
     struct listeners listeners;
@@ -152,13 +147,14 @@ static bool stores_open(const struct config *config)
                 !access_parse_addresses(config, REGISTRY_LISTENER, &registry, &why);
     buf_free(&why);
     for (int i = 0; good && i < listeners.count; i++)
-        good = !is_tls(listeners.list[i].security) || stores_open_for(config, listeners.list[i].name);
+        good =
+            !security_has_tls(listeners.list[i].security) || stores_open_for(config, listeners.list[i].name);
     for (int i = 0; good && i < admin.count; i++)
         good = !admin.list[i].tls || stores_open_for(config, "admin");
     for (int i = 0; good && i < registry.count; i++)
         good = !registry.list[i].tls || stores_open_for(config, "registry");
     const struct way *way = &listeners.ways[REMOTE_CONTROLLER];
-    return good && (!is_tls(way->security) || stores_open_for(config, way->listener));
+    return good && (!security_has_tls(way->security) || stores_open_for(config, way->listener));
 }
 
 /* Exchanges the passwords in `config` with those in sources.raw_passwords. */

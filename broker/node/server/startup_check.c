@@ -1,5 +1,9 @@
-/* startup_check.c - see startup_check.h. */
-#include "broker/node/server/startup_check.h"
+/*
+ * startup_check.c - whether `cairn server` would accept a node's configs, without starting the node.
+ *
+ * It runs the node's own checks, so the two cannot disagree. It opens no log directory and binds no port.
+ */
+#include "broker/node/server/server.h"
 
 #include "broker/base/config/config_sources.h"
 #include "broker/front/http/access.h"

@@ -2,7 +2,6 @@
 #include "broker/services/backup/backup_work.h"
 
 #include "broker/base/metadata/store_holds.h"
-#include "broker/core/replica/ownership.h"
 #include "broker/core/replica/wall_clock.h"
 #include "broker/services/restore/cut.h"
 #include "common/bugs.h"

@@ -1,7 +1,6 @@
 /* backup_task.c - a task's job, and what comes of it; see backup_work.h. */
 #include "broker/services/backup/backup_work.h"
 
-#include "broker/core/replica/ownership.h"
 #include "common/marks.h"
 
 enum { LOSS_ATTEMPTS = 3, DAY_MS = 86400000 };

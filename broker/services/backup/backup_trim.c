@@ -27,18 +27,13 @@ static int64_t interval_ms(const struct backup_work *work)
     return span_of(broker_setting_int(&work->backups->view->settings, "remote.log.upload.interval.ms"));
 }
 
-static int64_t base_start(const struct backup_base *base)
-{
-    return tier_segment_count(&base->segments) ? base->segments.start : base->end;
-}
-
 void backup_trim_review(struct backup_work *work)
 {
     const struct backup_state *state = backup_state_of(work);
     struct backup_trim *trim = &work->trim;
 
-    if (base_start(&state->base) != trim->base_start) {
-        trim->base_start = base_start(&state->base);
+    if (backup_base_start(&state->base) != trim->base_start) {
+        trim->base_start = backup_base_start(&state->base);
         trim->seen_ms = backup_wall(work);
         trim->swept_start = 0;
 
@@ -123,7 +118,7 @@ static enum err find_expired_end(struct backup_task *task, int64_t *end)
     struct backup_state left = task->trimmed;
 
     enum err err = expire(&task->base.access, task->retention, 0, &left.base.segments);
-    *end = base_start(&left.base);
+    *end = backup_base_start(&left.base);
     if (err || tier_segment_count(&left.base.segments) || !tier_segment_count(&left.log))
         return err;
 
@@ -168,7 +163,7 @@ void backup_trim_take(struct backup_work *work, const struct backup_task *task)
     verify(backup_end(&next) == backup_end(backup_state_of(work)));
 
     work->trim.start = 0;
-    if (base_start(&next.base) <= work->trim.base_start)
+    if (backup_base_start(&next.base) <= work->trim.base_start)
         return;
 
     mark_reached("backup,retention", "a backup drops expired segments while the restore point stands still");

@@ -16,14 +16,12 @@
 #ifndef BROKER_BACKUP_BACKUPS_H
 #define BROKER_BACKUP_BACKUPS_H
 
-#include "broker/base/metadata/backups.h"
 #include "broker/services/backup/checkpoints.h"
 #include "broker/services/backup/closing.h"
 #include "broker/services/checkpoint/checkpoint_set.h"
 #include "broker/services/checkpoint/key_survey.h"
 #include "broker/services/remote/remote.h"
 #include "common/env.h"
-#include "common/list.h"
 
 struct coordinators;
 struct registry;

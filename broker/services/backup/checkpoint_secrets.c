@@ -1,5 +1,9 @@
-/* checkpoint_secrets.c - see checkpoint_secrets.h. */
-#include "broker/services/backup/checkpoint_secrets.h"
+/*
+ * checkpoint_secrets.c - whether a round of checkpoints has the metadata, and with which key.
+ *
+ * THREAD: the control loop.
+ */
+#include "broker/services/backup/checkpoints.h"
 
 #include "broker/services/backup/backups.h"
 #include "broker/services/checkpoint/encryption.h"

@@ -1,5 +1,5 @@
-/* checkpoint_shares.c - see checkpoint_shares.h. */
-#include "broker/services/backup/checkpoint_shares.h"
+/* checkpoint_shares.c - share groups' start offsets in a broker's state checkpoint. */
+#include "broker/services/backup/checkpoints.h"
 
 #include "broker/base/metadata/levels.h"
 #include "broker/coordinators/coordinator/owners.h"

@@ -1,4 +1,5 @@
 /* checkpoints.c - see checkpoints.h. */
+#include "broker/services/backup/checkpoints.h"
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/store_holds.h"
 #include "broker/coordinators/coordinator/owners.h"
@@ -7,8 +8,6 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/wall_clock.h"
 #include "broker/services/backup/backup_work.h"
-#include "broker/services/backup/checkpoint_secrets.h"
-#include "broker/services/backup/checkpoint_shares.h"
 #include "broker/services/checkpoint/encryption.h"
 #include "broker/services/registry/snapshot.h"
 #include "broker/services/restore/cut.h"

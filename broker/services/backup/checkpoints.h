@@ -24,7 +24,6 @@
 
 #include "broker/services/backup/schema_backup.h"
 #include "broker/services/checkpoint/checkpoint_writer.h"
-#include "broker/services/remote/coverage.h"
 #include "common/env.h"
 #include "common/timers.h"
 
@@ -77,5 +76,23 @@ bool checkpoints_write_closing(
 void checkpoints_log_end(const struct backups *backups); /* As the process ends. */
 void checkpoints_free(struct backups *backups);
 void checkpoints_check(const struct backups *backups);
+
+/* ---- checkpoint_secrets.c ---- */
+
+struct buf;
+struct checkpoint_round;
+
+bool checkpoint_secrets_lack_key(const struct backups *backups); /* It may write no metadata. */
+/* Sets the round's key, corrects its `has_metadata`, and logs when the state of the encryption changes. */
+void checkpoint_secrets_prepare(struct backups *backups, struct checkpoint_round *round);
+void checkpoint_secrets_describe_lack(struct buf *problem); /* Of a key. It ends with a NUL. */
+
+/* ---- checkpoint_shares.c ---- */
+
+struct coordinators;
+
+/* On the control loop, with the share coordinators paused. It adds nothing before CAIRN_BACKUP. */
+void checkpoint_add_shares(const struct coordinators *coordinators, const struct image *image,
+                           struct tier_checkpoint *state);
 
 #endif

@@ -4,8 +4,8 @@
 
 #include "broker/base/metadata/levels.h"
 #include "broker/core/replica/ownership.h"
-#include "broker/services/backup/checkpoint_secrets.h"
-#include "broker/services/checkpoint/leaders.h"
+#include "broker/services/backup/checkpoints.h"
+#include "broker/services/checkpoint/checkpoint.h"
 #include "broker/services/restore/cut.h"
 #include "common/bugs.h"
 #include "common/marks.h"

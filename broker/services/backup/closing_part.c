@@ -79,14 +79,6 @@ static void run_part(struct job *job)
 
 /* ---- on the control loop ---- */
 
-static void forget_transactions(struct closing_part *part)
-{
-    int64_t *producer_id;
-    for (size_t at = 0; map_next(&part->committing, &at, &producer_id);)
-        mem_free(producer_id);
-    map_free(&part->committing);
-}
-
 static int64_t tail_start(struct closing_part *part, const struct partition *partition)
 {
     const struct plog *log = partition->log;
@@ -105,7 +97,7 @@ static void begin(struct closing_part *part, const struct partition *partition)
 {
     const struct plog *log = partition->log;
     list_end_free(&part->last);
-    forget_transactions(part);
+    map_free_with_values(&part->committing);
 
     part->is_begun = true;
     part->number = partition->number;
@@ -230,7 +222,7 @@ void closing_part_free(struct closing_part *part)
     list_unlink(&part->link);
     free_job(part);
     list_end_free(&part->last);
-    forget_transactions(part);
+    map_free_with_values(&part->committing);
     buf_free(&part->producers);
     mem_free(part);
 }

@@ -113,7 +113,7 @@ struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     uint64_t renews[CHECKPOINT_KINDS];
     struct uuid schemas_topic; /* These two are of CHECKPOINT_SCHEMAS: the id of _schemas, */
     struct cursor schemas;     /* and its records. */
-    struct image *leaders;     /* Of a closing that goes without metadata: see leaders.h. NULL: none. */
+    struct image *leaders;     /* Of a closing that goes without metadata: see leaders.c. NULL: none. */
 };
 
 /* The time for which an entry's covered_ms stands. */
@@ -154,5 +154,10 @@ NODISCARD enum err checkpoint_put(struct store *store, const char *key, const st
 /* Replaces `bytes`. ERR_CORRUPT: it is larger than CHECKPOINT_BYTES_MAX, or empty. */
 NODISCARD enum err checkpoint_get(struct store *store, const struct store_object *object, struct buf *bytes,
                                   struct buf *why);
+
+/* ---- leaders.c ---- */
+
+/* The caller frees the result. Its topics are named by their ids. */
+struct image *leaders_extract(const struct image *image);
 
 #endif

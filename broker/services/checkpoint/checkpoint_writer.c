@@ -309,9 +309,7 @@ static enum err prune(struct checkpoint_writer *writer, const struct checkpoint_
                                                            keys.count, &writer->why)
                               : OK;
     mark_if(err, "backup", "the deletion of old checkpoints fails");
-    for (size_t i = 0; i < keys.count; i++)
-        mem_free(keys.items[i]);
-    vec_free(&keys);
+    vec_free_with_items(&keys);
     return err;
 }
 

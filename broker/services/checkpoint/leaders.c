@@ -1,5 +1,14 @@
-/* leaders.c - see leaders.h. */
-#include "broker/services/checkpoint/leaders.h"
+/*
+ * leaders.c - what a broker without the encryption key may tell a restore about the metadata.
+ *
+ * WHY. The last uploads of a shutdown count only if the newest metadata shows that no broker can have gone on
+ * (restore/cut_closings.c). A broker that lacks the key writes no metadata. So its last checkpoint has the
+ * brokers' epochs and states, and each partition's leader, ISR and eligible replicas. It has no configs,
+ * credentials, ACLs, addresses or topic names.
+ *
+ * PURE.
+ */
+#include "broker/services/checkpoint/checkpoint.h"
 
 static void take_record(void *context, const struct meta_record *record)
 {

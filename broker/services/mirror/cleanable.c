@@ -1,5 +1,14 @@
-/* cleanable.c - see cleanable.h. */
-#include "broker/services/mirror/cleanable.h"
+/*
+ * cleanable.c - how much of a mirrored partition the log cleaner may compact.
+ *
+ * WHY. The topic's configs here are stale while the mirror is paused or the source is unreachable, and
+ * somebody may have changed them here. Compacting by them could remove records that the source keeps. So each
+ * broker asks the source every topic.config.sync.ms. If its configs keep no more than those here, the cleaner
+ * may do what was due at the time of the request: see partition_mirror.cleanable.
+ *
+ * THREAD: the control loop.
+ */
+#include "broker/services/mirror/mirrors.h"
 
 #include <stdlib.h>
 

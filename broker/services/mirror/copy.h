@@ -115,6 +115,16 @@ struct mirror_copy {
     struct published_lag lag;
 };
 
+static inline struct mirror_copy *copy_of_link(struct list *link)
+{
+    return container_of(link, struct mirror_copy, link);
+}
+
+static inline struct mirror_copy *copy_in_mirror(struct list *link)
+{
+    return container_of(link, struct mirror_copy, in_mirror);
+}
+
 struct lane {
     struct copier *copier;
     struct source_route route;

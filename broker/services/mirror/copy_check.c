@@ -21,11 +21,6 @@ enum { LIST_OFFSETS_MAX = 7, EPOCH_END_MAX = 4 };
 
 typedef VEC(struct mirror_copy *) copy_list;
 
-static struct mirror_copy *copy_of(struct list *link)
-{
-    return container_of(link, struct mirror_copy, link);
-}
-
 /* ---- the verdict ---- */
 
 /* The store also has the outcomes of the transactions in it, so their markers cannot be truncated either. */
@@ -210,8 +205,8 @@ static void on_ends(void *context, enum err err, void *response, struct arena *a
     else
         take_offsets(lane, response, true);
     list_each_safe(&lane->copies, link)
-        if (copy_of(link)->round == lane->round && copy_is_attached(copy_of(link)))
-            conclude(copy_of(link));
+        if (copy_of_link(link)->round == lane->round && copy_is_attached(copy_of_link(link)))
+            conclude(copy_of_link(link));
     lane_end_call(lane);
 }
 
@@ -293,13 +288,13 @@ bool lane_check(struct lane *lane)
     copy_list all = {0}, with_epochs = {0};
     bool due = false, checks = false;
     list_each(&lane->copies, link) {
-        const struct mirror_copy *copy = copy_of(link);
+        const struct mirror_copy *copy = copy_of_link(link);
         due |= copy_is_attached(copy) && (is_checked(copy) || now - copy->heard_ms >= POLL_MS);
     }
     if (!due)
         return false;
     list_each(&lane->copies, link) {
-        struct mirror_copy *copy = copy_of(link);
+        struct mirror_copy *copy = copy_of_link(link);
         if (!copy_is_attached(copy) || !(is_checked(copy) || now - copy->heard_ms >= POLL_MS / 2))
             continue;
         copy->round = lane->round;

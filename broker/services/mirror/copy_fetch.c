@@ -15,11 +15,6 @@ enum { WAIT_MS = 500, HELD_WAIT_MS = 5, BUSY_MS = 1000, COLD_MS = 10, THROTTLE_M
 enum { RESERVED_WAIT_MS = 20, RESERVE_RETRY_MS = 10 };
 enum { BYTES_MIN = 1024, PARTITION_BYTES = 1 << 20, SMALL_RESPONSE = 64 * 1024, PARTITIONS_PER_MS = 100 };
 
-static struct mirror_copy *copy_of(struct list *link)
-{
-    return container_of(link, struct mirror_copy, link);
-}
-
 int64_t copy_fetch_offset(const struct mirror_copy *copy)
 {
     return copy->step == STEP_COMPARE ? copy_compare_offset(copy) : copy->partition->log->end_offset;
@@ -181,10 +176,10 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     int64_t now = copier_now(lane->copier), partitions = 0, progress_ms = lane->progress_ms;
     if (err || response->error_code) {
         list_each_safe(&lane->copies, link)
-            if (copy_of(link)->round == lane->round && err)
-                copy_retry(copy_of(link), "%s", source_problem(lane->copier->source));
-            else if (copy_of(link)->round == lane->round)
-                copy_retry_error(copy_of(link), "Fetch", response->error_code);
+            if (copy_of_link(link)->round == lane->round && err)
+                copy_retry(copy_of_link(link), "%s", source_problem(lane->copier->source));
+            else if (copy_of_link(link)->round == lane->round)
+                copy_retry_error(copy_of_link(link), "Fetch", response->error_code);
         lane_end_call(lane);
         return;
     }
@@ -266,7 +261,7 @@ static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *ar
     wire_array(arena, &request->topics, fetch_request_topic, count);
     request->topics.count = 0;
     list_each(&lane->copies, link) {
-        struct mirror_copy *copy = copy_of(link);
+        struct mirror_copy *copy = copy_of_link(link);
         if (copy->round != lane->round)
             continue;
         if (!topic || !str_is(topic->topic, copy->partition->topic)) {
@@ -287,7 +282,7 @@ static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *ar
 static bool expects_records(struct lane *lane)
 {
     list_each(&lane->copies, link) {
-        const struct mirror_copy *copy = copy_of(link);
+        const struct mirror_copy *copy = copy_of_link(link);
         if (copy->round == lane->round &&
             (copy->step == STEP_COMPARE || copy->partition->log->end_offset < copy->source_end))
             return !lane->got_nothing;
@@ -329,8 +324,8 @@ bool lane_fetch(struct lane *lane)
     if (lane->searched)
         return true;
     list_each(&lane->copies, link)
-        if (is_ready(copy_of(link), now, &held)) {
-            copy_of(link)->round = lane->round;
+        if (is_ready(copy_of_link(link), now, &held)) {
+            copy_of_link(link)->round = lane->round;
             count++;
         }
     if (!may_ask(lane, now))

@@ -2,7 +2,7 @@
  * copy_gaps.c - what a copy does where the source has removed records that it never got; see copy.h.
  *
  * TOMBSTONES. A copy that is more than delete.retention.ms behind may miss some. It goes on only once the
- * metadata says so (NOTE_STALE), and keeps all its records. Each replica repairs its log later: recopy.h.
+ * metadata says so (NOTE_STALE), and keeps all its records. Each replica repairs its log later: recopy.c.
  *
  * A FINAL GAP. It takes the evidence of gap_probe.h. Only a later batch would be proof, so this log is taken
  * to the source's end offset only for a promotion, which reports those offsets as missing.

@@ -2,14 +2,8 @@
 #include "broker/services/mirror/copy.h"
 
 #include "common/bugs.h"
-#include "protocol/kafka_error.h"
 
 enum { METADATA_MIN = 4, METADATA_MAX = 12 }; /* From 4 on, asking creates no topic. */
-
-static struct mirror_copy *copy_of(struct list *link)
-{
-    return container_of(link, struct mirror_copy, link);
-}
 
 static void take_partition(struct mirror_copy *copy, const struct metadata_response_topic *topic,
                            const struct metadata_response_partition *partition)
@@ -71,8 +65,9 @@ static void on_metadata(void *context, enum err err, void *body, struct arena *a
     for (int32_t t = 0; !problem && t < response->topics.count; t++)
         take_topic(copier, &response->topics.items[t]);
     list_each_safe(&copier->unlocated, link)
-        if (copy_of(link)->round == copier->locate_round)
-            copy_retry(copy_of(link), "%s", problem ? problem : "the source does not have this partition");
+        if (copy_of_link(link)->round == copier->locate_round)
+            copy_retry(copy_of_link(link), "%s",
+                       problem ? problem : "the source does not have this partition");
     copier_locate(copier);
 }
 
@@ -84,7 +79,7 @@ void copier_locate(struct copier *copier)
         return;
     copier->locate_round = ++copier->rounds;
     list_each(&copier->unlocated, link) {
-        const struct mirror_copy *copy = copy_of(link);
+        const struct mirror_copy *copy = copy_of_link(link);
         if (copy_is_attached(copy) && copy->retry_ms < next_ms)
             next_ms = copy->retry_ms;
     }
@@ -95,7 +90,7 @@ void copier_locate(struct copier *copier)
     }
     /* Those that are due soon come along, or each would have requests of its own. */
     list_each(&copier->unlocated, link) {
-        struct mirror_copy *copy = copy_of(link);
+        struct mirror_copy *copy = copy_of_link(link);
         if (!copy_is_attached(copy) || copy->retry_ms - copy->backoff_ms / 2 > now)
             continue;
         copy->round = copier->locate_round;

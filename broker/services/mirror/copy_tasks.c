@@ -12,21 +12,15 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/tiered.h"
 #include "common/bugs.h"
-#include "protocol/kafka_error.h"
 
 enum { REPORT_MS = 10000, REPORT_PAUSE_MS = 200, REPORT_PARTITIONS_MAX = 4096 };
-
-static struct mirror_copy *copy_of(struct list *link)
-{
-    return container_of(link, struct mirror_copy, in_mirror);
-}
 
 static void each_copy(struct mirrors *mirrors, bool *flag, bool (*visit)(struct mirror_copy *copy))
 {
     struct mirror *mirror;
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
         list_each(&mirror->copies, link)
-            *flag |= visit(copy_of(link));
+            *flag |= visit(copy_in_mirror(link));
 }
 
 /* ---- cuts ---- */
@@ -227,7 +221,7 @@ static void report(struct mirror *mirror)
     struct arena arena = {0};
     int32_t count = 0;
     list_each(&mirror->copies, link)
-        count += count < REPORT_PARTITIONS_MAX && has_report(copy_of(link));
+        count += count < REPORT_PARTITIONS_MAX && has_report(copy_in_mirror(link));
     if (count == 0)
         return;
     struct update_mirror_request *request = wire_new(&arena, update_mirror_request);
@@ -238,8 +232,8 @@ static void report(struct mirror *mirror)
     wire_array(&arena, &request->partitions, update_mirror_request_partition, count);
     request->partitions.count = 0;
     list_each(&mirror->copies, link)
-        if (request->partitions.count < count && has_report(copy_of(link)))
-            put_report(copy_of(link), &arena, &request->partitions.items[request->partitions.count++]);
+        if (request->partitions.count < count && has_report(copy_in_mirror(link)))
+            put_report(copy_in_mirror(link), &arena, &request->partitions.items[request->partitions.count++]);
     mirrors->reports++;
     channel_call(mirrors->quorum, &(struct call){on_reported, mirrors, API_UPDATE_MIRROR, 0, REPORT_MS},
                  request);

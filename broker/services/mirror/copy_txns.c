@@ -7,7 +7,6 @@
 
 #include "broker/services/mirror/txn_search.h"
 #include "common/minmax.h"
-#include "protocol/kafka_error.h"
 #include "storage/offset_ranges.h"
 
 enum { SEARCH_BYTES_MIN = 16 * 1024, SEARCH_WAIT_MS = 500, SEARCHES_MAX = 16, EMPTY_PAUSE_MS = 50 };

@@ -1,5 +1,12 @@
-/* foreign_configs.c - see foreign_configs.h. */
-#include "broker/services/mirror/foreign_configs.h"
+/*
+ * foreign_configs.c - topic config values that other brokers describe and Kafka does not accept.
+ *
+ * Redpanda describes a limit that is turned off as -1, and some sizes as unsigned 64-bit numbers. No value
+ * that stands in for such a one deletes a record earlier than the source does.
+ *
+ * PURE.
+ */
+#include "broker/services/mirror/sync.h"
 
 #include <stdlib.h>
 

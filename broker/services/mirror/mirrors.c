@@ -3,10 +3,8 @@
 
 #include "broker/base/metadata/stale_note.h"
 #include "broker/core/replica/ownership.h"
-#include "broker/services/mirror/cleanable.h"
 #include "broker/services/mirror/copy.h"
 #include "broker/services/mirror/names.h"
-#include "broker/services/mirror/recopy.h"
 #include "broker/services/mirror/sync.h"
 #include "broker/services/mirror/verify.h"
 
@@ -47,11 +45,6 @@ void mirrors_wake(struct mirrors *mirrors, struct loop *from)
 
 /* ---- one mirror ---- */
 
-static struct mirror_copy *copy_of(struct list *link)
-{
-    return container_of(link, struct mirror_copy, in_mirror);
-}
-
 static void disconnect(struct mirror *mirror)
 {
     sync_disconnect(mirror);
@@ -70,7 +63,7 @@ static void disconnect(struct mirror *mirror)
 static void mirror_free(struct mirror *mirror)
 {
     list_each_safe(&mirror->copies, link)
-        copy_free(copy_of(link));
+        copy_free(copy_in_mirror(link));
     disconnect(mirror);
     sync_free(mirror);
     map_remove_str(&mirror->mirrors->by_name, str_of(mirror->name));
@@ -114,7 +107,7 @@ static void mirror_configure(struct mirror *mirror, const struct config_set *set
     }
     cleanable_configure(mirror, set);
     list_each(&mirror->copies, link) {
-        struct mirror_copy *copy = copy_of(link);
+        struct mirror_copy *copy = copy_in_mirror(link);
         if (restart)
             copy_restart(copy);
     }
@@ -240,7 +233,7 @@ void mirrors_check(const struct mirrors *mirrors)
     }
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
         list_each(&mirror->copies, link) {
-            const struct mirror_copy *copy = copy_of(link);
+            const struct mirror_copy *copy = copy_in_mirror(link);
             verify(copy->partition->mirror.copy == copy);
             verify(needs_copy(copy->partition));
             verify(copy->copier == mirror->copiers[copy->partition->loop]);

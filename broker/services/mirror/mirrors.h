@@ -34,7 +34,7 @@ struct mirror {
     struct sync *sync;          /* NULL: this is not the sync broker. Only the control loop uses it. */
     struct source *verifier;    /* See verify.h. NULL: nothing was verified yet. */
     struct mirror_names *names; /* See names.h. NULL: none was asked for. Only the control loop uses it. */
-    struct recopies *recopies;  /* See recopy.h. NULL: none has begun. */
+    struct recopies *recopies;  /* See recopy.c. NULL: none has begun. */
     struct cleanable *cleanable;
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
@@ -106,5 +106,16 @@ void mirrors_summarize(struct mirrors *mirrors, struct arena *arena,
 /* The mirrors, with the partitions that this broker leads, except those of a loop that cannot be paused. */
 void mirrors_describe(struct mirrors *mirrors, const struct describe_mirrors_request *request,
                       struct arena *arena, struct describe_mirrors_response *response);
+
+/* ---- cleanable.c ---- */
+
+void cleanable_configure(struct mirror *mirror, const struct config_set *set); /* It begins, unless it has. */
+void cleanable_close(struct mirror *mirror); /* Before its access is freed. */
+
+/* ---- recopy.c ---- */
+
+void recopy_begin(struct mirror *mirror, const struct partition *partition); /* Unless it has begun. */
+void recopies_close(struct mirror *mirror);                                  /* Before its access is freed. */
+void recopies_check(const struct mirror *mirror);
 
 #endif

@@ -199,7 +199,6 @@ const char *mirror_names_refusal(struct mirrors *mirrors, struct str topic)
 void mirror_names_close(struct mirror *mirror)
 {
     struct mirror_names *names = mirror->names;
-    struct name *name;
 
     if (!names)
         return;
@@ -207,9 +206,7 @@ void mirror_names_close(struct mirror *mirror)
     names->closing = true;
     source_free(names->source);
     timer_cancel(&mirror->mirrors->runtime->timers, &names->timer);
-    for (size_t at = 0; map_next(&names->by_name, &at, &name);)
-        mem_free(name);
-    map_free(&names->by_name);
+    map_free_with_values(&names->by_name);
     selection_free(&names->selection);
     mem_free(names->revision);
     mem_free(names);

@@ -1,5 +1,25 @@
-/* recopy.c - see recopy.h. */
-#include "broker/services/mirror/recopy.h"
+/*
+ * recopy.c - a replica that may have missed tombstones reads the source again, and removes what that lacks.
+ *
+ * WHY. Emptying the log and copying it again would leave a failover with next to nothing meanwhile. So the
+ * log stays in use, and the log cleaner replaces its segments one by one. Each replica does so by itself.
+ *
+ *     WAIT      The partition has a NOTE_STALE, and this log is not committed up to its end yet.
+ *       v
+ *     READ      Metadata, ListOffsets, Fetch: at which offsets does the source have no record?
+ *       v
+ *     CATCH_UP  The records that have superseded those are committed here.
+ *       v
+ *     REMOVE    The log cleaner runs, and the directory is synced. If the list was full, back to READ.
+ *       v
+ *     REPORT    The controller removes the note when all replicas have reported.
+ *
+ * A truncation, another log or another note leads back to WAIT.
+ *
+ * LIMITS. Four partitions of a mirror at a time, each with about a million ranges of offsets.
+ * THREAD: the control loop.
+ */
+#include "broker/services/mirror/mirrors.h"
 
 #include "broker/base/metadata/stale_note.h"
 #include "broker/core/quorum/channel.h"

@@ -7,7 +7,6 @@
 #include "broker/base/net/login.h"
 #include "common/mem.h"
 #include "common/minmax.h"
-#include "protocol/kafka_error.h"
 
 enum { PORT_MAX = 65535 };
 

@@ -166,4 +166,9 @@ void sync_ask_leaders(struct sync_task *task, const struct topic *topic); /* Eac
 /* NULL: the leader that the metadata names has not told it in its present epoch. */
 const leader_status *sync_status(const struct sync_task *task, const struct topic *topic, int32_t index);
 
+/* ---- foreign_configs.c ---- */
+
+/* The value with the same meaning here; null: the default. One that is valid or unknown stays as it is. */
+struct str foreign_config_value(const struct option *option, struct str value, struct arena *arena);
+
 #endif

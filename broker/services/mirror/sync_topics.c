@@ -18,7 +18,6 @@
 #include "broker/base/metadata/tables.h"
 #include "broker/base/metadata/validation.h"
 #include "broker/core/controller/controller.h"
-#include "broker/services/mirror/foreign_configs.h"
 #include "common/minmax.h"
 #include "protocol/kafka_error.h"
 

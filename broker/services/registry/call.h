@@ -16,6 +16,7 @@
 #include "broker/base/acl/acl.h"
 #include "broker/services/registry/id_gaps.h"
 #include "broker/services/registry/state.h"
+#include "common/arena.h"
 
 #define REGISTRY_CONTENT_TYPE "application/vnd.schemaregistry.v1+json"
 
@@ -95,5 +96,16 @@ const struct registry_record *registry_call_records(const struct registry_call *
 /* For the audit log: the name of the change, such as "RegisterSchema", or NULL for a read; and its subject.
  */
 const char *registry_call_change(const struct registry_call *call, struct str *subject);
+
+/* ---- references.c ---- */
+
+/*
+ * Points the schema at a list in the arena that is sorted by subject and version, and has no repeats. Two
+ * names for one version keep their order, as on Confluent, because the GUID covers the list.
+ */
+void references_normalize(struct registry_schema *schema, struct arena *arena);
+
+/* Whether both have the same references, in whatever order and however often. */
+bool references_are_same_set(const struct registry_schema *a, const struct registry_schema *b);
 
 #endif

@@ -6,7 +6,7 @@
  */
 #include "broker/services/registry/call_parts.h"
 
-#include "broker/services/registry/references.h"
+#include "broker/services/registry/call.h"
 #include "common/utf8.h"
 
 void call_free_draft(struct call_draft *draft)

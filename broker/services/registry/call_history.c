@@ -10,8 +10,8 @@
  */
 #include "broker/services/registry/call_parts.h"
 
+#include "broker/services/registry/call.h"
 #include "broker/services/registry/lenient.h"
-#include "broker/services/registry/references.h"
 #include "common/utf8.h"
 
 enum { OLD_TEXT_SHOWN_MAX = 4096 };

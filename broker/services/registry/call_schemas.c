@@ -4,8 +4,8 @@
  * A registration is judged on the node that receives it. So a schema that is registered already, invalid or
  * incompatible is answered there, and only a new version needs the leader, which judges it again.
  */
+#include "broker/services/registry/call.h"
 #include "broker/services/registry/call_parts.h"
-#include "broker/services/registry/references.h"
 #include "broker/services/registry/state_ids.h"
 
 #include "common/printable.h"

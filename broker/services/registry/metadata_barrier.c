@@ -4,7 +4,6 @@
 #include "broker/core/cluster/peers.h"
 #include "broker/core/quorum/quorum.h"
 #include "messages.h"
-#include "protocol/kafka_error.h"
 
 enum { RETRY_MS = 100, TIMEOUT_MS = 5000 };
 

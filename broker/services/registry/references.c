@@ -1,5 +1,5 @@
-/* references.c - see references.h. */
-#include "broker/services/registry/references.h"
+/* references.c - the references of a schema under normalize=true, where their order does not count. PURE. */
+#include "broker/services/registry/call.h"
 
 #include "common/sort.h"
 #include "common/vec.h"

@@ -2,7 +2,6 @@
 #include "broker/services/registry/snapshot.h"
 
 #include "broker/services/registry/state_parts.h"
-#include "broker/services/registry/text.h"
 
 struct registry_snapshot {
     struct registry_sources *sources; /* It holds the schemas, and its arena has the other texts. */

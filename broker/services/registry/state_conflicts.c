@@ -13,8 +13,6 @@
  */
 #include "broker/services/registry/state_parts.h"
 
-#include "broker/services/registry/text.h"
-
 static bool has_reference(const struct registry_schema *schema, struct str context,
                           const struct registry_reference *wanted)
 {

@@ -1,8 +1,6 @@
 /* state_visit.c - what reads the whole state: visits, the export and the check. See state.h. */
 #include "broker/services/registry/state_parts.h"
 
-#include "broker/services/registry/text.h"
-
 static void visit_subject(const struct stored_subject *subject, registry_version_visit *visit, void *context)
 {
     for (const struct registry_version *version = state_version_after(subject, 0, true); version;

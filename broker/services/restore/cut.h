@@ -99,7 +99,7 @@ NODISCARD enum err cut_plan(struct cut *cut, struct store *store, struct buf *wh
 /* NULL: it is neither tiered nor backed up. */
 struct cut_partition *cut_partition_of(const struct cut *cut, struct uuid topic_id, int32_t index);
 struct tier_place cut_place(const struct cut *cut, const struct topic *topic, int32_t index);
-/* The metadata, or the later brokers and partitions of a closing without it (checkpoint/leaders.h). */
+/* The metadata, or the later brokers and partitions of a closing without it (checkpoint/leaders.c). */
 const struct image *cut_last_leaders(const struct cut *cut);
 /* The broker's last state, if that is the closing of its registered process; or NULL. */
 const struct tier_checkpoint *cut_closing_of(const struct cut *cut, int32_t broker_id);

@@ -49,11 +49,6 @@ static const struct backup_entry *newest_entry(const struct cut_partition *known
     return newest;
 }
 
-static int64_t base_start(const struct backup_base *base)
-{
-    return tier_segment_count(&base->segments) ? base->segments.start : base->end;
-}
-
 /* A trim (backup/backup_trim.c) keeps a base's time, and also applies to the earlier states with that base.
  */
 static int64_t trimmed_start(const struct choosing *self, const struct backup_state *state)
@@ -65,13 +60,13 @@ static int64_t trimmed_start(const struct choosing *self, const struct backup_st
         if (entry->state->base.taken_ms == state->base.taken_ms && (!newest || is_newer(entry, newest)))
             newest = entry;
     }
-    return newest ? base_start(&newest->state->base) : 0;
+    return newest ? backup_base_start(&newest->state->base) : 0;
 }
 
 /* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
 static int64_t start_at_cut(const struct choosing *self, const struct backup_option *option)
 {
-    int64_t start = max_of(base_start(option->base), trimmed_start(self, option->state));
+    int64_t start = max_of(backup_base_start(option->base), trimmed_start(self, option->state));
     if (self->is_closed)
         return max_of(option->state->start, start);
 

@@ -27,8 +27,6 @@
 #ifndef BROKER_RESTORE_PLAN_H
 #define BROKER_RESTORE_PLAN_H
 
-#include "broker/base/metadata/kraft_records.h"
-#include "broker/base/metadata/tiers.h"
 #include "broker/core/cluster/import_plan.h"
 #include "broker/services/restore/cut.h"
 
@@ -242,5 +240,11 @@ NODISCARD enum err restore_plan_decode(struct restore_plan *plan);
 /* Where the restored cluster's backup time begins. After a jump of the clock it is before `made_ms`. */
 int64_t restore_plan_begin_ms(const struct restore_plan *plan);
 void restore_plan_free(struct restore_plan *plan);
+
+/* ---- restore_secrets.c ---- */
+
+void restore_secrets_name(struct restore_draft *draft); /* With the commands that set them again. */
+/* Can the nodes connect to each other without them? `dynamic` is this broker's configs in the plan. */
+bool restore_secrets_check(struct restore *restore, const struct map *dynamic);
 
 #endif

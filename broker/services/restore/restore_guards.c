@@ -8,7 +8,6 @@
 #include "broker/core/cluster/listener_plan.h"
 #include "broker/services/checkpoint/encryption.h"
 #include "broker/services/restore/plan.h"
-#include "broker/services/restore/restore_secrets.h"
 
 #define FLAG "--allow-weaker-security"
 #define CLIENT_AUTH "ssl.client.auth"

@@ -2,7 +2,7 @@
  * restore_image.c - the new cluster's metadata; see plan.h.
  *
  * It is that of a cluster whose brokers have all shut down cleanly, so any restored replica may lead. A
- * broker that starts without its restored directories is recognized: see controller/restored.h.
+ * broker that starts without its restored directories is recognized: see controller/restored.c.
  */
 #include "broker/base/metadata/clock_record.h"
 #include "broker/base/metadata/drill.h"
@@ -19,12 +19,11 @@
 #include "broker/core/controller/roster.h"
 #include "broker/core/replica/cluster_time.h"
 #include "broker/services/restore/plan.h"
-#include "broker/services/restore/restore_secrets.h"
 #include "common/bugs.h"
 #include "common/minmax.h"
+#include "common/sort.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 /* The source may have gone on after its last checkpoint, and clients remember what they saw. */
 enum { EPOCH_GAP = 1000, PRODUCER_ID_GAP = 1000000000, OFFSET_SPREAD = 1 << 30 };
@@ -39,14 +38,6 @@ void restore_image_set(struct image *image, int32_t type, const char *name, cons
 }
 
 /* ---- brokers ---- */
-
-static bool has_id(const broker_list *brokers, int32_t id)
-{
-    for (size_t i = 0; i < brokers->count; i++)
-        if (brokers->items[i] == id)
-            return true;
-    return false;
-}
 
 static bool is_voter(const struct restore *restore, int32_t id)
 {
@@ -86,7 +77,8 @@ static bool list_brokers(struct restore *restore, const struct image *old, broke
         vec_push(brokers, id);
         fits &= !restore->roles.broker || !roster_has(old, id) || is_voter(restore, id);
     }
-    fits &= brokers->count > 0 && restore->roles.broker == has_id(brokers, restore->node_id);
+    fits &= brokers->count > 0 &&
+            restore->roles.broker == ids_include(brokers->items, (int32_t)brokers->count, restore->node_id);
     if (!fits && restore->brokers.count && !restore->roles.broker)
         findings_refuse(restore->findings, "--brokers names node %d, whose process.roles has no broker",
                         restore->node_id);
@@ -157,7 +149,7 @@ static struct id_list place(const struct meta_partition *old, const broker_list 
     for (int32_t i = 0; i < old->replicas.count; i++) {
         int32_t id = old->replicas.ids[i];
         wanted += !ids_has(&old->removing, id);
-        if (!ids_has(&old->removing, id) && has_id(brokers, id))
+        if (!ids_has(&old->removing, id) && ids_include(brokers->items, (int32_t)brokers->count, id))
             ids_add(&replicas, id);
     }
     wanted = wanted < 1 ? 1 : min_of(wanted, brokers->count);

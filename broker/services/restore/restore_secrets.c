@@ -1,7 +1,6 @@
-/* restore_secrets.c - see restore_secrets.h. */
-#include "broker/services/restore/restore_secrets.h"
+/* restore_secrets.c - the dynamic configs that a checkpoint has left out (checkpoint/secrets.h). */
+#include "broker/services/restore/plan.h"
 
-#include "broker/core/cluster/listener_plan.h"
 #include "broker/services/checkpoint/secrets.h"
 
 #include <ctype.h>

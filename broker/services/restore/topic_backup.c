@@ -90,11 +90,6 @@ static bool check_listed(const struct planning *self, const struct tier_place *p
 
 /* ---- a backup ---- */
 
-static int64_t base_start(const struct backup_base *base)
-{
-    return tier_segment_count(&base->segments) ? base->segments.start : base->end;
-}
-
 static void take_backup(const struct planning *self, const struct backup_state *state,
                         const struct backup_base *base)
 {
@@ -103,7 +98,7 @@ static void take_backup(const struct planning *self, const struct backup_state *
 
     vec_push(&self->range->runs, base->segments);
     vec_push(&self->range->runs, log);
-    self->range->start = base_start(base);
+    self->range->start = backup_base_start(base);
     self->range->earlier_end = base->end;
 }
 
@@ -162,7 +157,7 @@ static void warn_of_earlier_backup(const struct planning *self)
     for (size_t i = 0; i < self->known->entries.count; i++) {
         const struct backup_entry *entry = &self->known->entries.items[i];
         int64_t until_ms = entry->covered_ms - cut_margin(self->cut);
-        if (base_start(&entry->state->base) >= self->range->start ||
+        if (backup_base_start(&entry->state->base) >= self->range->start ||
             until_ms < topic_backup_window_start_ms(self->backup))
             continue;
 

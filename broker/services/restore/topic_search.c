@@ -29,18 +29,10 @@ int64_t topic_backup_window_start_ms(const struct topic_backup *backup)
     return delay_ms < newest_ms ? newest_ms - delay_ms : 0;
 }
 
-static bool is_holder(const struct search *self, struct uuid id)
-{
-    for (size_t i = 0; i < self->holders.count; i++)
-        if (uuid_eq(self->holders.items[i], id))
-            return true;
-    return false;
-}
-
 /* A deleted topic that can still be undeleted goes by the name that it had. */
 static bool has_wanted_name(const struct search *self, const struct image *image, const struct topic *topic)
 {
-    bool has_name = self->goes_by_time ? is_holder(self, topic->id)
+    bool has_name = self->goes_by_time ? uuid_is_among(topic->id, self->holders.items, self->holders.count)
                                        : str_is(topic_public_name(image, topic), self->backup->name);
     return has_name && image_is_uploaded(image, topic);
 }
@@ -249,7 +241,8 @@ bool topic_backup_find(struct topic_backup *backup)
     const struct topic *topic;
 
     bool good = !is_in_window(backup) || topic_names_find(backup, &self.holders);
-    self.goes_by_time = backup->id ? is_holder(&self, *backup->id) : self.holders.count > 0;
+    self.goes_by_time = backup->id ? uuid_is_among(*backup->id, self.holders.items, self.holders.count)
+                                   : self.holders.count > 0;
 
     for (size_t at = 0; map_next(&newest->topics, &at, &topic);) {
         if (!has_wanted_name(&self, newest, topic))

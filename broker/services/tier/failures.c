@@ -12,11 +12,6 @@
 enum { LOSS_ATTEMPTS = 2, LOSS_MS = 1000, RESUME_LOSS_MS = 5000 };
 enum { RETRY_LATE_MS = 3000 };
 
-static int64_t now_of(const struct tier_work *work)
-{
-    return env_now(work->tiers->runtime->env);
-}
-
 /* ---- retries ---- */
 
 void work_fail(struct tier_work *work, enum tier_task kind, struct str why)
@@ -63,7 +58,7 @@ bool work_passes_lost(const struct tier_work *work, enum tier_task kind)
     if (kind == TASK_RETENTION && has_suspect(work) && work->suspect.is_lost)
         return true;
     return failure->losses >= LOSS_ATTEMPTS &&
-           now_of(work) - failure->loss_ms >= (kind == TASK_RESUME ? RESUME_LOSS_MS : LOSS_MS);
+           tier_work_now(work) - failure->loss_ms >= (kind == TASK_RESUME ? RESUME_LOSS_MS : LOSS_MS);
 }
 
 static void judge_suspect(struct tier_work *work, enum err err)
@@ -95,7 +90,7 @@ void work_note_result(struct tier_work *work, const struct task *task)
     if (!tier_is_loss(task->base.err) || !task->base.access.suspect.sequence)
         failure->losses = 0;
     else if (failure->losses++ == 0)
-        failure->loss_ms = now_of(work);
+        failure->loss_ms = tier_work_now(work);
 
     if (task->kind != TASK_SUSPECT)
         work_suspect(work, &task->base.access.suspect, task->base.access.suspect_chunk);
@@ -108,7 +103,7 @@ void work_note_result(struct tier_work *work, const struct task *task)
 static const char *why_task_is_stuck(const struct tier_work *work, enum tier_task kind)
 {
     const struct task_failure *failure = &work->base.failures[kind];
-    int64_t now = now_of(work);
+    int64_t now = tier_work_now(work);
     const char *overdue = task_why_overdue(&work->base, kind);
     if (overdue)
         return overdue;

@@ -8,7 +8,6 @@
 #include "broker/services/tier/work.h"
 
 #include "broker/core/replica/wall_clock.h"
-#include "broker/services/tier/lag.h"
 
 static bool has_open_work(struct tier_work *work)
 {

@@ -1,5 +1,13 @@
-/* lag.c - see lag.h. */
-#include "broker/services/tier/lag.h"
+/*
+ * lag.c - whether a topic's copy lag (metadata/copy_lag.h) holds back a partition's next upload.
+ *
+ * A segment may be uploaded when its latest record is older than the lag in time, or when the segments after
+ * it are as large as the lag in bytes. The active segment is judged like any other, so it goes only once the
+ * partition has been quiet for that long. Records that a restore has taken from the store never wait.
+ *
+ * THREAD: the control loop. SPEC: KIP-1241; RLMCopyTask.isEligibleForUpload() of Kafka 4.4.
+ */
+#include "broker/services/tier/work.h"
 
 #include "broker/base/metadata/tiers.h"
 #include "broker/core/replica/replicas.h"

@@ -9,10 +9,10 @@
 #include "broker/services/tier/work.h"
 
 #include "broker/core/replica/ownership.h"
-#include "broker/core/replica/tiered_epochs.h"
+#include "broker/core/replica/tiered.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
-#include "storage/tier_epochs.h"
+#include "storage/tier.h"
 
 enum { SEARCHES_MAX = 256, SEARCH_THREADS = 8, RESULT_MS = 10000, ERROR_MS = 1000 };
 

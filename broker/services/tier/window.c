@@ -2,17 +2,11 @@
 #include "broker/services/tier/window.h"
 
 #include "broker/core/replica/backed_up.h"
-#include "broker/core/replica/ownership.h"
 #include "broker/services/tier/work.h"
 #include "common/marks.h"
 #include "common/minmax.h"
 
 enum { STARTS_IN_DELAY = 64, DELAYS_IN_SLACK = 32 };
-
-static int64_t now_of(const struct tier_work *work)
-{
-    return env_now(work->tiers->runtime->env);
-}
 
 static bool has_backup(const struct tier_work *work)
 {
@@ -51,7 +45,7 @@ void window_review(struct tier_work *work)
     const struct tier_state *state = &work->base.partition->tier->state;
     struct tier_window *window = &work->window;
     const struct list_start start = {state->first_sequence, state->first_base, state->first_bytes_before,
-                                     now_of(work)};
+                                     tier_work_now(work)};
 
     /* A snapshot of the metadata may hide that tiering was disabled and enabled again. */
     int64_t last_base = window->waiting.count ? vec_last(&window->waiting).base : window->released.base;
@@ -65,7 +59,7 @@ void window_review(struct tier_work *work)
         note_start(work, start);
 
     while (window->waiting.count &&
-           (!has_backup(work) || now_of(work) - window->waiting.items[0].seen_ms >= keep_ms(work))) {
+           (!has_backup(work) || tier_work_now(work) - window->waiting.items[0].seen_ms >= keep_ms(work))) {
         mark_if(has_backup(work), "tiers,backup", "the delete delay of expired remote segments ends");
         window->released = window->waiting.items[0];
         vec_remove(&window->waiting, 0);
@@ -107,12 +101,12 @@ int64_t window_allowed_start(struct tier_work *work)
     /* The next request may come before the last one has its upload, and gets a wait of its own. */
     if (window->purge_offset <= tier->state.head.end || window->purge_offset <= tier->state.start) {
         window->purge_offset = tier->wanted_start;
-        window->purge_ms = now_of(work);
+        window->purge_ms = tier_work_now(work);
     }
 
     bool is_failing = remote_problem(work->base.remote) || work->base.failures[TASK_UPLOAD].why ||
                       !fence_may_write(work->base.remote);
-    if (now_of(work) - window->purge_ms >= (is_failing ? FAILING_UPLOAD_WAIT_MS : SLOW_UPLOAD_WAIT_MS))
+    if (tier_work_now(work) - window->purge_ms >= (is_failing ? FAILING_UPLOAD_WAIT_MS : SLOW_UPLOAD_WAIT_MS))
         return tier->wanted_start;
     return tier->state.head.end;
 }

@@ -3,16 +3,11 @@
 
 #include "broker/base/metadata/store_holds.h"
 #include "broker/core/replica/ownership.h"
-#include "broker/services/tier/lag.h"
+#include "broker/services/tier/work.h"
 #include "common/bugs.h"
 #include "common/minmax.h"
 
 enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
-
-static int64_t now_of(const struct tier_work *work)
-{
-    return env_now(work->tiers->runtime->env);
-}
 
 static int64_t setting(const struct tier_work *work, const char *name)
 {
@@ -33,7 +28,7 @@ void work_reset(struct tier_work *work)
     work->window.purge_offset = 0;
     list_unlink(&work->in_quota);
     work->due_ms[TASK_EXPIRED] = INT64_MAX;
-    work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+    work->due_ms[TASK_ORPHANS] = tier_work_now(work) + ORPHANS_MS;
     work->orphans_from = tier_segment_count(state) <= SMALL_LIST ? 0 : state->head.base;
     work->swept_base = 0;
     work->swept_sequence = state->head.sequence ? state->first_sequence : 1;
@@ -109,8 +104,9 @@ static void take_upload(struct tier_work *work, struct task *task)
         work->orphans_from = min_of(upload->base, work->orphans_from);
         return;
     }
-    if (work->base.failures[TASK_UPLOAD].backoff_ms && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
-        work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+    if (work->base.failures[TASK_UPLOAD].backoff_ms &&
+        work->due_ms[TASK_ORPHANS] > tier_work_now(work) + ORPHANS_MS)
+        work->due_ms[TASK_ORPHANS] = tier_work_now(work) + ORPHANS_MS;
     work->proposed = upload->next;
     if (tier_segment_count(&upload->next) == 1 || tier_age_ms(&upload->next.head) > work->newest_ms)
         work->newest_ms = tier_age_ms(&upload->next.head);
@@ -128,7 +124,7 @@ static void take_sweep(struct tier_work *work, const struct task *task)
         work->swept_sequence = task->released.sequence;
         work->swept_bytes = task->released.bytes_before;
     }
-    work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
+    work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? tier_work_now(work) + DAY_MS : INT64_MAX;
     if (task->kind == TASK_ORPHANS && !work->base.failures[TASK_UPLOAD].backoff_ms)
         work->orphans_from = INT64_MAX;
 }
@@ -247,11 +243,12 @@ static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
     const struct plog *log = work->base.partition->log;
     size_t next = plog_segment_at(log, base) + 1;
     if (limit <= base) {
-        work->waiting_ms = base == log->end_offset ? now_of(work) : work->waiting_ms;
+        work->waiting_ms = base == log->end_offset ? tier_work_now(work) : work->waiting_ms;
         return false;
     }
     return (next < log->segments.count && log->segments.items[next]->base <= limit) ||
-           work->window.purge_offset > base || now_of(work) - work->waiting_ms >= work_upload_wait_ms(work);
+           work->window.purge_offset > base ||
+           tier_work_now(work) - work->waiting_ms >= work_upload_wait_ms(work);
 }
 
 static void describe_upload(struct tier_work *work, struct tier_upload *upload)
@@ -266,7 +263,7 @@ static bool may_use_quota(struct tier_work *work)
 {
     struct tiers *tiers = work->tiers;
     bool is_next = work->has_turn || list_empty(&tiers->awaiting_quota);
-    if (is_next && shared_rate_wait_ms(&tiers->remote->copy_rate, now_of(work)) == 0)
+    if (is_next && shared_rate_wait_ms(&tiers->remote->copy_rate, tier_work_now(work)) == 0)
         return true;
 
     if (!work->in_quota.next)
@@ -286,7 +283,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     if (work->base.failures[TASK_UPLOAD].backoff_ms &&
         (upload->limit <= upload->base || !partition->tier->copies)) {
         task_forget_failure(&work->base, TASK_UPLOAD);
-        work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+        work->due_ms[TASK_ORPHANS] = tier_work_now(work) + ORPHANS_MS;
     }
     /* Without its producers the log does not know which transactions are open. */
     if (!partition->tier->copies || lag_holds_back(partition, upload->base) ||
@@ -309,7 +306,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     if (err || !upload->slice.size)
         return false;
     describe_upload(work, upload);
-    shared_rate_take(&work->base.remote->copy_rate, upload->slice.size, now_of(work));
+    shared_rate_take(&work->base.remote->copy_rate, upload->slice.size, tier_work_now(work));
     return true;
 }
 
@@ -337,7 +334,7 @@ static bool plan(struct tier_work *work, struct task *task)
     const struct partition *partition = work->base.partition;
     const struct tiered *tier = partition->tier;
     bool resumes = tier->behind || tier->resume_at;
-    if (now_of(work) < work->due_ms[task->kind])
+    if (tier_work_now(work) < work->due_ms[task->kind])
         return false;
     if (!resumes && task->kind == TASK_RESUME) {
         task->resume_at = tier->state.head.end;
@@ -387,10 +384,10 @@ void work_start_task(struct tier_work *work)
 
     if (work_hold_has_changed(work)) {
         work->held_until_ms = work->swept_base = work->orphans_from = 0;
-        work->due_ms[TASK_EXPIRED] = work->due_ms[TASK_ORPHANS] = now_of(work);
+        work->due_ms[TASK_EXPIRED] = work->due_ms[TASK_ORPHANS] = tier_work_now(work);
     }
     if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < work->window.released.base)
-        work->due_ms[TASK_EXPIRED] = now_of(work) + span_of(partition_delete_delay_ms(partition));
+        work->due_ms[TASK_EXPIRED] = tier_work_now(work) + span_of(partition_delete_delay_ms(partition));
     task_start(&work->base);
 }
 
@@ -458,7 +455,7 @@ static void look_again(struct remote_work *base, enum look_again reason)
     struct tier_work *work = tier_work_of(base);
     if (reason == LOOK_FOR_GARBAGE) {
         work->swept_base = 0;
-        work->due_ms[TASK_EXPIRED] = now_of(work);
+        work->due_ms[TASK_EXPIRED] = tier_work_now(work);
     } else if (reason == LOOK_FOR_UPLOADS) {
         work->waiting_ms = INT64_MIN / 2;
     } else {

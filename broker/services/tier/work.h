@@ -8,7 +8,6 @@
 #include "broker/services/tier/readback.h"
 #include "broker/services/tier/tiers.h"
 #include "broker/services/tier/window.h"
-#include "messages.h"
 
 enum tier_task {
     TASK_RESUME,
@@ -54,6 +53,11 @@ struct tier_work {
     struct tier_suspect suspect;
     struct tier_suspect reported; /* The next suspect. It belongs to the partition's loop. */
 };
+
+static inline int64_t tier_work_now(const struct tier_work *work)
+{
+    return env_now(work->tiers->runtime->env);
+}
 
 _Static_assert((int)TIER_TASKS <= TASK_PURPOSES_MAX, "each task has a record of its failures");
 
@@ -109,5 +113,12 @@ enum err cache_aborted(void *tiers, struct partition *partition, int64_t from, i
 void cache_free(struct tier_cache *cache);
 bool search_time(void *tiers, struct partition *partition, int64_t timestamp, struct plog_time *found,
                  int16_t *error);
+
+/* ---- lag.c ---- */
+
+/* Of the upload that would begin at `base`. The partition's loop must be paused. */
+bool lag_holds_back(struct partition *partition, int64_t base);
+/* Is the last answer still true for a log of `size` bytes with the same segments? It needs no pause. */
+bool lag_still_holds(const struct partition *partition, int64_t size);
 
 #endif

@@ -2,10 +2,7 @@
 #include "broker/shell/store/s3.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define PROVIDER STORE_AIVEN "storage.aws.credentials.provider.class"

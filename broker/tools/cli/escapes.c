@@ -1,5 +1,6 @@
-/* escapes.c - see escapes.h. */
-#include "broker/tools/cli/escapes.h"
+/* escapes.c - \n, \r, \t, \0, \e, \\ and \xNN in the values of options. Any other backslash stands for
+ * itself. */
+#include "broker/tools/cli/record_format.h"
 
 #include <ctype.h>
 #include <stdlib.h>

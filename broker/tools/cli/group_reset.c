@@ -5,7 +5,6 @@
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/group_view.h"
 #include "broker/tools/cli/table.h"
-#include "broker/tools/client/cluster.h"
 #include "broker/tools/client/routes.h"
 #include "broker/tools/client/terminal.h"
 

@@ -2,7 +2,6 @@
 #include "broker/tools/cli/lag.h"
 
 #include "broker/front/operations/groups.h"
-#include "broker/tools/client/cluster.h"
 #include "protocol/record_iter.h"
 
 enum { REMOTE_WAIT_MS = 3000 };

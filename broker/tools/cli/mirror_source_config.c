@@ -4,7 +4,7 @@
 #include "broker/base/metadata/mirror_settings.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/tls_pem.h"
-#include "broker/tools/client/librdkafka_oauth.h"
+#include "broker/tools/client/librdkafka.h"
 #include "broker/tools/client/secure.h"
 #include "common/properties.h"
 

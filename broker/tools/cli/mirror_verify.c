@@ -72,14 +72,6 @@ static void retry(struct check *check, int16_t error, struct str why)
 
 /* ---- compacted topics: see verify_keys.h ---- */
 
-static void forget_keys(struct check *check)
-{
-    struct unmatched *record;
-    for (size_t at = 0; map_next(&check->unmatched, &at, &record);)
-        mem_free(record);
-    map_free(&check->unmatched);
-}
-
 static void take_keys(struct check *check, struct bytes keys)
 {
     for (int32_t at = 0; keys.size - at >= KEY_ENTRY_SIZE; at += KEY_ENTRY_SIZE) {
@@ -98,7 +90,7 @@ static void take_keys(struct check *check, struct bytes keys)
 
     if (keys.size / KEY_ENTRY_SIZE >= KEY_ENTRIES_MAX) {
         check->keys_unchecked = true;
-        forget_keys(check);
+        map_free_with_values(&check->unmatched);
     }
 }
 
@@ -164,7 +156,7 @@ static void take_chunk(struct check *check, const struct verify_mirror_response 
     if (response->start_offset >= 0 && response->first_offset > own_next)
         check->skipped += response->first_offset - own_next;
     if (response->first_offset > check->next) /* The source has deleted all that was seen so far. */
-        forget_keys(check);
+        map_free_with_values(&check->unmatched);
     if (check->from == check->next)
         check->from = response->first_offset;
 
@@ -276,7 +268,7 @@ static void run_checks(struct run *run)
         }
         for (size_t i = 0; i < countof(active); i++)
             if (active[i] && active[i]->done) {
-                forget_keys(active[i]);
+                map_free_with_values(&active[i]->unmatched);
                 active[i] = NULL;
                 finished++;
                 until = 0;

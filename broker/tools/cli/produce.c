@@ -3,9 +3,9 @@
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/encoder.h"
-#include "broker/tools/cli/escapes.h"
 #include "broker/tools/cli/feed.h"
 #include "broker/tools/cli/produce_json.h"
+#include "broker/tools/cli/record_format.h"
 #include "broker/tools/cli/table.h"
 #include "broker/tools/cli/topic_times.h"
 

@@ -7,7 +7,6 @@
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 /* A typing error in a partition's number must not create more partitions than this. */

@@ -12,6 +12,7 @@
 #include "broker/tools/cli/rebalance.h"
 #include "common/backoff.h"
 #include "common/minmax.h"
+#include "common/sort.h"
 
 #include <stdio.h>
 
@@ -93,8 +94,8 @@ static enum placement find_placement(struct follower *follower, int32_t index, c
         &response->topics.items[0].partitions.items[0];
     bool is_same = found->replica_nodes.count == places->count;
     for (int32_t r = 0; r < places->count && is_same; r++)
-        is_same = has_id(found->replica_nodes.items, found->replica_nodes.count,
-                         it->carriers.items[places->ids[r]].id);
+        is_same = ids_include(found->replica_nodes.items, found->replica_nodes.count,
+                              it->carriers.items[places->ids[r]].id);
     return is_same ? PLACED_THERE : PLACED_ELSEWHERE;
 }
 

@@ -1,5 +1,6 @@
 /* rebalance_look.c - what each broker carries, for `cairn rebalance`; see rebalance.h. */
 #include "broker/tools/cli/rebalance.h"
+#include "common/sort.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +80,7 @@ static bool awaits_election(const struct visit *visit,
 
     int32_t first = partition->replica_nodes.items[0];
     if (partition->leader_id == first ||
-        !has_id(partition->isr_nodes.items, partition->isr_nodes.count, first))
+        !ids_include(partition->isr_nodes.items, partition->isr_nodes.count, first))
         return false;
 
     const struct describe_balancer_response_broker *marks =

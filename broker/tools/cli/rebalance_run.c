@@ -1,6 +1,7 @@
 /* rebalance_run.c - prepares, cancels and finishes the moves of `cairn rebalance`; see rebalance.h. */
 #include "broker/tools/cli/elect.h"
 #include "broker/tools/cli/rebalance.h"
+#include "common/sort.h"
 
 #include <stdio.h>
 
@@ -85,7 +86,7 @@ static bool is_futile(const struct rebalance *it, const moving_partition *move)
 {
     for (size_t i = 0; i < it->brokers.count; i++)
         if (it->brokers.items[i].role == BALANCE_LEAVES &&
-            has_id(move->adding_replicas.items, move->adding_replicas.count, it->carriers.items[i].id))
+            ids_include(move->adding_replicas.items, move->adding_replicas.count, it->carriers.items[i].id))
             return true;
     return false;
 }

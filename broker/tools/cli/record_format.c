@@ -1,7 +1,6 @@
 /* record_format.c - see record_format.h. */
 #include "broker/tools/cli/record_format.h"
 
-#include "broker/tools/cli/escapes.h"
 #include "common/printable.h"
 
 #include <stdio.h>

@@ -22,4 +22,10 @@ void record_format_put(struct buf *out, const struct record_format *format, stru
 
 bool arg_wants_partition(const struct args *args, int32_t partition);
 
+/* ---- escapes.c ---- */
+
+/* Appends the byte for the escape that begins with the backslash `at`, and returns what follows it. */
+const char *escapes_put_one(struct buf *out, const char *at);
+void escapes_put(struct buf *out, const char *text);
+
 #endif

@@ -39,13 +39,6 @@ static bool list_dir(const char *dir, path_list *paths)
     return !err;
 }
 
-static void free_paths(path_list *paths)
-{
-    for (size_t i = 0; i < paths->count; i++)
-        mem_free(paths->items[i]);
-    vec_free(paths);
-}
-
 static enum err read_manifest(const char *path, struct aside_manifest *manifest)
 {
     if (!text_ends_with(path, "-stray") || strlen(path) >= SEGMENT_PATH_MAX)
@@ -93,7 +86,7 @@ static bool list_one(struct table *table, const char *path)
     path_list files;
     bool is_listed = list_dir(path, &files);
     put_row(table, &manifest, path, &files);
-    free_paths(&files);
+    vec_free_with_items(&files);
     return is_listed;
 }
 
@@ -109,7 +102,7 @@ int cli_set_aside_list(const struct args *args)
         is_complete &= list_dir(dir, &paths);
         for (size_t i = 0; i < paths.count; i++)
             is_complete &= list_one(&table, paths.items[i]);
-        free_paths(&paths);
+        vec_free_with_items(&paths);
     }
 
     table_print(&table);
@@ -139,7 +132,7 @@ static bool remove_dir(const char *path)
             is_removed = remove_path(files.items[i]);
 
     is_removed = is_removed && (!manifest || remove_path(manifest)) && remove_path(path);
-    free_paths(&files);
+    vec_free_with_items(&files);
     return is_removed;
 }
 

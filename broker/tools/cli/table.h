@@ -11,7 +11,6 @@
 #define BROKER_CLI_TABLE_H
 
 #include "broker/tools/cli/args.h"
-#include "common/buf.h"
 #include "common/size_text.h"
 #include "common/vec.h"
 

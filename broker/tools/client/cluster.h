@@ -58,14 +58,6 @@ const struct incremental_alter_configs_request *config_request(struct arena *are
 void reassign_add(struct arena *arena, struct alter_partition_reassignments_request *request,
                   struct str topic, int32_t partition, int32_t *replicas, int32_t count);
 
-static inline bool has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 /*
  * NULL: at least so many brokers are there and all of them serve; otherwise what is still missing, which
  * holds until the next call.

@@ -3,7 +3,6 @@
 
 #include "broker/base/sasl/jaas.h"
 #include "broker/shell/lookup.h"
-#include "broker/tools/client/librdkafka_oauth.h"
 
 #include <dirent.h>
 
@@ -171,8 +170,5 @@ const char *librdkafka_mechanism(const struct librdkafka_keys *keys)
 
 void librdkafka_free(struct librdkafka_keys *keys)
 {
-    char *value;
-    for (size_t at = 0; map_next(&keys->values, &at, &value);)
-        mem_free(value);
-    map_free(&keys->values);
+    map_free_with_values(&keys->values);
 }

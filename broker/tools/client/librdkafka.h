@@ -31,4 +31,11 @@ NODISCARD enum err librdkafka_apply_kerberos(const struct librdkafka_keys *keys,
                                              struct buf *why);
 const char *librdkafka_mechanism(const struct librdkafka_keys *keys); /* NULL: none is given. */
 
+/* ---- librdkafka_oauth.c ---- */
+
+bool librdkafka_oauth_knows(const char *name);
+/* Fills in sasl.jaas.config, if `config` has none and such keys are set. */
+NODISCARD enum err librdkafka_apply_oauth(const struct librdkafka_keys *keys, struct config *config,
+                                          struct buf *why);
+
 #endif

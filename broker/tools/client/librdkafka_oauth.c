@@ -1,5 +1,6 @@
-/* librdkafka_oauth.c - see librdkafka_oauth.h. */
-#include "broker/tools/client/librdkafka_oauth.h"
+/* librdkafka_oauth.c - librdkafka's keys for OAUTHBEARER, as those of Kafka's Java clients; see librdkafka.h.
+ */
+#include "broker/tools/client/librdkafka.h"
 
 #include "broker/base/sasl/jaas.h"
 #include "common/arena.h"

@@ -8,8 +8,6 @@
 #include "broker/tools/client/member.h"
 #include "common/sort.h"
 
-#include <stdlib.h>
-
 enum { SESSION_MS = 45000, REBALANCE_MS = 60000, BEAT_MS = 500 };
 
 static struct bytes pack(const struct wire_message *type, const void *body, struct arena *arena)

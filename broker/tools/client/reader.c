@@ -406,9 +406,7 @@ void reader_free(struct reader *reader)
     timer_cancel(&reader->routes->client->timers, &reader->timer);
     for (size_t at = 0; map_next(&reader->routes->client->pollers, &at, &poller);)
         peer_disconnect(poller); /* Nobody is told of answers any more. */
-    for (size_t i = 0; i < reader->readings.count; i++)
-        mem_free(reader->readings.items[i]);
-    vec_free(&reader->readings);
+    vec_free_with_items(&reader->readings);
     map_free(&reader->questions);
     map_free(&reader->places);
     list_unlink(&reader->watch.link);

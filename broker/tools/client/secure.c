@@ -12,7 +12,6 @@
 #include "broker/shell/tls.h"
 #include "broker/tools/client/client.h"
 #include "broker/tools/client/librdkafka.h"
-#include "broker/tools/client/librdkafka_oauth.h"
 
 #include <stdio.h>
 #include <stdlib.h>

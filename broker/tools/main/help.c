@@ -2,7 +2,6 @@
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/kafka/tools.h"
 #include "broker/tools/main/help_details.h"
-#include "broker/tools/main/man.h"
 #include "broker/tools/main/wrap.h"
 
 #include <stdio.h>

@@ -2,7 +2,6 @@
 #include "broker/tools/main/help_details.h"
 
 #include "common/check.h"
-#include "common/str.h"
 
 #include <string.h>
 

@@ -3,6 +3,8 @@
 #ifndef BROKER_MAIN_HELP_DETAILS_H
 #define BROKER_MAIN_HELP_DETAILS_H
 
+#include "broker/tools/cli/args.h"
+
 struct help_details {
     const char *command;
     const char *about; /* NULL: the summary in the command table. */
@@ -13,5 +15,10 @@ struct help_details {
 };
 
 const struct help_details *help_details_of(const char *command); /* Every command has them. */
+
+/* ---- man.c ---- */
+
+/* Prints it on stdout and returns the exit status. It has a date only if SOURCE_DATE_EPOCH is set. */
+int man_print(const struct args *args);
 
 #endif

@@ -1,5 +1,5 @@
-/* man.c - see man.h. */
-#include "broker/tools/main/man.h"
+/* man.c - `cairn help --man`: the man page cairn(1) in roff, generated from the command table. */
+#include "broker/tools/main/help_details.h"
 
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/kafka/tools.h"

@@ -2,7 +2,7 @@
 #include "tests/sim/txn/markers.h"
 
 #include "broker/base/metadata/deleted_topics.h"
-#include "broker/coordinators/txn/deferred_markers.h"
+#include "broker/coordinators/txn/txn.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/storage/deletions.h"

@@ -1,5 +1,4 @@
 /* crc32c_test.c - the checksum of bytes from those of their parts. */
-#include "common/crc32c_append.h"
 
 #include "common/crc32c.h"
 #include "common/mem.h"

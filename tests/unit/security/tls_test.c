@@ -218,7 +218,7 @@ static void connect_both(void)
         world.talkers[i] = (struct talker){.piece = 64 * KB};
     }
     world.talkers[0].socket = tls_accept(world.server, &world.ends[0].socket);
-    world.talkers[1].socket = tls_connect(world.client, &world.ends[1].socket, "broker");
+    world.talkers[1].socket = tls_connect_on(world.client, &world.ends[1].socket, "broker", world.base);
     for (int i = 0; i < 2; i++) {
         struct talker *talker = &world.talkers[i];
         talker->socket->owner = talker;

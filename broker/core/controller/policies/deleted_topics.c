@@ -6,7 +6,6 @@
 #include "broker/core/controller/policies/backups.h"
 #include "broker/core/controller/policies/deleted_acls.h"
 #include "common/bugs.h"
-#include "common/marks.h"
 
 #include <stdio.h>
 

@@ -15,8 +15,6 @@
 #include "common/bugs.h"
 #include "common/marks.h"
 
-#include <stdio.h>
-
 enum { IDS_TOLD = 5, FILE_NAME_MAX = 255, WARNINGS_MAX = 4 };
 
 struct alteration {

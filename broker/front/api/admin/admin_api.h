@@ -53,4 +53,17 @@ const void *local_configs_join(struct request *request, const void *others);
 /* Is it about what clients have sent of themselves? Then that is the answer. */
 bool clients_describe(struct admin_api *api, struct request *request);
 
+/* ---- listener_configs.c ---- */
+
+/*
+ * For a resource of the type BROKER, of either AlterConfigs request. Returns a Kafka error code, with `why`.
+ * On success `resource` may have more configs, and SET in the place of APPEND and SUBTRACT.
+ */
+int16_t listener_configs_check(struct request *request,
+                               struct incremental_alter_configs_request_resource *resource, struct str *why);
+
+/* Gives the resource of an AlterConfigs request the configs of the one that was checked in its place. */
+void listener_configs_to_legacy(const struct incremental_alter_configs_request_resource *checked,
+                                struct arena *arena, struct alter_configs_request_resource *legacy);
+
 #endif

@@ -12,8 +12,6 @@
 #include "broker/front/api/admin/admin_api.h"
 #include "broker/front/api/common/access.h"
 
-#include <stdio.h>
-
 enum { SYNONYMS_MAX = 1 + 3 * 4 }; /* A topic's value, and each name of the broker's in four places. */
 
 typedef struct describe_configs_response_config config_out;

@@ -1,5 +1,8 @@
-/* listener_configs.c - see listener_configs.h. */
-#include "broker/front/api/admin/listener_configs.h"
+/*
+ * listener_configs.c - a broker checks the changes to its own listeners before it forwards them to the
+ * controller, and adds their marks. See cluster/listener_plan.h.
+ */
+#include "broker/front/api/admin/admin_api.h"
 
 #include "broker/base/config/dynamic_review.h"
 #include "broker/base/metadata/dynamic_configs.h"

@@ -12,7 +12,6 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/admin/admin_api.h"
 #include "broker/front/api/admin/audit_changes.h"
-#include "broker/front/api/admin/listener_configs.h"
 #include "broker/front/api/common/access.h"
 #include "common/providers.h"
 

@@ -12,9 +12,9 @@
 
 #include "broker/base/net/conn.h"
 #include "broker/base/quota/quota.h"
+#include "broker/coordinators/coordinator/coordinator.h"
 #include "broker/core/cluster/view.h"
 #include "messages.h"
-#include "protocol/kafka_error.h"
 
 /* For callbacks that get only their request. Each type is complete only inside its own family. */
 struct api_families {
@@ -62,5 +62,24 @@ static inline struct api_common *api_common_of(const struct request *request)
 }
 
 void api_common_check(const struct api_common *common); /* Its invariants; see node_check(). */
+
+/* ---- audit_shares.c ---- */
+
+struct group;
+struct request;
+
+/* Logs each partition of the change that share_group_clear() or share_group_move() has just begun. */
+void audit_share_change(const struct request *request, const struct group *group);
+
+/* ---- loading.c ---- */
+
+/* true: this key's coordinator still reads its log; `handle` is called when it has, or before long. */
+bool loads_first(struct api_common *common, struct request *request, enum coordinator_type type,
+                 struct str key, void (*handle)(struct request *request));
+
+/* ---- waiting_records.c ---- */
+
+/* It fills the partitions without an error, if the sender may describe the group. */
+void waiting_records_describe(const struct request *request, struct list_offsets_response *response);
 
 #endif

@@ -1,10 +1,9 @@
-/* audit_shares.c - see audit_shares.h. */
-#include "broker/front/api/common/audit_shares.h"
+/* audit_shares.c - changes of a share group's offsets as events of the audit log (net/audit.h). */
+#include "broker/front/api/common/api_common.h"
 
 #include "broker/coordinators/group/group.h"
 #include "broker/coordinators/group/share_group.h"
 #include "broker/coordinators/share/round.h"
-#include "broker/front/api/common/api_common.h"
 
 void audit_share_change(const struct request *request, const struct group *group)
 {

@@ -14,10 +14,7 @@ enum { CREATE_MS = 30000 };
 
 void unmade_free(struct api_common *common)
 {
-    char *why;
-    for (size_t at = 0; map_next(&common->unmade, &at, &why);)
-        mem_free(why);
-    map_free(&common->unmade);
+    map_free_with_values(&common->unmade);
 }
 
 static void keep_reason(struct api_common *common, struct str topic, struct str why)

@@ -31,7 +31,7 @@ static enum err unwrap(const struct wrapped *wrapped, const struct envelope_resp
     const struct call *call = &wrapped->call;
     struct bytes data = response->response_data;
     struct cursor in = cursor_of(data.data, data.size > 0 ? (size_t)data.size : 0);
-    if (response->error_code == KE_THROTTLING_QUOTA_EXCEEDED) { /* See api/audit_wait.h. */
+    if (response->error_code == KE_THROTTLING_QUOTA_EXCEEDED) { /* See api/audit_wait.c. */
         if (server_may_complain(wrapped->common->server))
             log_event(&wrapped->common->runtime->logger, LOG_WARN, "api",
                       "a change waits because the active controller cannot write its audit log; check the "

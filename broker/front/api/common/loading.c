@@ -4,7 +4,7 @@
  * Kafka sends him away to come back. Some clients leave their group for seconds then, hand the error to their
  * user, or cannot end their transaction any more.
  */
-#include "broker/front/api/common/loading.h"
+#include "broker/front/api/common/api_common.h"
 
 #include "broker/front/api/common/seekers.h"
 #include "common/marks.h"

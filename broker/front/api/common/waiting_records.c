@@ -1,5 +1,12 @@
-/* waiting_records.c - see waiting_records.h. */
-#include "broker/front/api/common/waiting_records.h"
+/*
+ * waiting_records.c - the leader's part of a share group's lag.
+ *
+ * A group's coordinator asks each leader for the end offset with ListOffsets. For a group with a back-off or
+ * a delay it names the group in a tagged field, and the response also says how many records wait.
+ *
+ * THREAD: the control loop.
+ */
+#include "broker/front/api/common/api_common.h"
 
 #include "broker/base/metadata/share_waits.h"
 #include "broker/coordinators/share/wait_reports.h"

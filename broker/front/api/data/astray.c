@@ -80,8 +80,5 @@ void astray_redirect(struct astray_producers *producers, const struct request *m
 
 void astray_free(struct astray_producers *producers)
 {
-    struct astray *astray;
-    for (size_t at = 0; map_next(&producers->all, &at, &astray);)
-        mem_free(astray);
-    map_free(&producers->all);
+    map_free_with_values(&producers->all);
 }

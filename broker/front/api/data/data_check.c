@@ -1,5 +1,5 @@
 /* data_check.c - the invariants of Produce, Fetch and Metadata. */
-#include "broker/front/api/data/fetch_idle.h"
+#include "broker/front/api/data/fetch_read.h"
 #include "broker/front/api/data/fetch_sessions.h"
 #include "broker/front/api/data/id_checks.h"
 #include "broker/front/api/data/metadata_api.h"

@@ -9,12 +9,9 @@
 #include "broker/front/api/common/access.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/quotas.h"
-#include "broker/front/api/data/fetch_idle.h"
 #include "broker/front/api/data/fetch_posted.h"
-#include "broker/front/api/data/fetch_proofs.h"
+#include "broker/front/api/data/fetch_read.h"
 #include "common/bugs.h"
-
-#include <stdlib.h>
 
 /* ---- putting an answer together ---- */
 

@@ -25,7 +25,7 @@ struct fetch_api {
     struct list findings;         /* Who looks for a time in many partitions, in api/data/offsets.c... */
     struct timer finding_turn;    /* ...and when one of them goes on. */
     struct record_searches searches;
-    struct map idle_watches; /* By partition: see fetch_idle.h. They end with their partitions. */
+    struct map idle_watches; /* By partition: see fetch_idle.c. They end with their partitions. */
 };
 
 static inline struct fetch_api *fetch_api_of(const struct request *request)
@@ -48,5 +48,11 @@ void offsets_init(struct fetch_api *api);
 void offsets_free(struct fetch_api *api);
 
 void fetch_api_check(const struct fetch_api *api); /* Its invariants; see node_check(). */
+
+/* ---- offsets_unsynced.c ---- */
+
+/* Calls `answer` at once, or after that wait. Meanwhile it uses request->context, which is NULL again then.
+ */
+void offsets_await_syncs(struct request *request, void (*answer)(struct request *request));
 
 #endif

@@ -2,7 +2,7 @@
 #include "broker/front/api/data/fetch_posted.h"
 
 #include "broker/core/replica/ownership.h"
-#include "broker/front/api/data/fetch_idle.h"
+#include "broker/front/api/data/fetch_read.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 

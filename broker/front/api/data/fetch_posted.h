@@ -14,7 +14,7 @@
  * Where an owner finds too little to end the long poll it leaves a watch, which posts one message when the
  * partition moves. The session's loop and the owner each hold a reference to it.
  *
- * An owner that has nothing new for a consumer is not asked: see fetch_idle.h.
+ * An owner that has nothing new for a consumer is not asked: see fetch_idle.c.
  *
  * INVARIANTS (fetch_api_check). slot->gathered is set only while the session gathers for a request.
  */

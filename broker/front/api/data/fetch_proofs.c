@@ -1,5 +1,14 @@
-/* fetch_proofs.c - see fetch_proofs.h. */
-#include "broker/front/api/data/fetch_proofs.h"
+/*
+ * fetch_proofs.c - an answer to Fetch that waits while helpers read its old records through
+ * (storage/proof.h).
+ *
+ * The answer is complete by then, and its session has gone on. What does not pass is taken out of it: the
+ * reader gets what stands in front of the damage, and an error when that is nothing. His connection is not
+ * heard meanwhile, and answers take turns by the megabyte: nobody gets more of a disk by asking for more.
+ *
+ * OWNER: struct fetch_sessions. Nobody but fetch.c looks in here.
+ */
+#include "broker/front/api/data/fetch_read.h"
 
 #include "broker/core/replica/ownership.h"
 #include "broker/core/replica/replicas.h"

@@ -53,4 +53,25 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
 /* For any loop. `partition` is NULL, or that of a follower's records, which were not sent after all. */
 void part_drop_records(struct part *part, struct partition *partition);
 
+/* ---- fetch_idle.c ---- */
+
+/* For a partition of another loop. true: the slot has nothing to read, and is woken when that may change. */
+bool slot_find_idle(struct slot *slot, const struct partition *partition);
+/* Fills in what that has found. false: the slot was not idle. */
+bool slot_take_idle(struct slot *slot, const struct partition *partition, struct part *part);
+
+void idle_watches_check(const struct fetch_api *api);
+
+/* ---- fetch_proofs.c ---- */
+
+struct fetch_proofs;
+
+/* The records of `part` stand in `out`. *proofs is NULL before the first one. */
+void fetch_proofs_add(struct fetch_proofs **proofs, struct part *part, struct fetch_response_partition *out);
+/* Takes over `proofs`, and replies, mostly later. `response` must point to nothing that ends before the
+ * request. */
+void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
+                        const struct fetch_response *response);
+void fetch_proofs_free(struct fetch_api *api); /* When all connections are closed. */
+
 #endif

@@ -2,7 +2,7 @@
 #include "broker/front/api/data/fetch_sessions.h"
 
 #include "broker/front/api/data/fetch_posted.h"
-#include "broker/front/api/data/fetch_proofs.h"
+#include "broker/front/api/data/fetch_read.h"
 #include "common/bugs.h"
 
 enum { EVICT_AFTER_MS = 120000, ASK_EVERY_MS = 100 };

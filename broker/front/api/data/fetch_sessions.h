@@ -39,7 +39,7 @@ struct slot {
     struct gathered *gathered;
     bool stale;       /* The partition has moved since `gathered` was read. */
     bool crowded_out; /* What was read last did not fit into the response. */
-    struct {          /* See fetch_idle.h. */
+    struct {          /* See fetch_idle.c. */
         struct list link;
         bool is_found; /* `offsets` are for the response that is being put together. */
         struct visible_offsets offsets;
@@ -74,7 +74,7 @@ struct fetch_sessions {
     size_t slot_count; /* Of all of them. */
     struct map by_id;  /* Those that outlive their request. */
     struct list woken;
-    struct list proofs; /* Answers that wait: fetch_proofs.h. */
+    struct list proofs; /* Answers that wait: fetch_proofs.c. */
 
     struct session_totals *totals; /* In the control loop's fetch_api. */
     size_t counted_slots;          /* The part of `slot_count` that is in the totals. */

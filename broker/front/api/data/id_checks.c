@@ -2,7 +2,7 @@
 #include "broker/front/api/data/id_checks.h"
 
 #include "broker/base/metadata/validation.h"
-#include "broker/base/schema/record_names.h"
+#include "broker/base/schema/schema.h"
 #include "broker/services/registry/registry.h"
 #include "broker/services/registry/state_ids.h"
 #include "common/job_lanes.h"

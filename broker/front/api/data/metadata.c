@@ -7,11 +7,9 @@
 #include "broker/front/api/common/auto_topics.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/seekers.h"
-#include "broker/front/api/data/metadata_all.h"
+#include "broker/front/api/data/metadata_api.h"
 #include "common/bugs.h"
 #include "common/sort.h"
-
-#include <stdlib.h>
 
 bool broker_is_listed(const struct metadata_api *api, const struct meta_broker *broker)
 {

@@ -1,5 +1,13 @@
-/* metadata_all.c - see metadata_all.h. The versions of the fields are those of metadata.schema. */
-#include "broker/front/api/data/metadata_all.h"
+/*
+ * metadata_all.c - the Metadata response for all topics of a large cluster.
+ *
+ * WHY. Building a struct for each partition and encoding it by the schema takes several times the CPU time
+ * and the memory of writing the bytes straight from the image. tests/unit/quorum/large_image_test.c compares
+ * the two in every version.
+ *
+ * The versions of the fields are those of metadata.schema.
+ */
+#include "broker/front/api/data/metadata_api.h"
 
 #include "broker/base/metadata/large.h"
 #include "broker/front/api/common/access.h"

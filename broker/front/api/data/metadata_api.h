@@ -39,4 +39,15 @@ void metadata_free(struct metadata_api *api);
 
 void metadata_api_check(const struct metadata_api *api); /* Its invariants; see node_check(). */
 
+/* ---- metadata_all.c ---- */
+
+bool metadata_all_applies(const struct metadata_api *api, const struct request *request);
+/* true: the request waits for its memory (metadata_buffer.h), and then `answer` is called. It waits only
+ * once. */
+bool metadata_all_waits(struct metadata_api *api, struct request *request,
+                        void (*answer)(struct request *request));
+/* Sends `response`, which has no topics yet, with all that the client may describe. */
+void metadata_all_reply(struct metadata_api *api, struct request *request,
+                        const struct metadata_response *response);
+
 #endif

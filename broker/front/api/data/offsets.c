@@ -4,11 +4,10 @@
 #include "broker/core/replica/replicas.h"
 #include "broker/core/replica/tiered.h"
 #include "broker/front/api/common/access.h"
+#include "broker/front/api/common/api_common.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/seekers.h"
-#include "broker/front/api/common/waiting_records.h"
 #include "broker/front/api/data/fetch_api.h"
-#include "broker/front/api/data/offsets_unsynced.h"
 
 /* Special timestamps came with versions of their own. */
 static bool is_known_timestamp(int64_t timestamp, int16_t version)

@@ -1,5 +1,14 @@
-/* offsets_unsynced.c - see offsets_unsynced.h. */
-#include "broker/front/api/data/offsets_unsynced.h"
+/*
+ * offsets_unsynced.c - ListOffsets waits for the sync of what a partition's only replica has appended.
+ *
+ * WHY. With one replica, Kafka shows a record as soon as it has acknowledged it, also with acks=1. Here the
+ * high watermark waits for the disk, so a client that produces and then reads up to the end would miss its
+ * own records.
+ *
+ * LIMITS. A request waits only for the records that were there when it came, and for a second at most.
+ * THREAD: the control loop.
+ */
+#include "broker/front/api/data/fetch_api.h"
 
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/common/seekers.h"

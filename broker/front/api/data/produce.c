@@ -5,7 +5,6 @@
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/quotas.h"
 #include "broker/front/api/data/produce_append.h"
-#include "broker/front/api/data/produce_posted.h"
 #include "broker/front/api/data/produce_review.h"
 #include "broker/front/api/data/produce_validation.h"
 #include "broker/front/api/data/producing.h"

@@ -6,8 +6,8 @@
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/data/astray.h"
-#include "broker/front/api/data/produce_posted.h"
 #include "broker/front/api/data/produce_validation.h"
+#include "broker/front/api/data/producing.h"
 
 enum { KEPT_MOST = 4096 }; /* Bytes of a request that are not worth dropping early. */
 

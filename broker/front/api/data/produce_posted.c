@@ -1,5 +1,17 @@
-/* produce_posted.c - see produce_posted.h. */
-#include "broker/front/api/data/produce_posted.h"
+/*
+ * produce_posted.c - a batch for a partition that another event loop owns; see producing.h.
+ *
+ * The connection's loop posts the batch to the owner, without copying it. The owner verifies its transaction,
+ * appends it, waits for the replicas, and posts it back. In between the owner alone uses the struct produced
+ * and its result, and reads of the request only what never changes.
+ *
+ *     posted --> with the owner --appended and replicated, or rejected--> posted back
+ *                     ^-- a timeout is posted behind it, and comes back as well
+ *
+ * Messages between two loops keep their order, and a connection changes loops only when nothing is in flight:
+ * so batches are appended in the order in which the client sent them.
+ */
+#include "broker/front/api/data/producing.h"
 
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/data/produce_append.h"

@@ -14,7 +14,6 @@
 #ifndef BROKER_API_DATA_PRODUCING_H
 #define BROKER_API_DATA_PRODUCING_H
 
-#include "broker/core/replica/replicas.h"
 #include "broker/front/api/common/txn_guard.h"
 #include "broker/front/api/data/produce_api.h"
 
@@ -31,7 +30,7 @@ struct reviewing {    /* A batch whose records are looked at before it is append
     struct validating *validating; /* NULL: its schema ids are not validated. */
 };
 
-struct posted_batch {        /* See produce_posted.h. */
+struct posted_batch {        /* See produce_posted.c. */
     struct job job, timeout; /* Each goes to the owner and comes back. */
     struct produced *produced;
     struct produce_api *owner;
@@ -81,5 +80,14 @@ static inline struct produce_api *producing_api(const struct producing *producin
 {
     return produce_api_of(producing->request);
 }
+
+/* ---- produce_posted.c ---- */
+
+/* For the connection's loop. With an `error` the owner only records that the batch was rejected. */
+void produced_post(struct produced *produced, struct partition *partition, int16_t error);
+void produced_post_timeout(struct produced *produced);
+
+/* For the owner: one thing that it waited for has ended. After the last one it is posted back. */
+void posted_batch_end_wait(struct produced *produced);
 
 #endif

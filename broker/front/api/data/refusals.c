@@ -179,8 +179,5 @@ void refusals_move(struct refusals *from, struct refusals *to, const struct part
 
 void refusals_free(struct refusals *refusals)
 {
-    struct refusal *refusal;
-    for (size_t at = 0; map_next(&refusals->all, &at, &refusal);)
-        mem_free(refusal);
-    map_free(&refusals->all);
+    map_free_with_values(&refusals->all);
 }

@@ -1,5 +1,5 @@
-/* distinct_groups.c - see distinct_groups.h. */
-#include "broker/front/api/group/distinct_groups.h"
+/* distinct_groups.c - DeleteGroups has one result for each group, however often the request names it. */
+#include "broker/front/api/group/group_api.h"
 
 #include "common/map.h"
 

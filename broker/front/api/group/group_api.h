@@ -36,4 +36,9 @@ void handle_streams_group_heartbeat(struct group_api *api, struct request *reque
 void handle_streams_group_describe(struct group_api *api, struct request *request);
 void handle_streams_group_topology_description_update(struct group_api *api, struct request *request);
 
+/* ---- distinct_groups.c ---- */
+
+/* Keeps the first of equal names, in their order. A request needs this before it is split among loops. */
+void distinct_groups_keep(struct delete_groups_request *body);
+
 #endif

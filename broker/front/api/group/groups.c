@@ -1,10 +1,8 @@
 /* groups.c - JoinGroup, SyncGroup, Heartbeat, LeaveGroup; DescribeGroups, ListGroups, DeleteGroups. */
 #include "broker/coordinators/group/group.h"
 #include "broker/front/api/common/access.h"
-#include "broker/front/api/common/audit_shares.h"
+#include "broker/front/api/common/api_common.h"
 #include "broker/front/api/common/group_lookup.h"
-#include "broker/front/api/common/loading.h"
-#include "broker/front/api/group/distinct_groups.h"
 #include "broker/front/api/group/group_api.h"
 #include "common/marks.h"
 

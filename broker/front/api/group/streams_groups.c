@@ -1,7 +1,7 @@
 /* streams_groups.c - the requests of streams groups (KIP-1071, KIP-1331). */
 #include "broker/coordinators/group/group.h"
+#include "broker/coordinators/group/streams.h"
 #include "broker/coordinators/group/streams_description.h"
-#include "broker/coordinators/group/streams_offsets.h"
 #include "broker/front/api/common/access.h"
 #include "broker/front/api/common/auto_topics.h"
 #include "broker/front/api/common/group_lookup.h"

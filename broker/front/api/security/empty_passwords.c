@@ -1,5 +1,13 @@
-/* empty_passwords.c - see empty_passwords.h. */
-#include "broker/front/api/security/empty_passwords.h"
+/*
+ * empty_passwords.c - refuses a SCRAM login whose credential was made from an empty password.
+ *
+ * WHY. Clients salt a password themselves, so the controller stores such a credential like any other. Finding
+ * out takes milliseconds. So it is done on a background thread, only after a correct proof, and once for each
+ * credential and loop.
+ *
+ * INVARIANTS. A connection that waits for the result is not read, and is not authenticated.
+ */
+#include "broker/front/api/security/sasl_steps.h"
 
 #include "broker/front/api/security/security_api.h"
 #include "common/vec.h"

@@ -6,7 +6,6 @@
  */
 #include "broker/base/sasl/sasl.h"
 #include "broker/core/cluster/security.h"
-#include "broker/front/api/security/empty_passwords.h"
 #include "broker/front/api/security/sasl_steps.h"
 #include "broker/front/api/security/security_api.h"
 

@@ -21,4 +21,10 @@ void sasl_conclude(struct request *request, struct sasl_result *result);
 /* In sasl.c: closes the connection without a verdict, so that the client tries again. */
 void sasl_close_unchecked(struct request *request, const char *reason);
 
+/* ---- empty_passwords.c ---- */
+
+/* The client has proved `credential`. Takes result->token, and ends with sasl_conclude(). */
+void empty_passwords_check(struct request *request, const struct scram_credential *credential,
+                           struct sasl_result *result);
+
 #endif

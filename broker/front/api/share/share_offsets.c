@@ -10,7 +10,7 @@
 #include "broker/coordinators/group/group.h"
 #include "broker/core/cluster/peers.h"
 #include "broker/front/api/common/access.h"
-#include "broker/front/api/common/audit_shares.h"
+#include "broker/front/api/common/api_common.h"
 #include "broker/front/api/common/group_lookup.h"
 #include "broker/front/api/share/share_sessions.h"
 

@@ -6,12 +6,10 @@
  * Requests that come while the last transaction is still ending wait for that, which takes a moment, instead
  * of being sent away to come back. They must find everything anew then, so each begins again from the start.
  */
-#include "broker/coordinators/coordinator/partition_key.h"
-#include "broker/coordinators/txn/deferred_markers.h"
 #include "broker/coordinators/txn/txn.h"
 #include "broker/front/api/common/access.h"
+#include "broker/front/api/common/api_common.h"
 #include "broker/front/api/common/auto_topics.h"
-#include "broker/front/api/common/loading.h"
 #include "broker/front/api/common/seekers.h"
 #include "broker/front/api/common/txn_guard.h"
 #include "broker/front/api/txn/txn_api.h"

@@ -2,7 +2,6 @@
 #include "broker/base/telemetry/exposition.h"
 #include "broker/core/replica/replicas.h"
 #include "broker/front/diagnosis/backup_status.h"
-#include "broker/front/health/node_report.h"
 #include "broker/front/http/metrics/metrics.h"
 #include "broker/services/remote/remote.h"
 

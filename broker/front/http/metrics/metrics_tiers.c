@@ -5,7 +5,6 @@
  * that is backed up has one only while it is stuck, as a backup usually has all topics.
  */
 #include "broker/base/telemetry/exposition.h"
-#include "broker/core/replica/ownership.h"
 #include "broker/front/http/metrics/metrics.h"
 #include "broker/services/remote/stuck.h"
 

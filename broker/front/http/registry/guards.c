@@ -1,5 +1,12 @@
-/* guards.c - see guards.h. */
-#include "broker/front/http/registry/guards.h"
+/*
+ * guards.c - keeps web pages from using a browser's access to the schema registry.
+ *
+ * The threats are those of ../guards.c. The registry serves no page, so it allows no other origin. Its
+ * clients use the names of services, which the broker does not know. So it also takes every Host that
+ * nobody can register in the public DNS, and from other machines any Host over TLS, where the certificate
+ * stops DNS rebinding.
+ */
+#include "broker/front/http/registry/listener_parts.h"
 
 #include "broker/front/http/access.h"
 #include "broker/front/http/origin.h"

@@ -3,10 +3,8 @@
 
 #include "broker/front/http/access.h"
 #include "broker/front/http/origin.h"
-#include "broker/front/http/registry/guards.h"
+#include "broker/front/http/registry/listener_parts.h"
 #include "broker/front/http/registry/login_cache.h"
-#include "broker/front/http/registry/reply.h"
-#include "broker/front/http/registry/submit.h"
 
 /* evhttp keeps a second descriptor of each connection, and Kafka clients keep half of them all. */
 enum { CLIENT_FDS_PER_CONN = 4 };

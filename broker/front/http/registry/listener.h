@@ -1,8 +1,8 @@
 /*
  * listener.h - the HTTP server of schema.registry.listeners.
  *
- * A request passes the guards against other sites (guards.h), then the cluster's logins (login_cache.h), and
- * becomes a call of the registry with the principal's ACLs (submit.h). Errors have Confluent's JSON.
+ * A request passes the guards against other sites (guards.c), then the cluster's logins (login_cache.h), and
+ * becomes a call of the registry with the principal's ACLs (submit.c). Errors have Confluent's JSON.
  *
  * BOUNDS. Those of net/http.h, with schema.registry.max.connections. A connection stays until its call has
  * ended, so the connections also bound the calls, and every change gets its audit line.

@@ -1,5 +1,10 @@
-/* reply.c - see reply.h. */
-#include "broker/front/http/registry/reply.h"
+/*
+ * reply.c - sends a response of the schema registry with the content type that the client accepts.
+ *
+ * The body is the same JSON under each of Confluent's three types. A client that accepts none of them gets
+ * the first one. SPEC: RFC 9110, section 12.5.1.
+ */
+#include "broker/front/http/registry/listener_parts.h"
 
 #include "broker/services/registry/call.h"
 #include "broker/services/registry/lenient.h"

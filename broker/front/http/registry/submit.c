@@ -1,9 +1,10 @@
-/* submit.c - see submit.h. */
-#include "broker/front/http/registry/submit.h"
+/*
+ * submit.c - an HTTP request as a call of the registry, with the principal's ACLs and its audit lines.
+ */
+#include "broker/front/http/registry/listener_parts.h"
 
 #include "broker/base/net/conn.h"
 #include "broker/front/http/admin.h"
-#include "broker/front/http/registry/reply.h"
 
 struct submission {
     struct http_conn *conn;

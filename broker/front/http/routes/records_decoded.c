@@ -1,10 +1,10 @@
 /*
- * records_decoded.c - see records_decoded.h.
+ * records_decoded.c - the member `decoded` of a record of __consumer_offsets; see openapi/records.json. PURE.
  *
  * The key and the value are strings that hold JSON, so that a client which reads numbers as doubles can still
  * show 64-bit hashes and offsets exactly.
  */
-#include "broker/front/http/routes/records_decoded.h"
+#include "broker/front/http/routes/records_json.h"
 
 #include "broker/front/operations/coordinator_records.h"
 

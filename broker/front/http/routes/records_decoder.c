@@ -13,11 +13,6 @@ enum { ROUND_JSON_BYTES = 8 << 20, HEADER_BYTES_MIN = 64 * 1024 };
 
 #define NO_BYTES ((struct bytes){NULL, -1})
 
-static int32_t greatest(int32_t a, int32_t b)
-{
-    return max_of(a, b);
-}
-
 static bool has_filter(const struct records_decoder *decoder)
 {
     return decoder->contains.size >= 0 || decoder->key.size >= 0;
@@ -60,12 +55,12 @@ static int32_t needed_bytes(const struct records_decoder *decoder,
     for (int which = KEY; which <= VALUE; which++) {
         struct schema_field field = field_of(decoder, record, which);
         if (searches_all || names_schema(&field))
-            needed = greatest(needed, full_size(record, which));
+            needed = max_of(needed, full_size(record, which));
     }
 
     for (int32_t i = 0; searches_all && i < record->headers.count; i++) {
         const struct search_records_response_header *header = &record->headers.items[i];
-        needed = greatest(needed, greatest(header->name_size, header->value_size));
+        needed = max_of(needed, max_of(header->name_size, header->value_size));
     }
     return needed;
 }
@@ -75,7 +70,7 @@ int32_t records_decoder_needed_bytes(const struct records_decoder *decoder,
 {
     int32_t needed = 0;
     for (int32_t i = 0; i < response->records.count; i++)
-        needed = greatest(needed, needed_bytes(decoder, &response->records.items[i]));
+        needed = max_of(needed, needed_bytes(decoder, &response->records.items[i]));
     return min_of(needed, SEARCH_BYTES_MAX);
 }
 
@@ -161,7 +156,7 @@ static void cut_record(struct search_records_response_record *record, int32_t mo
     cut(&record->key, most);
     cut(&record->value, most);
 
-    size_t size = 0, size_max = (size_t)greatest(most, HEADER_BYTES_MIN);
+    size_t size = 0, size_max = (size_t)max_of(most, HEADER_BYTES_MIN);
     int32_t kept = 0;
     for (; kept < record->headers.count && size < size_max; kept++) {
         size += cut(&record->headers.items[kept].name, most);
@@ -237,7 +232,7 @@ static struct decoder_input *next_input(struct records_decoder *decoder)
 static size_t pass_record(struct records_decoder *decoder, struct decoder_input *input,
                           struct search_records_response_record *record)
 {
-    size_t cost = (size_t)greatest(record->key.size, 0) + (size_t)greatest(record->value.size, 0);
+    size_t cost = (size_t)max_of(record->key.size, 0) + (size_t)max_of(record->value.size, 0);
     if (key_matches(decoder, record) && text_matches(decoder, record))
         put_match(decoder, input, record);
 

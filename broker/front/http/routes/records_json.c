@@ -2,7 +2,6 @@
 #include "broker/front/http/routes/records_json.h"
 
 #include "broker/front/http/json_out.h"
-#include "broker/front/http/routes/records_decoded.h"
 #include "common/crypto.h"
 #include "common/utf8.h"
 

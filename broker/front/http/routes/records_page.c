@@ -16,11 +16,6 @@ enum { UNFILTERED_RECORDS = 10000 }; /* Of a response that this node filters. */
 static void locate(struct rest_call *call);
 static void search(struct rest_call *call);
 
-static int64_t now_ms(const struct rest_call *call)
-{
-    return env_now(call->admin->runtime->env);
-}
-
 static int32_t index_of(const struct records_page *page, const struct page_partition *partition)
 {
     return page->first + (int32_t)(partition - page->partitions.items);
@@ -61,9 +56,9 @@ static void note_error(struct rest_call *call, struct page_partition *partition,
     if (error == KE_TOPIC_AUTHORIZATION_FAILED || error == KE_INVALID_REQUEST)
         rest_fails_with(call, error, STR_NULL);
     if (page->first_error_ms < 0)
-        page->first_error_ms = now_ms(call);
+        page->first_error_ms = rest_now(call);
     partition->is_given_up =
-        error == KE_CORRUPT_MESSAGE || now_ms(call) - page->first_error_ms >= page->retry_ms;
+        error == KE_CORRUPT_MESSAGE || rest_now(call) - page->first_error_ms >= page->retry_ms;
 }
 
 /* ---- merging ---- */
@@ -144,8 +139,8 @@ void records_page_continue(struct rest_call *call)
         has_error |= is_open(page, partition) && partition->error;
         waiting_bytes += partition->json.size;
     }
-    int64_t pause_ms = max_of(page->throttled_until_ms - now_ms(call), can_search ? 0 : RETRY_PAUSE_MS);
-    bool is_late = now_ms(call) + pause_ms >= page->deadline_ms && (page->rounds > 0 || !can_search);
+    int64_t pause_ms = max_of(page->throttled_until_ms - rest_now(call), can_search ? 0 : RETRY_PAUSE_MS);
+    bool is_late = rest_now(call) + pause_ms >= page->deadline_ms && (page->rounds > 0 || !can_search);
     if (is_full(page) || !(can_search || has_error) || is_late || waiting_bytes >= WAITING_BYTES)
         end_page(call);
     else
@@ -166,7 +161,7 @@ const struct search_records_response *records_page_take_answer(struct rest_call 
         return NULL;
 
     page->scanned_bytes += response->scanned_bytes;
-    page->throttled_until_ms = max_of(page->throttled_until_ms, now_ms(call) + response->throttle_time_ms);
+    page->throttled_until_ms = max_of(page->throttled_until_ms, rest_now(call) + response->throttle_time_ms);
     return response;
 }
 
@@ -232,7 +227,7 @@ static struct search_records_request request_of(const struct rest_call *call)
         .max_bytes = (int32_t)max_of(ROUND_BYTES / unfinished, REQUEST_BYTES_MIN),
         .max_field_bytes = page->fetched_field_bytes,
         .max_scan_bytes = INT64_MAX,
-        .max_time_ms = (int32_t)max_of(1, min_of(page->deadline_ms - now_ms(call), ROUND_MS))};
+        .max_time_ms = (int32_t)max_of(1, min_of(page->deadline_ms - rest_now(call), ROUND_MS))};
 }
 
 static void search(struct rest_call *call)

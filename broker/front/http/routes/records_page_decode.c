@@ -11,11 +11,6 @@ enum {
     SCHEMAS_KEPT_MS = 10000,
 };
 
-static int64_t now_ms(const struct rest_call *call)
-{
-    return env_now(call->admin->runtime->env);
-}
-
 static void take_matches(struct records_page *page, struct decoder_input *input)
 {
     struct page_partition *partition = &page->partitions.items[input->partition - page->first];
@@ -36,7 +31,7 @@ static bool is_round_over(const struct rest_call *call)
     const struct records_decoder *decoder = page->decoder;
     if (decoder->job.state == SCHEMA_JOB_WORKING || decoder->job.answer)
         return false;
-    return decoder->is_done || (decoder->passed > 0 && now_ms(call) >= page->decode_end_ms);
+    return decoder->is_done || (decoder->passed > 0 && rest_now(call) >= page->decode_end_ms);
 }
 
 static void decode(struct rest_call *call)
@@ -92,7 +87,7 @@ void records_page_decode(struct rest_call *call)
 
     decoder->answers = call->answers;
     call->answers = (struct arena){.limit = REST_MEMORY_MAX};
-    int64_t end_ms = now_ms(call) + DECODE_MS;
+    int64_t end_ms = rest_now(call) + DECODE_MS;
     page->decode_end_ms = max_of(end_ms, page->deadline_ms);
     decode(call);
 }
@@ -106,8 +101,8 @@ void records_page_prepare_decoder(struct rest_call *call)
         page->fetched_field_bytes = ID_FIELD_BYTES;
 
     /* A tail must notice a registry that is back, and a right that was granted or revoked. */
-    if (now_ms(call) >= page->forget_schemas_ms) {
+    if (rest_now(call) >= page->forget_schemas_ms) {
         schema_job_forget(&page->decoder->job);
-        page->forget_schemas_ms = now_ms(call) + SCHEMAS_KEPT_MS;
+        page->forget_schemas_ms = rest_now(call) + SCHEMAS_KEPT_MS;
     }
 }

@@ -1,8 +1,7 @@
-/* rest_config_preview.c - see rest_config_preview.h. */
-#include "broker/front/http/routes/rest_config_preview.h"
+/* rest_config_preview.c - the records that a change of configs would delete; see openapi/configs.json. */
+#include "broker/front/http/routes/rest_topics.h"
 
 #include "broker/front/http/admin.h"
-#include "broker/front/http/routes/rest_topics.h"
 #include "broker/front/operations/deletion_preview.h"
 
 struct previewing {

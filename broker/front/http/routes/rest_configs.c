@@ -1,7 +1,6 @@
 /* rest_configs.c - the configs of topics, brokers and groups; see openapi/configs.json. */
 #include "broker/core/controller/config_request.h"
 #include "broker/front/http/admin.h"
-#include "broker/front/http/routes/rest_config_preview.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/front/http/routes/rest_topics.h"
 #include "messages.h"

@@ -5,7 +5,6 @@
  */
 #include "broker/front/http/routes/rest_groups.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };

@@ -24,11 +24,6 @@ struct tail {
 
 #define INVALID(call, ...) rest_fail(call, 400, "INVALID_REQUEST", __VA_ARGS__)
 
-static int64_t now_ms(const struct rest_call *call)
-{
-    return env_now(call->admin->runtime->env);
-}
-
 /* ---- parameters; an empty one counts as not given ---- */
 
 static struct bytes read_filter(struct rest_call *call, const char *name)
@@ -172,7 +167,7 @@ static void begin_page(struct rest_call *call, enum records_form form)
     struct records_page *page = arena_zalloc(&call->arena, sizeof *page);
     page->limit = rest_query_int(call, "limit", (struct rest_range){1, 10000, 100});
     page->deadline_ms =
-        now_ms(call) + rest_query_int(call, "timeoutMs", (struct rest_range){1, 60000, 10000});
+        rest_now(call) + rest_query_int(call, "timeoutMs", (struct rest_range){1, 60000, 10000});
     page->form = form;
     page->on_page = on_page;
     if (prepare(call, page, false))
@@ -198,7 +193,7 @@ static void continue_tail(struct rest_call *call)
     const struct topic *topic = records_page_topic(call);
     if (!topic)
         return;
-    if (tail->event_ms >= 0 && now_ms(call) >= tail->end_ms) {
+    if (tail->event_ms >= 0 && rest_now(call) >= tail->end_ms) {
         rest_reply(call, 200);
         return;
     }
@@ -209,7 +204,7 @@ static void continue_tail(struct rest_call *call)
     while (page->whole_topic && page->first + (int32_t)page->partitions.count < topic->partition_count)
         records_page_add(page, 0); /* All records of a new partition are new. */
     page->limit = min_of(tail->records_left, TAIL_PAGE_RECORDS);
-    page->deadline_ms = now_ms(call) + TAIL_PAGE_MS;
+    page->deadline_ms = rest_now(call) + TAIL_PAGE_MS;
     records_page_begin(call);
 }
 
@@ -218,7 +213,7 @@ static void on_tail_page(struct rest_call *call)
     struct tail *tail = call->state;
     struct records_page *page = &tail->page;
     struct records_cursor next;
-    int64_t now = now_ms(call), throttle_ms = page->throttled_until_ms - now;
+    int64_t now = rest_now(call), throttle_ms = page->throttled_until_ms - now;
     bool has_cursor = page->partitions.count <= CURSOR_PARTITIONS_MAX;
     /* A partition that had no leader begins at the time of the request: its later end is past new records. */
     if (page->from.kind == FROM_LATEST)
@@ -244,7 +239,7 @@ static void tail_records(struct rest_call *call)
     struct tail *tail = arena_zalloc(&call->arena, sizeof *tail);
     int64_t timeout_ms = rest_query_int(call, "timeoutMs", (struct rest_range){1, 86400000, -1});
     tail->records_left = rest_query_int(call, "limit", (struct rest_range){1, INT32_MAX, INT64_MAX});
-    tail->end_ms = timeout_ms < 0 ? INT64_MAX : now_ms(call) + timeout_ms;
+    tail->end_ms = timeout_ms < 0 ? INT64_MAX : rest_now(call) + timeout_ms;
     tail->begun_wall_ms = env_wall(call->admin->runtime->env);
     tail->event_ms = -1;
     tail->page.on_page = on_tail_page;

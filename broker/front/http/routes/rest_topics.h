@@ -8,6 +8,7 @@
 
 #include "broker/base/metadata/image.h"
 #include "broker/front/http/rest.h"
+#include "broker/front/operations/retention.h"
 
 enum {
     REST_PARTITIONS_MAX = 10000, /* In a request's list, and in a topic's description. */
@@ -68,5 +69,10 @@ rest_step rest_create_topic, rest_delete_topic, rest_add_partitions, rest_elect_
 /* ---- rest_topics_producers.c ---- */
 
 rest_step rest_describe_producers;
+
+/* ---- rest_config_preview.c ---- */
+
+/* It responds to the call. What `changes` points to lives in the call's arena. */
+void rest_preview_deletion(struct rest_call *call, config_changes changes);
 
 #endif

@@ -40,4 +40,15 @@ struct demo_worker {
 void demo_produce(const struct demo_worker *worker);
 void demo_consume(const struct demo_worker *worker); /* On SIGTERM it leaves its group and returns. */
 
+/* ---- demo_schema.c ---- */
+
+struct demo_schema;
+
+/* Registers the schema. Returns NULL after it has printed the reason, as when no broker has a registry. */
+struct demo_schema *demo_schema_register(struct client *client);
+void demo_schema_free(struct demo_schema *schema); /* It may be NULL. */
+
+/* The result is valid until the next call. It is null after the reason has been printed. */
+struct str demo_schema_encode(struct demo_schema *schema, struct str json);
+
 #endif

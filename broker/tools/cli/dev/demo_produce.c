@@ -1,7 +1,6 @@
 /* demo_produce.c - the demo's topics, and a shop that writes to them; see demo.h. */
 #include "broker/base/metadata/tables.h"
 #include "broker/tools/cli/dev/demo.h"
-#include "broker/tools/cli/dev/demo_schema.h"
 #include "broker/tools/client/cluster.h"
 #include "broker/tools/client/writer.h"
 #include "common/prng.h"

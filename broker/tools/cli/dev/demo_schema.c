@@ -1,14 +1,13 @@
 /*
- * demo_schema.c - see demo_schema.h.
+ * demo_schema.c - the Avro schema of the demo's shipments, and records that are encoded by it.
  *
  * It does not use registry_client.h, which ends the process where there is no registry. A node of `cairn dev`
  * starts without one if its port is taken, and the rest of the demo must still run.
  */
-#include "broker/tools/cli/dev/demo_schema.h"
+#include "broker/tools/cli/dev/demo.h"
 
 #include "broker/base/schema/json_doc.h"
 #include "broker/base/schema/schema_cache.h"
-#include "broker/tools/cli/dev/demo.h"
 #include "broker/tools/client/terminal.h"
 
 #include <stdio.h>

@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include "broker/base/net/listeners.h"
 #include "broker/shell/file_modes.h"
-#include "broker/shell/shell.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/dev/demo.h"
@@ -10,7 +9,6 @@
 #include "broker/tools/cli/dev/dev_registry.h"
 #include "broker/tools/cli/dev/dev_running.h"
 #include "broker/tools/cli/dev/dev_status.h"
-#include "broker/tools/cli/dev/dev_stop.h"
 #include "broker/tools/cli/dev/dev_voters.h"
 #include "broker/tools/cli/dev/local.h"
 #include "broker/tools/cli/table.h"

@@ -1,6 +1,7 @@
-/* dev_stop.c - see dev_stop.h. */
+/* dev_stop.c - stops the nodes of a cluster of `cairn dev`. The functions with `args` yield the exit status.
+ */
 #define _GNU_SOURCE
-#include "broker/tools/cli/dev/dev_stop.h"
+#include "broker/tools/cli/dev/dev_running.h"
 
 #include "broker/shell/clock.h"
 #include "broker/tools/cli/dev/demo.h"

@@ -4,7 +4,6 @@
 #include "broker/tools/cli/kafka/tools.h"
 #include "broker/tools/client/terminal.h"
 
-#include <stdlib.h>
 #include <strings.h>
 
 static const struct flag flags[] = {

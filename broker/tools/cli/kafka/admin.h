@@ -76,4 +76,15 @@ struct names admin_select(struct admin *admin, const struct metadata_response *f
  */
 void java_order(const struct str *keys, int32_t count, bool sized, int32_t *order);
 
+/* The width of a column that also holds `text`. */
+static inline int widest(int width, struct str text)
+{
+    return text.size > width ? text.size : width;
+}
+
+/* ---- api_versions.c ---- */
+
+/* Asks each node of `admin->cluster` for its API versions, and prints them. */
+void api_versions_print(struct admin *admin);
+
 #endif

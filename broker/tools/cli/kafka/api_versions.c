@@ -1,5 +1,5 @@
-/* api_versions.c - `kafka-broker-api-versions`: which requests each broker takes. */
-#include "broker/tools/cli/kafka/api_versions.h"
+/* api_versions.c - `kafka-broker-api-versions` and `kafka-cluster api-versions`: what each broker takes. */
+#include "broker/tools/cli/kafka/admin.h"
 
 #include "broker/tools/cli/kafka/tools.h"
 

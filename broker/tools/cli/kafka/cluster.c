@@ -1,5 +1,5 @@
 /* cluster.c - `kafka-cluster`: the cluster's id and its brokers. */
-#include "broker/tools/cli/kafka/api_versions.h"
+#include "broker/tools/cli/kafka/admin.h"
 #include "broker/tools/cli/kafka/tools.h"
 
 static const struct flag flags[] = {{"bootstrap-server|b", "HOST:PORT,...", "The cluster"},
@@ -39,11 +39,6 @@ static void list_api_versions(struct admin *admin)
 {
     cluster_sort_brokers(admin->cluster);
     api_versions_print(admin);
-}
-
-static int widest(int width, struct str text)
-{
-    return text.size > width ? text.size : width;
 }
 
 /* Controllers are in or out of service for nobody to say: there is no column for that. */

@@ -6,7 +6,6 @@
 #include "broker/tools/cli/kafka/tools.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define TUNES_ITSELF "~the producer tunes itself"

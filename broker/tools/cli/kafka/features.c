@@ -4,8 +4,6 @@
 #include "broker/tools/cli/kafka/tools.h"
 #include "common/sort.h"
 
-#include <stdlib.h>
-
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,
     FLAG_CONTROLLER,

@@ -1,8 +1,6 @@
 /* get_offsets.c - `kafka-get-offsets`: where partitions begin, end, or were at a time. */
 #include "broker/tools/cli/kafka/places.h"
 #include "broker/tools/cli/kafka/tools.h"
-#include "common/pattern.h"
-#include "protocol/list_offsets.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -86,11 +86,6 @@ static const char *number(char text[24], int64_t value, bool there)
     return text;
 }
 
-static int widest(int width, struct str text)
-{
-    return text.size > width ? text.size : width;
-}
-
 static void print_rows(const struct group_view *group, const struct rows *rows, bool verbose)
 {
     int group_width = widest(15, str_of(group->name)), topic = 15, id = 15, host = 15;

@@ -2,7 +2,6 @@
 #include "broker/tools/cli/kafka/reassign.h"
 
 #include "broker/core/controller/controller.h"
-#include "broker/tools/cli/kafka/errors.h"
 #include "broker/tools/cli/kafka/tools.h"
 
 #include <stdlib.h>

@@ -5,8 +5,6 @@
 #include "broker/tools/cli/throttle.h"
 #include "common/sort.h"
 
-#include <stdlib.h>
-
 static void must(struct admin *admin, config_answer *refusal)
 {
     if (refusal)
@@ -33,7 +31,7 @@ void moves_throttle_clear(struct admin *admin, const struct moves *moves)
         vec_push(&ids, admin->cluster->brokers.items[i].broker_id);
     for (size_t i = 0; i < moves->items.count; i++)
         for (int32_t r = 0; r < moves->items.items[i].count; r++)
-            if (!has_id(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
+            if (!ids_include(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
                 vec_push(&ids, moves->items.items[i].replicas[r]);
     sort_array(&ids, sort_by_int32);
     printf("Clearing broker-level throttles on broker%s ", ids.count == 1 ? "" : "s");
@@ -73,10 +71,10 @@ static void add_copy(struct admin *admin, struct copies *copies, const struct mo
                         .from = arena_alloc(&admin->arena, size * sizeof(int32_t)),
                         .to = arena_alloc(&admin->arena, size * sizeof(int32_t))};
     for (int32_t i = 0; i < count; i++)
-        if (!active || !has_id(active->adding_replicas.items, active->adding_replicas.count, now[i]))
+        if (!active || !ids_include(active->adding_replicas.items, active->adding_replicas.count, now[i]))
             copy.from[copy.from_count++] = now[i];
     for (int32_t i = 0; i < wanted->count; i++)
-        if (!has_id(copy.from, copy.from_count, wanted->replicas[i]))
+        if (!ids_include(copy.from, copy.from_count, wanted->replicas[i]))
             copy.to[copy.to_count++] = wanted->replicas[i];
     vec_push(&copies->items, copy);
 }
@@ -111,7 +109,7 @@ static void limit_dirs(struct admin *admin, const struct moves *moves, int64_t r
     for (size_t i = 0; i < moves->items.count; i++)
         for (int32_t r = 0; r < moves->items.items[i].count; r++)
             if (moves->items.items[i].dirs[r].size >= 0 &&
-                !has_id(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
+                !ids_include(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
                 vec_push(&ids, moves->items.items[i].replicas[r]);
     must(admin, throttle_dirs(admin->client, &admin->arena, ids.items, ids.count, rate));
     printf("The replica-alter-dir throttle limit was set to %lld B/s\n", (long long)rate);

@@ -1,6 +1,5 @@
 /* server_start.c - `kafka-server-start FILE [--override NAME=VALUE]...`, as units and scripts call it. */
 #include "broker/node/server/server.h"
-#include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/kafka/tools.h"
 
 static const struct flag flags[] = {{"override", "NAME=VALUE", "A config that takes precedence over FILE"},

@@ -36,11 +36,6 @@ static const struct flag flags[] = {
     {"timeout", "MS", "~a broker has half a minute for an answer"},
     {0}};
 
-static int widest(int width, struct str text)
-{
-    return text.size > width ? text.size : width;
-}
-
 /* ---- list ---- */
 
 static void list(struct admin *admin)

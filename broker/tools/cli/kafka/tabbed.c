@@ -2,7 +2,6 @@
 #include "broker/tools/cli/kafka/tabbed.h"
 
 #include "broker/tools/client/terminal.h"
-#include "common/buf.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
 #include "broker/tools/cli/kafka/tools.h"
 
 #include "broker/tools/client/terminal.h"
-#include "common/mem.h"
 
 static const struct tool *const tools[] = {&kafka_topics,           &kafka_console_producer,
                                            &kafka_console_consumer, &kafka_consumer_groups,

@@ -1,5 +1,4 @@
 /* transactions.c - `kafka-transactions`: transactions, and how to end those that hang. */
-#include "broker/tools/cli/kafka/errors.h"
 #include "broker/tools/cli/kafka/places.h"
 #include "broker/tools/cli/kafka/tabbed.h"
 #include "broker/tools/cli/kafka/tools.h"

@@ -3,7 +3,7 @@
 
 #include "broker/base/metadata/mirrors.h"
 #include "broker/shell/shell.h"
-#include "broker/tools/cli/migrate/export_shares.h"
+#include "broker/tools/cli/migrate/export_log.h"
 #include "broker/tools/cli/migrate/export_snapshot.h"
 #include "storage/partition_metadata.h"
 #include "storage/plog.h"

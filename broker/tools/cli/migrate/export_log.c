@@ -2,8 +2,8 @@
 #include "broker/tools/cli/migrate/export_log.h"
 
 #include "common/minmax.h"
+#include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
-#include "storage/start_marker.h"
 
 #include <stdio.h>
 

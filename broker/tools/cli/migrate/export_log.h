@@ -8,6 +8,8 @@
 #ifndef BROKER_CLI_MIGRATE_EXPORT_LOG_H
 #define BROKER_CLI_MIGRATE_EXPORT_LOG_H
 
+#include "broker/base/metadata/image.h"
+#include "broker/core/cluster/import_findings.h"
 #include "storage/journal_replay.h"
 #include "storage/log_dir.h"
 
@@ -24,5 +26,11 @@ bool export_log_needs(const char *name);
 /* `dir` is the copy. Nothing is synced. ERR_CORRUPT: it lacks records that were flushed. */
 NODISCARD enum err export_log_convert(struct disk *disk, const char *dir, bool is_clean,
                                       struct export_log *log);
+
+/* ---- export_shares.c ---- */
+
+/* `dir` is a replica of __share_group_state, and is only read. Adds a refusal for each such share partition.
+ */
+void export_shares_review(const struct image *image, const char *dir, struct findings *findings);
 
 #endif

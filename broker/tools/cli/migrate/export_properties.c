@@ -7,8 +7,6 @@
 #include "broker/tools/cli/migrate/export_snapshot.h"
 #include "common/minmax.h"
 
-#include <stdio.h>
-
 const char *export_property(const struct export_properties *properties, const char *key)
 {
     return map_get_str(&properties->lines, str_of(key));

@@ -1,5 +1,10 @@
-/* export_shares.c - see export_shares.h. */
-#include "broker/tools/cli/migrate/export_shares.h"
+/*
+ * export_shares.c - finds share group records that still wait for their dead-letter topic.
+ *
+ * WHY. Kafka 4.3 loads the state ARCHIVING but never ends it, so such a share partition would stop once its
+ * limit of in-flight records is reached. Kafka 4.4 with share.version 2 continues it.
+ */
+#include "broker/tools/cli/migrate/export_log.h"
 
 #include "broker/coordinators/share/ledger.h"
 #include "broker/shell/shell.h"

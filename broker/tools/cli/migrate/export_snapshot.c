@@ -6,7 +6,6 @@
 #include "broker/base/metadata/resources.h"
 #include "broker/base/quota/quota.h"
 #include "broker/base/sasl/sasl.h"
-#include "broker/core/cluster/listener_plan.h"
 #include "broker/core/cluster/snapshot_writer.h"
 #include "broker/tools/cli/migrate/export_configs.h"
 #include "common/address.h"

@@ -7,7 +7,6 @@
 #include "common/minmax.h"
 #include "storage/plog.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -10,7 +10,7 @@
 #include "broker/base/config/guards.h"
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/sasl/oauth.h"
-#include "broker/node/server/startup_check.h"
+#include "broker/node/server/server.h"
 #include "broker/shell/config_file.h"
 #include "broker/shell/lookup.h"
 #include "common/store_config.h"

@@ -23,20 +23,12 @@ void kafka_metadata_init(struct kafka_metadata *metadata)
     *metadata = (struct kafka_metadata){.image = image_new()};
 }
 
-static void free_values(struct map *map)
-{
-    void *value;
-    for (size_t at = 0; map_next(map, &at, &value);)
-        mem_free(value);
-    map_free(map);
-}
-
 void kafka_metadata_deinit(struct kafka_metadata *metadata)
 {
     image_free(metadata->image);
-    free_values(&metadata->acls);
-    free_values(&metadata->early);
-    free_values(&metadata->dropped);
+    map_free_with_values(&metadata->acls);
+    map_free_with_values(&metadata->early);
+    map_free_with_values(&metadata->dropped);
     buf_free(&metadata->voters);
     buf_free(&metadata->pending);
 }

@@ -14,7 +14,6 @@
 #ifndef BROKER_CLI_MIGRATE_IMPORT_METADATA_H
 #define BROKER_CLI_MIGRATE_IMPORT_METADATA_H
 
-#include "broker/base/metadata/image.h"
 #include "broker/core/cluster/import_plan.h"
 #include "common/env.h"
 #include "protocol/record_batch.h"

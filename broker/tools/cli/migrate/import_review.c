@@ -6,7 +6,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/registry_topic.h"
 #include "broker/base/metadata/validation.h"
-#include "broker/core/controller/config_values.h"
+#include "broker/core/controller/controller.h"
 #include "common/minmax.h"
 
 enum { METADATA_KAFKA_4_0 = 22, METADATA_KAFKA_SUBNETS = 32 };

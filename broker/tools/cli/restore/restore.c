@@ -2,10 +2,9 @@
 #define _GNU_SOURCE
 #include "broker/tools/cli/restore/restore.h"
 
-#include "broker/node/server/config_report.h"
+#include "broker/node/server/server.h"
 #include "broker/node/server/settings.h"
 #include "broker/services/checkpoint/encryption.h"
-#include "broker/shell/shell.h"
 #include "broker/shell/store/store.h"
 #include "broker/tools/cli/cli.h"
 #include "common/sort.h"

@@ -203,9 +203,7 @@ void restore_report(const struct restore_command *restore)
         fprintf(stderr, "cairn: warning: that is by an earlier plan; --new looks at the store again\n");
     restore_print_acceptance(restore);
 
-    for (size_t i = 0; i < totals.unexamined.count; i++)
-        mem_free(totals.unexamined.items[i]);
-    vec_free(&totals.unexamined);
+    vec_free_with_items(&totals.unexamined);
     vec_free(&totals.missing);
     vec_free(&totals.empty);
 }

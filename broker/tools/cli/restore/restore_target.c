@@ -7,7 +7,7 @@
 #define _GNU_SOURCE
 #include "broker/base/metadata/restored_brokers.h"
 #include "broker/core/cluster/restored.h"
-#include "broker/node/server/file_identity.h"
+#include "broker/node/server/server.h"
 #include "broker/shell/file_modes.h"
 #include "broker/shell/shell.h"
 #include "broker/tools/cli/restore/restore.h"
