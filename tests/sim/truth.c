@@ -125,10 +125,7 @@ void truth_free(struct world *world)
     shares_free(world);
     takings_free(world);
     waits_free(world);
-    void *next;
-    for (size_t at = 0; map_next(&world->truth->progress, &at, &next);)
-        mem_free(next);
-    map_free(&world->truth->progress);
+    ledger_free_progress(world);
     mem_free(world->truth);
 }
 

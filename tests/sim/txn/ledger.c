@@ -13,10 +13,27 @@ struct copy { /* As it stands in the log. */
     int64_t first, next;
 };
 
-struct progress { /* How far a partition was copied, and into which topic. */
-    int64_t next;
-    struct uuid topic_id;
+struct progress {                      /* Of one partition that is copied. */
+    VEC(int) copies;                   /* By offset: how many are committed. */
+    VEC(struct written_copy) expected; /* Without those that are seen to be aborted. */
 };
+
+static struct progress *progress_of(const struct world *world, struct place from)
+{
+    struct progress *progress = map_get(&world->truth->progress, &from, sizeof from);
+    if (!progress) {
+        progress = mem_zalloc(sizeof *progress);
+        map_put(&world->truth->progress, &from, sizeof from, progress);
+    }
+    return progress;
+}
+
+static int *copies_of(struct progress *progress, int64_t offset)
+{
+    while (progress->copies.count <= (size_t)offset)
+        vec_push(&progress->copies, 0);
+    return &progress->copies.items[offset];
+}
 
 void ledger_free(struct history *history)
 {
@@ -24,22 +41,71 @@ void ledger_free(struct history *history)
     vec_free(&history->open);
 }
 
-static void settle(struct world *world, struct history *history, const struct copy *copy)
+void ledger_free_progress(struct world *world)
 {
-    struct progress *progress = map_get(&world->truth->progress, &copy->from, sizeof copy->from);
-    if (!progress) {
-        progress = mem_zalloc(sizeof *progress);
-        map_put(&world->truth->progress, &copy->from, sizeof copy->from, progress);
+    struct progress *progress;
+    for (size_t at = 0; map_next(&world->truth->progress, &at, &progress);) {
+        vec_free(&progress->copies);
+        vec_free(&progress->expected);
+        mem_free(progress);
     }
-    /* The end of a topic may take copies with it. */
-    bool lost = copy->first > progress->next && world->truth->deleted.count > 0 &&
-                !uuid_eq(progress->topic_id, history->place.topic_id);
-    if (copy->first != progress->next && !excused(lost, "T1: copies may have gone with a deleted topic"))
-        world_fail(world, "T1", "%s: the copy at %lld begins at %lld of %s, and the last one ended at %lld",
-                   history->name, (long long)history->batches.items[copy->batch].base, (long long)copy->first,
-                   truth_name(world, copy->from), (long long)progress->next);
+    map_free(&world->truth->progress);
+}
+
+/* ---- T1 ---- */
+
+void ledger_expect(struct world *world, struct place from, struct written_copy copy)
+{
+    vec_push(&progress_of(world, from)->expected, copy);
+}
+
+/* Returns the next copy with this offset that a copier has asked to commit. `*at` starts at 0. */
+static const struct written_copy *next_expected(const struct progress *progress, int64_t offset, size_t *at)
+{
+    while (*at < progress->expected.count) {
+        const struct written_copy *copy = &progress->expected.items[(*at)++];
+        if (copy->first <= offset && offset < copy->next)
+            return copy;
+    }
+    return NULL;
+}
+
+static bool may_be_in_another_topic(const struct history *history, const struct progress *progress,
+                                    int64_t offset)
+{
+    const struct written_copy *copy;
+    for (size_t at = 0; (copy = next_expected(progress, offset, &at));)
+        if (copy->is_astray || !uuid_eq(copy->output.topic_id, history->place.topic_id))
+            return true;
+    return false;
+}
+
+static void settle(struct world *world, const struct history *history, const struct copy *copy)
+{
+    struct progress *progress = progress_of(world, copy->from);
+    int64_t base = history->batches.items[copy->batch].base, before = copy->first - 1;
+
+    if (before >= 0 && !*copies_of(progress, before) && !may_be_in_another_topic(history, progress, before))
+        world_fail(world, "T1", "%s: the copy at %lld begins at %lld of %s, and skips the record before it",
+                   history->name, (long long)base, (long long)copy->first, truth_name(world, copy->from));
+
+    for (int64_t offset = copy->first; offset < copy->next; offset++)
+        if (++*copies_of(progress, offset) > 1)
+            world_fail(world, "T1", "%s: the copy at %lld has %lld of %s, which was copied before",
+                       history->name, (long long)base, (long long)offset, truth_name(world, copy->from));
     world_exercise(world, WITH_TRANSACTIONS);
-    *progress = (struct progress){copy->next, history->place.topic_id};
+}
+
+static void expect_no_more(const struct world *world, const struct history *history, const struct copy *copy)
+{
+    struct progress *progress = progress_of(world, copy->from);
+
+    for (size_t i = progress->expected.count; i-- > 0;) {
+        const struct written_copy *written = &progress->expected.items[i];
+        if (!written->is_astray && uuid_eq(written->output.topic_id, history->place.topic_id) &&
+            written->offset == history->batches.items[copy->batch].base)
+            vec_remove(&progress->expected, i);
+    }
 }
 
 /* In the order of the log, up to the first transaction that has not ended. */
@@ -52,6 +118,8 @@ static void settle_all(struct world *world, struct history *history)
             return;
         if (fate == FATE_COMMITTED)
             settle(world, history, copy);
+        else
+            expect_no_more(world, history, copy);
     }
 }
 
@@ -122,21 +190,30 @@ void ledger_read(struct world *world, struct place place, const struct record_ba
                    truth_name(world, place), names[known->fate]);
 }
 
+static bool has_gone_with_topic(const struct world *world, const struct progress *progress, int64_t offset)
+{
+    const struct written_copy *copy;
+    for (size_t at = 0; (copy = next_expected(progress, offset, &at));)
+        if (copy->is_astray || truth_is_gone(world, copy->output))
+            return true;
+    return false;
+}
+
 /* The copiers have committed the end of each partition, so their copies have to reach it. */
 static bool is_copied(const struct world *world, const struct history *history, struct buf *why)
 {
-    const struct progress *progress =
-        map_get(&world->truth->progress, &history->place, sizeof history->place);
-    int64_t next = progress ? progress->next : 0;
     bool is_input = world->plan.copiers && plan_has_topic(history->topic) &&
                     !plan_is_for_copies(&world->plan, history->topic);
-    if (!is_input || next == history->end ||
-        excused(world->truth->deleted.count > 0, "P15: copies are incomplete after some topic was deleted"))
+    if (!is_input || truth_is_deleted(world, history->place))
         return true;
 
-    buf_printf(why, "the committed copies of %s end at %lld of %lld", history->name, (long long)next,
-               (long long)history->end);
-    return false;
+    struct progress *progress = progress_of(world, history->place);
+    for (int64_t offset = 0; offset < history->end; offset++)
+        if (!*copies_of(progress, offset) && !has_gone_with_topic(world, progress, offset)) {
+            buf_printf(why, "%lld of %s has no committed copy", (long long)offset, history->name);
+            return false;
+        }
+    return true;
 }
 
 bool ledger_is_closed(const struct world *world, struct buf *why)

@@ -48,42 +48,11 @@ static bool is_out(int16_t error)
            error == KE_FENCED_INSTANCE_ID || error == KE_REBALANCE_IN_PROGRESS;
 }
 
-static struct holding *find_holding(const struct porter *porter, const struct part *part)
-{
-    struct lane *lane = feed_find(&porter->member->client, part->from.topic_id, part->from.index);
-    struct holding *holding = (struct holding *)(void *)lane;
-    return lane && holding->owned ? holding : NULL;
-}
-
-/* What the member has lost and got again it reads from the last commit on: the next one must not count. */
-static bool is_outdated(const struct porter *porter)
-{
-    for (size_t i = 0; i < porter->count; i++) {
-        const struct holding *holding = find_holding(porter, &porter->parts[i]);
-        if (holding && holding->turn != porter->parts[i].turn)
-            return true;
-    }
-    return false;
-}
-
-static void settle_commits(struct porter *porter, enum outcome outcome)
-{
-    for (size_t i = 0; i < porter->count; i++) {
-        const struct part *part = &porter->parts[i];
-        struct holding *holding = find_holding(porter, part);
-        if (part->commit)
-            shares_committed(world_of(porter), &porter->name, part->from, part->commit, outcome);
-        if (holding && outcome == COMMIT_DONE && holding->turn == part->turn)
-            holding->committed = part->next;
-    }
-    porter->count = 0;
-}
-
 /* A new life ends the old transaction, unless its end was decided before. */
 static void begin_anew(struct porter *porter)
 {
     if (!porter->ending)
-        settle_commits(porter, COMMIT_REFUSED);
+        parts_settle_commits(porter, COMMIT_REFUSED);
     porter->count = 0;
     porter->goes_on = porter->outdated = false;
     porter->step = STEP_INIT;
@@ -91,17 +60,12 @@ static void begin_anew(struct porter *porter)
     go_on(porter, RETRY_MS);
 }
 
-static const char *output_topic(const struct porter *porter)
-{
-    return plan_topic(world_of(porter)->plan.topics - 1);
-}
-
 static const struct known *find_output(const struct porter *porter, int32_t index)
 {
     const struct client *client = &porter->member->client;
     for (size_t i = 0; i < client->partitions.count; i++)
         if (client->partitions.items[i]->place.index == index &&
-            strcmp(client->partitions.items[i]->topic, output_topic(porter)) == 0)
+            strcmp(client->partitions.items[i]->topic, porter_output_topic(porter)) == 0)
             return client->partitions.items[i];
     return NULL;
 }
@@ -326,7 +290,7 @@ static void add(struct porter *porter, struct arena *arena)
     request->v3_and_below_producer_id = porter->producer_id;
     request->v3_and_below_producer_epoch = porter->epoch;
     wire_array(arena, &request->v3_and_below_topics, add_partitions_to_txn_request_v3_and_below_topic, 1);
-    request->v3_and_below_topics.items[0].name = str_of(output_topic(porter));
+    request->v3_and_below_topics.items[0].name = str_of(porter_output_topic(porter));
     request->v3_and_below_topics.items[0].partitions.items = outputs;
     request->v3_and_below_topics.items[0].partitions.count = (int32_t)porter->count;
     for (size_t i = 0; i < porter->count; i++)
@@ -374,30 +338,11 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
         porter->replaced = false;
     if (!answered(porter, err, result ? result->error_code : KE_NONE))
         return;
-    porter->sequences[porter->parts[porter->at].output]++;
+    parts_note_written(porter, result->base_offset);
     if (++porter->at == porter->count)
         next_step(porter, porter->newer ? STEP_OFFSETS : STEP_ADD_OFFSETS);
     else
         go_on(porter, 0);
-}
-
-static void put_copy(const struct porter *porter, const struct part *part, struct buf *out)
-{
-    struct copied copied = {.from = part->from};
-    struct batch_writer batch = {0};
-    put_be64(copied.first, (uint64_t)part->first);
-    put_be64(copied.next, (uint64_t)part->next);
-    batch_add(&batch, &(struct record_data){.timestamp = world_wall_ms(world_of(porter)),
-                                            .key = {(const uint8_t *)&copied.from, sizeof copied.from},
-                                            .value = {(const uint8_t *)&copied, sizeof copied}});
-    batch_finish(
-        &batch,
-        &(struct batch_meta){.attributes = (int16_t)(BATCH_TRANSACTIONAL | world_of(porter)->plan.codec),
-                             .producer_id = porter->producer_id,
-                             .producer_epoch = porter->epoch,
-                             .base_sequence = porter->sequences[part->output]},
-        out);
-    buf_free(&batch.records);
 }
 
 static void produce(struct porter *porter, struct arena *arena)
@@ -418,7 +363,7 @@ static void produce(struct porter *porter, struct arena *arena)
     porter->output = output->place.topic_id;
     porter->committed_end = truth_end(world_of(porter), output->place);
     porter->asked_node = output->leader;
-    put_copy(porter, part, &bytes);
+    parts_put_copy(porter, part, &bytes);
     struct produce_request *request = wire_new(arena, produce_request);
     request->transactional_id = str_of(porter->id);
     request->acks = -1;
@@ -492,7 +437,7 @@ static void on_ended(void *context, enum err err, void *body, struct arena *aren
         return;
     world_say(world_of(porter), "%s: %s a transaction of epoch %d", porter->id,
               porter->abort ? "aborted" : "committed", porter->epoch);
-    settle_commits(porter, porter->abort ? COMMIT_REFUSED : COMMIT_DONE);
+    parts_settle_commits(porter, porter->abort ? COMMIT_REFUSED : COMMIT_DONE);
     if (porter->newer)
         become(porter, response->producer_id, response->producer_epoch);
     /*
@@ -511,7 +456,9 @@ static void end(struct porter *porter, struct arena *arena)
     request->transactional_id = str_of(porter->id);
     request->producer_id = porter->producer_id;
     request->producer_epoch = porter->epoch;
-    porter->abort |= !porter->ending && is_outdated(porter);
+    porter->abort |= !porter->ending && parts_are_outdated(porter);
+    for (size_t i = 0; !porter->ending && !porter->abort && i < porter->count; i++)
+        ledger_expect(world_of(porter), porter->parts[i].from, porter->parts[i].copy);
     porter->ending = request->committed = !porter->abort;
     ask(porter, &porter->link,
         &(struct call){on_ended, porter, API_END_TXN, porter->newer ? 5 : 4, 2 * CALL_MS}, request);

@@ -16,7 +16,8 @@ struct part { /* Of a transaction. */
     int32_t turn; /* In which the member had it. */
     int64_t first, next;
     int32_t epoch;
-    uint64_t commit; /* 0: not sent yet. */
+    uint64_t commit;          /* 0: not sent yet. */
+    struct written_copy copy; /* Once it is produced. */
 };
 
 struct porter {
@@ -50,5 +51,13 @@ struct porter {
     bool busy;
     struct timer timer;
 };
+
+/* ---- parts.c ---- */
+
+const char *porter_output_topic(const struct porter *porter);
+void parts_put_copy(const struct porter *porter, const struct part *part, struct buf *out);
+void parts_note_written(struct porter *porter, int64_t offset); /* Of the part that is produced. */
+bool parts_are_outdated(const struct porter *porter);
+void parts_settle_commits(struct porter *porter, enum outcome outcome);
 
 #endif
