@@ -305,6 +305,9 @@ void consumer_add_topics(const struct group *group, struct read_topics *topics)
     struct consumer_member *member;
     for (size_t at = 0; map_next(&group->consumer->members, &at, &member);) {
         const topic_list *list = &member->topics;
+        for (size_t i = 0; i < member->names.count; i++) /* The list has them only after a heartbeat. */
+            map_put_str(&topics->names, str_of(member->names.items[i]), member);
+
         topics->all |= member->match && !member->match->made;
         if (list->count == 0 || (last && last->count == list->count &&
                                  memcmp(last->items, list->items, list->count * sizeof list->items[0]) == 0))

@@ -80,6 +80,32 @@ Test(members, what_they_are_given_counts_as_theirs)
     cr_expect_gt(consumer_find(group_find(group_world.groups, STR("g")), STR("a"))->counted, 1000000);
 }
 
+/* The names are resolved by heartbeats, and until the next one OffsetDelete took that topic's offsets. */
+Test(members, read_a_subscribed_topic_from_its_creation_on)
+{
+    struct str topic = STR("later");
+    struct consumer_group_heartbeat_request body = {.group_id = STR("g"),
+                                                    .member_id = STR("a"),
+                                                    .member_epoch = EPOCH_JOIN,
+                                                    .instance_id = STR_NULL,
+                                                    .rack_id = STR_NULL,
+                                                    .rebalance_timeout_ms = INT16_MAX,
+                                                    .subscribed_topic_names = {&topic, 1},
+                                                    .subscribed_topic_regex = STR_NULL,
+                                                    .server_assignor = STR_NULL};
+    struct request request = {.key = API_CONSUMER_GROUP_HEARTBEAT, .version = 1, .body = &body};
+    struct read_topics read = {0};
+
+    consumer_heartbeat(group_world.groups, &request);
+    group_world_topic("later", 1);
+    group_add_topics(group_find(group_world.groups, STR("g")), &read);
+
+    cr_expect(topic_is_read(&read, topic));
+    cr_expect_not(topic_is_read(&read, STR("t")));
+    map_free(&read.names);
+    arena_free(&request.arena);
+}
+
 /* Offsets of a group that seemed to read nothing were let expire. */
 Test(members, of_kafka_go_are_understood)
 {
