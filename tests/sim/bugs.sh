@@ -69,6 +69,10 @@ for bug; do
     # An ordinary seed has none of the mistakes that most bugs need, and a durable one has no write caching.
     [[ -z $FEATURES || $FEATURES = *ordinary* ]] || FEATURES+=,-ordinary
     [[ -z $FEATURES || $FEATURES = *durable* ]] || FEATURES+=,-durable
+    # The others would change the schedules of the seeds in tests/sim/bug_seeds.
+    for feature in busy-topics group-admin interrupted-commits; do
+        [[ -z $FEATURES || $FEATURES = *$feature* ]] || FEATURES+=,-$feature
+    done
     if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi
     mkdir -p "$dir" && plant "$bug" "$dir" "$LINK" sim || exit 2
     if ! verdict=$(FROM=$(sed -n "s/^$bug //p" $starts) "$dir/sim" --hunt "$most" "$invariant" 2>"$dir/log"); then

@@ -77,6 +77,8 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
 
     if (world->aimed && peer->port && call->key != API_FETCH)
         aimed_on_call(world, process->machine->number, find_node(world, peer->host), call->key);
+    if (world->interruptions && peer->port && call->key != API_FETCH)
+        interruptions_on_call(world, process->machine->number, find_node(world, peer->host), call->key);
     if (world->isolates_markers && call->key == API_WRITE_TXN_MARKERS &&
         strcmp(peer->host, process->machine->host) != 0) {
         world->isolates_markers = false;

@@ -178,9 +178,12 @@ static void turn(struct process *process)
 {
     struct client *client = (struct client *)(void *)process;
     timers_fire(&client->timers, client_now(client));
-    for (size_t i = client->partitions.count; i > 0; i--)
-        if (truth_is_deleted(process->world, client->partitions.items[i - 1]->place))
+    for (size_t i = client->partitions.count; i > 0; i--) {
+        struct place place = client->partitions.items[i - 1]->place;
+        if (truth_is_deleted(process->world, place) &&
+            !(client->awaits_topics && truth_is_awaited(process->world, place)))
             forget(client, i - 1);
+    }
     if (client->ops->turn)
         client->ops->turn(client);
 }

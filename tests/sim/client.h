@@ -35,6 +35,7 @@ struct client {
     struct scratch scratch;
     struct peer peers[MACHINES_MAX + 1]; /* By node; port 0: not used yet. */
     VEC(struct known *) partitions;
+    bool awaits_topics; /* It keeps a deleted one for as long as truth_is_awaited(). */
     struct timer refresh;
     bool asking;      /* For the metadata... */
     int32_t asked;    /* ...this node... */

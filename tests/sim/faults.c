@@ -352,6 +352,7 @@ void faults_begin(struct world *world)
     mistakes_begin(world);
     aimed_begin(world);
     aimed_moves_begin(world);
+    interruptions_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;
@@ -365,8 +366,7 @@ void faults_begin(struct world *world)
               first_us + 1 + (int64_t)world_draw(world, (uint64_t)world->plan.fault_ms * 1000));
 }
 
-/* The disk is replaced, or there is room again. A directory that was given up wants a new start. */
-static void mend_disk(struct machine *machine)
+void faults_mend_disk(struct machine *machine)
 {
     const struct node *node = broker_node(machine);
     /* The node may be about to hear of it. */
@@ -394,7 +394,7 @@ void faults_end(struct world *world)
         machine->bad_sync = SYNC_GOOD;
         machine->slow_us = machine->paused_until_us = 0;
         if (!machine->keeps_flaw)
-            mend_disk(machine);
+            faults_mend_disk(machine);
         if (!machine->process)
             timer_set(&world->events, &machine->start, world->now_us + 1);
         else

@@ -19,6 +19,8 @@ bool faults_may_kill(struct world *world); /* By the promise above, a process ma
 bool faults_may_lose_records(struct world *world);
 /* Its process dies, and the next one finds the disk that lay on the shelf, or an empty one. */
 void faults_swap_disk(struct world *world, struct machine *machine);
+/* The disk is replaced, or there is room again. A directory that was given up wants a new start. */
+void faults_mend_disk(struct machine *machine);
 
 void faults_crash(struct machine *machine, bool power);              /* If the promise above allows it. */
 void faults_isolate_from_nodes(struct machine *machine, int64_t us); /* Clients still reach it. */

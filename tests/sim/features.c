@@ -59,6 +59,20 @@ static const struct {
     [WITH_DURABLE] = {"durable", 50, 0},
     [WITH_CACHING_CHANGES] = {"caching-changes", 30, BIT(DURABLE)},
     [WITH_VERSION_CHANGES] = {"version-changes", 30, BIT(DURABLE)},
+    [WITH_BUSY_TOPICS] = {"busy-topics", 25, 0},
+    [WITH_GROUP_ADMIN] = {"group-admin", 35, 0},
+    [WITH_INTERRUPTED_COMMITS] = {"interrupted-commits", 40, 0},
+};
+
+/* These features only make others meet, which by their own chances would seldom be in one seed. */
+static const struct {
+    enum sim_feature feature, brought;
+    uint64_t percent;
+} companions[] = {
+    {WITH_BUSY_TOPICS, WITH_TOPIC_DELETION, 100}, {WITH_BUSY_TOPICS, WITH_UNDELETE, 60},
+    {WITH_BUSY_TOPICS, WITH_TRANSACTIONS, 50},    {WITH_BUSY_TOPICS, WITH_GROUPS, 30},
+    {WITH_GROUP_ADMIN, WITH_GROUPS, 30},          {WITH_INTERRUPTED_COMMITS, WITH_REASSIGNMENT, 25},
+    {WITH_INTERRUPTED_COMMITS, WITH_DISKS, 35},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -76,7 +90,12 @@ static const struct {
 /* ---- drawing ---- */
 
 static const uint64_t chosen_streams[SIM_FEATURES] = {
-    [WITH_TABLES] = 0x104c88c3, [WITH_ORDINARY] = 0xdfdf135};
+    [WITH_TABLES] = 0x104c88c3,
+    [WITH_ORDINARY] = 0xdfdf135,
+    [WITH_BUSY_TOPICS] = 0xb0579c51,
+    [WITH_GROUP_ADMIN] = 0x6ad31277,
+    [WITH_INTERRUPTED_COMMITS] = 0x1e77a9d3,
+};
 
 static uint64_t with_whole(int feature)
 {
@@ -114,6 +133,15 @@ static void read_variable(uint64_t *forced, uint64_t *banned)
     }
 }
 
+static uint64_t draw_companions(uint64_t drawn, struct prng prng)
+{
+    uint64_t brought = 0;
+    for (size_t i = 0; i < countof(companions); i++)
+        if (prng_below(&prng, 100) < companions[i].percent && (drawn & FEATURE_BIT(companions[i].feature)))
+            brought |= FEATURE_BIT(companions[i].brought);
+    return brought;
+}
+
 uint64_t features_draw(struct prng *prng)
 {
     uint64_t drawn = 0, forced = 0, banned = 0;
@@ -136,6 +164,7 @@ uint64_t features_draw(struct prng *prng)
 
     read_variable(&forced, &banned);
     drawn = (drawn & ~banned) | forced;
+    drawn |= draw_companions(drawn, (struct prng){prng->state ^ 0xc0a9a2105}) & ~banned;
 
     uint64_t coins = prng_next(prng);
     for (size_t i = 0; i < countof(left_out); i++) {

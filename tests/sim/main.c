@@ -168,6 +168,19 @@ static void note_run(struct listed *listed, bool good, uint64_t hash)
     listed->runs++;
 }
 
+/* Many stored seeds would draw these, and lose the schedule that they are stored for. */
+static void leave_out_unnamed(struct listed *listed)
+{
+    static const char *const names[] = {"busy-topics", "group-admin", "interrupted-commits"};
+
+    for (size_t i = 0; i < countof(names) && (listed->trial.seed & SEED_MIXED); i++) {
+        size_t size = strlen(listed->features);
+        if (!strstr(listed->features, names[i]))
+            (void)snprintf(listed->features + size, sizeof listed->features - size, "%s-%s", size ? "," : "",
+                           names[i]);
+    }
+}
+
 static void start_listed(struct pool *pool, const struct listed *listed)
 {
     if (listed->features[0])
@@ -210,6 +223,7 @@ static int run_list(struct pool *pool, const char *path)
         if (line[0] == '#' || line[strspn(line, " \t\r\n")] == '\0')
             continue;
         parse_listed(line, &listed);
+        leave_out_unnamed(&listed);
         listed.trial.entry = list.count;
         vec_push(&list, listed);
     }

@@ -27,8 +27,9 @@ static void add_groups(struct plan *plan, struct prng *prng)
     plan->group_session_ms = PICK(1000, 3000, 6000);
     plan->rebalance_ms = plan->group_session_ms * PICK(3, 5);
     plan->group_logs = PICK(1, 3);
-    plan->streams = !plan->admin && PICK(0, 0, 1);
-    plan->counts = plan->streams && PICK(0, 1);
+    plan->streams = (!plan->admin || plan_has(plan, WITH_BUSY_TOPICS)) && PICK(0, 0, 1);
+    /* An application with topics of its own stands still once its input has more or fewer partitions. */
+    plan->counts = plan->streams && !plan->admin && PICK(0, 1);
 
     if (plan_has(plan, WITH_TRANSACTIONS)) {
         plan->copiers = PICK(1, 2, 3);

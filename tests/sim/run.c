@@ -312,6 +312,7 @@ static void end_world(struct world *world)
     late_end(world);
     aimed_end(world);
     aimed_moves_end(world);
+    interruptions_end(world);
 
     for (int i = 1; i <= world->machine_count; i++) {
         process_kill(&world->machines[i]);

@@ -104,6 +104,8 @@ void truth_free(struct world *world)
     map_free(&world->truth->kept);
     map_free(&world->truth->later_names);
     map_free(&world->truth->purged);
+    map_free(&world->truth->awaited);
+    map_free(&world->truth->returned);
     vec_free(&world->truth->promises);
     vec_free(&world->truth->rotted);
     for (int i = 0; i <= MACHINES_MAX; i++)

@@ -111,8 +111,11 @@ struct truth {
     struct acks1 *acks1;                          /* See acks1.h. */
     struct unclean *unclean;                      /* See unclean.h; NULL: the seed has no such topic. */
     struct map deleted;                           /* Topic ids -> when, in µs. */
-    struct map kept, purged; /* The same for undelete.h, and those that a client has ended. */
-    struct map later_names;  /* Its keys are a topic id and a name that the topic has been given. */
+    struct map kept, purged;      /* The same for undelete.h, and those that a client has ended. */
+    struct map later_names;       /* Its keys are a topic id and a name that the topic has been given. */
+    struct map awaited, returned; /* Topic ids: it may be undeleted under its own name; it has been. */
+    int64_t undeleted_us;         /* Until then such an undelete may have removed members of groups. */
+    bool resets_takings;          /* A client is changing the share group's offsets. */
     VEC(struct promise) promises;
     struct decisions *decisions;             /* See decisions.h. */
     struct map shares;                       /* See shares.h. */
@@ -184,6 +187,16 @@ void truth_delete(struct world *world, const char *topic,
 bool truth_is_deleted(const struct world *world, struct place place);
 bool truth_is_gone(const struct world *world, struct place place); /* The same, and it is not kept. */
 bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us); /* Was one deleted? */
+
+/* Clients go on with it: it has its name again, on every node that runs. */
+void truth_undelete(struct world *world, struct uuid id);
+void truth_await(struct world *world, struct uuid id, bool is_awaited); /* Producers wait for that. */
+bool truth_is_awaited(const struct world *world, struct place place);
+/*
+ * The topic that a request by this name means to this node, if it is sent now and truth_has_changed() is
+ * false when it is answered. Zero: that is not certain.
+ */
+struct uuid truth_named_topic(const struct world *world, const char *topic, int32_t node);
 
 /* health.c. true: every node and partition is well, and all replicas are equal. `why` says what is missing.
  */

@@ -23,7 +23,8 @@ const char *truth_first_name(const struct world *world, const struct partition *
 
 bool truth_is_deleted(const struct world *world, struct place place)
 {
-    return map_get(&world->truth->deleted, &place.topic_id, sizeof place.topic_id) != NULL;
+    return map_get(&world->truth->deleted, &place.topic_id, sizeof place.topic_id) &&
+           !map_get(&world->truth->returned, &place.topic_id, sizeof place.topic_id);
 }
 
 /* A node applies the permanent deletion before the checkers see it. */
@@ -57,8 +58,38 @@ void truth_delete(struct world *world, const char *topic, struct uuid *id)
     for (int i = 0; i < world->plan.topics; i++)
         if (strcmp(topic, plan_topic(i)) == 0 && !uuid_is_zero(world->truth->topics[i]))
             *id = world->truth->topics[i];
-    if (!uuid_is_zero(*id))
-        map_put(&world->truth->deleted, id, sizeof *id, (void *)(intptr_t)world->now_us);
+    if (uuid_is_zero(*id))
+        return;
+
+    map_put(&world->truth->deleted, id, sizeof *id, (void *)(intptr_t)world->now_us);
+    map_remove(&world->truth->returned, id, sizeof *id);
+}
+
+void truth_undelete(struct world *world, struct uuid id)
+{
+    map_put(&world->truth->deleted, &id, sizeof id, (void *)(intptr_t)world->now_us);
+    map_put(&world->truth->returned, &id, sizeof id, world);
+}
+
+void truth_await(struct world *world, struct uuid id, bool is_awaited)
+{
+    if (is_awaited)
+        map_put(&world->truth->awaited, &id, sizeof id, world);
+    else
+        map_remove(&world->truth->awaited, &id, sizeof id);
+}
+
+bool truth_is_awaited(const struct world *world, struct place place)
+{
+    return map_get(&world->truth->awaited, &place.topic_id, sizeof place.topic_id) &&
+           !truth_is_gone(world, place);
+}
+
+struct uuid truth_named_topic(const struct world *world, const char *topic, int32_t node)
+{
+    const struct node *asked = broker_node(&world->machines[node]);
+    const struct topic *named = asked ? image_topic(asked->view.image, str_of(topic)) : NULL;
+    return named && !truth_is_deleted(world, (struct place){named->id, 0}) ? named->id : UUID_ZERO;
 }
 
 /* A client asks by name: a broker that has not heard of the new topic yet answers for the one before. */

@@ -149,6 +149,7 @@ struct world {
     struct truth *truth;
     struct aimed *aimed; /* See aimed.h; NULL: the seed lacks the feature. */
     struct aimed_moves *aimed_moves;
+    struct interruptions *interruptions; /* See aimed.h; NULL: the seed lacks the feature. */
     struct durable *durable;       /* See durable.h; NULL: the seed lacks the feature, or is a script. */
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */

@@ -6,6 +6,7 @@
  *   leaders.c   deposes, isolates or crashes a leader at such a moment
  *   prober.c    then reads from that leader and from the next one
  *   moves.c     degrades a running reassignment, and undoes changes that a broker has missed
+ *   interruptions.c   stops a broker, fails a log directory or cancels a move between two steps of a commit
  */
 #ifndef TESTS_SIM_AIMED_H
 #define TESTS_SIM_AIMED_H
@@ -36,5 +37,16 @@ const struct meta_partition *aimed_degraded_move(const struct world *world);
 void aimed_moves_on_request(struct world *world, int16_t key); /* Of a client. */
 /* Asks for another replica in the ISR to lead. false: there is none. */
 bool aimed_elect_another(struct world *world, struct place place);
+/* Sends AlterPartitionReassignments. Without replicas it cancels the move. */
+void aimed_reassign(struct world *world, int32_t node, const char *name, struct meta_partition wanted);
+
+/* ---- interruptions.c ---- */
+
+enum { STEP_STORE_PUT = -1, STEP_TABLE_PUT = -2 }; /* In place of an API key. */
+
+void interruptions_begin(struct world *world);
+void interruptions_end(struct world *world);
+void interruptions_watch(const struct machine *machine); /* After each iteration of a node's loop. */
+void interruptions_on_call(struct world *world, int from, int to, int16_t key);
 
 #endif

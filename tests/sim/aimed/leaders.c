@@ -175,6 +175,7 @@ void aimed_watch(struct machine *machine)
 {
     struct world *world = machine->world;
     struct aimed *self = world->aimed;
+    interruptions_watch(machine);
     if (!self)
         return;
 

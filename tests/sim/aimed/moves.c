@@ -53,10 +53,10 @@ static void send_request(struct world *world, int32_t node, int16_t key, const v
     process_wake(&client->process, 1);
 }
 
-static void reassign(struct world *world, int32_t node, const char *name, struct meta_partition wanted)
+void aimed_reassign(struct world *world, int32_t node, const char *name, struct meta_partition wanted)
 {
     struct alter_partition_reassignments_request_partition partition = {
-        wanted.index, {wanted.replicas.ids, wanted.replicas.count}};
+        wanted.index, {wanted.replicas.ids, wanted.replicas.count ? wanted.replicas.count : -1}};
     struct alter_partition_reassignments_request_topic topic = {str_of(name), {&partition, 1}};
 
     send_request(
@@ -83,7 +83,7 @@ bool aimed_elect_another(struct world *world, struct place place)
         if (state->replicas.ids[i] != next)
             ids_add(&wanted.replicas, state->replicas.ids[i]);
 
-    reassign(world, next, topic, wanted);
+    aimed_reassign(world, next, topic, wanted);
     send_request(world, next, API_ELECT_LEADERS,
                  &(struct elect_leaders_request){.topic_partitions.count = -1, .timeout_ms = CALL_MS});
     return true;
@@ -206,7 +206,7 @@ static void send_change(struct aimed_moves *self, int32_t absent)
         }
 
     if (self->kind == CHANGE_REPLICAS)
-        reassign(world, client_any_node(client), self->topic, wanted);
+        aimed_reassign(world, client_any_node(client), self->topic, wanted);
     else if (self->kind == CHANGE_BACKUP)
         backup_admin_switch(world, self->topic, absent ? "false" : "true");
     else

@@ -6,52 +6,25 @@
  * one has worked: so topics are deleted by their ids, and one that such a try could bring back is not deleted
  * at all.
  *
+ * The topics that copiers read, and the dead-letter topic, are deleted only with `busy-topics`.
+ *
  *   A1  what an admin client is told is true, on every broker that serves and has no blocked loop
  */
-#include "tests/sim/client.h"
-#include "tests/sim/controller/brokers.h"
+#include "tests/sim/api/admin.h"
 
 #include "tests/sim/aimed/aimed.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/group/group_admin.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/share/takings.h"
 #include "tests/sim/storage/undelete.h"
 #include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
-enum { DEGRADED_PAUSE_MS = 200 };
-enum operation {
-    OP_CREATE,
-    OP_DELETE,
-    OP_GROW,
-    OP_CONFIGURE,
-    OP_MOVE,
-    OP_ELECT,
-    OP_TRIM,
-    OP_UNDELETE,
-    OP_COUNT
-};
-
-struct subject { /* A topic by its name, as it should be. */
-    const char *name;
-    bool exists;
-    int32_t partitions;
-    struct uuid id; /* Of the topic that is to be deleted; zero: not known. */
-    bool haunted;   /* Such a try may still come. */
-};
-
-struct admin {
-    struct client client; /* First. */
-    struct subject topics[TOPICS_MAX];
-    enum operation operation; /* Under way... */
-    struct subject *subject;  /* ...on this one; NULL: none is. */
-    int32_t wanted;           /* Partitions. */
-    int64_t offset;           /* Of DeleteRecords. */
-    int32_t asked;            /* The node... */
-    int64_t asked_ms;         /* ...and when. */
-    struct timer next;
-};
+enum { SHORT_PAUSE_MS = 200, DEAD_LETTERS_ONE_IN = 6 };
 
 /* ---- asking ---- */
 
@@ -91,6 +64,7 @@ static void *delete_topic(struct admin *admin, struct arena *arena)
     struct delete_topics_request *request = wire_new(arena, delete_topics_request);
     wire_array(arena, &request->topics, delete_topics_request_topic, 1);
     truth_delete(admin->client.process.world, admin->subject->name, &admin->subject->id);
+    undo_note_deletion(admin);
     request->topics.items[0].topic_id = admin->subject->id;
     return uuid_is_zero(admin->subject->id) ? NULL : request;
 }
@@ -239,6 +213,7 @@ static const struct {
     [OP_ELECT] = {"elect", API_ELECT_LEADERS, 2, elect, elect_error, KE_NONE},
     [OP_TRIM] = {"trim", API_DELETE_RECORDS, 2, trim, trim_error, KE_NONE},
     [OP_UNDELETE] = {"undelete beside", API_ALTER_DELETED_TOPIC, 0, undelete, undelete_error, KE_NONE},
+    [OP_UNDO] = {"undelete", API_ALTER_DELETED_TOPIC, 0, undo_request, undelete_error, KE_NONE},
 };
 
 static bool is_slow(const struct world *world, int machine)
@@ -334,7 +309,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     bool may_pass = error == KE_NETWORK_EXCEPTION ||
                     excused(error == KE_INVALID_REPLICATION_FACTOR, "A1: brokers may have been missing");
     may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE && awaits_nodes(world, body);
-    done |= !err && admin->operation == OP_UNDELETE && undelete_lacks_room(world, body);
+    bool undeletes = admin->operation == OP_UNDELETE || admin->operation == OP_UNDO;
+    done |= !err && undeletes && undelete_lacks_room(world, body);
     if (!done && !may_pass)
         world_fail(world, "A1", "the administrator cannot %s %s: %s", operations[admin->operation].name,
                    subject->name, kafka_error_name(error));
@@ -357,13 +333,20 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
         subject->partitions = admin->wanted;
     /* Who had to wait may have been heard twice: the node that he asked has passed it on again. */
     bool waited = client_now(&admin->client) - admin->asked_ms > PATIENCE_MS;
-    if (makes && (err ? !client_peer(&admin->client, admin->asked)->refused : waited))
+    bool may_come_again = err ? !client_peer(&admin->client, admin->asked)->refused : waited;
+    if ((makes || admin->operation == OP_UNDO) && may_come_again)
         subject->haunted = true;
-    if (done)
+    if (admin->operation == OP_DELETE && may_come_again) {
+        admin->is_final = true;
+        undo_give_up(admin, subject);
+    }
+    if (admin->operation == OP_UNDO)
+        undo_note_response(admin, err ? NULL : body);
+    else if (done)
         admin->subject = NULL;
     uint64_t pause_ms = world->plan.is_mixed && world->plan.chaos_ms <= 20000 ? 1000 : 3000;
-    if (aimed_degraded_move(world))
-        pause_ms = DEGRADED_PAUSE_MS;
+    if (aimed_degraded_move(world) || admin->operation == OP_UNDO)
+        pause_ms = SHORT_PAUSE_MS;
     timer_set(&admin->client.timers, &admin->next,
               client_now(&admin->client) + (done ? 1 + (int64_t)world_draw(world, pause_ms) : RETRY_MS));
 }
@@ -380,7 +363,7 @@ static enum operation draw_operation(struct world *world)
         return (enum operation)(1 + world_draw(world, plan->trim ? OP_TRIM : OP_TRIM - 1));
 
     const int weights[OP_COUNT] = {
-        [OP_DELETE] = 3 * plan_has(plan, WITH_TOPIC_DELETION),
+        [OP_DELETE] = plan_has(plan, WITH_TOPIC_DELETION) * (plan_has(plan, WITH_BUSY_TOPICS) ? 8 : 3),
         [OP_GROW] = plan->admin,
         [OP_CONFIGURE] = plan->admin,
         [OP_MOVE] = 6 * plan_has(plan, WITH_REASSIGNMENT),
@@ -408,9 +391,27 @@ static struct subject *draw_subject(struct admin *admin)
     return &admin->topics[world_draw(world, (uint64_t)world->plan.topics)];
 }
 
+/* The brokers create it again for the next dead letter. */
+static bool choose_dead_letters(struct admin *admin)
+{
+    struct world *world = admin->client.process.world;
+    const struct topic *topic = image_topic(brokers_image(world), STR(TAKERS_DLQ));
+    if (!topic || !plan_has(&world->plan, WITH_BUSY_TOPICS) || world_draw(world, DEAD_LETTERS_ONE_IN) > 0)
+        return false;
+
+    admin->dead_letters = (struct subject){.name = TAKERS_DLQ, .exists = true, .id = topic->id};
+    admin->subject = &admin->dead_letters;
+    admin->operation = OP_DELETE;
+    admin->is_final = true;
+    return true;
+}
+
 static void choose(struct admin *admin)
 {
     struct world *world = admin->client.process.world;
+    if (undo_choose(admin))
+        return;
+
     for (int i = 0; i < world->plan.topics; i++)
         if (!admin->topics[i].exists) {
             admin->subject = &admin->topics[i];
@@ -418,7 +419,7 @@ static void choose(struct admin *admin)
             admin->wanted = world->plan.partitions;
             return;
         }
-    if ((!world->plan.admin && !world->plan.trim) || world->quiet)
+    if ((!world->plan.admin && !world->plan.trim) || world->quiet || choose_dead_letters(admin))
         return;
     admin->subject = draw_subject(admin);
     admin->operation = draw_operation(world);
@@ -429,10 +430,10 @@ static void choose(struct admin *admin)
     admin->wanted = admin->subject->partitions + 1;
     if (admin->operation == OP_GROW && admin->wanted > PARTITIONS_MAX)
         admin->operation = OP_DELETE;
-    /* Transactions name the topics whose offsets they commit, and so may mean the one before. */
-    bool copied = world->plan.copiers && !plan_is_for_copies(&world->plan, admin->subject->name);
+    bool is_spared = world->plan.copiers && !plan_is_for_copies(&world->plan, admin->subject->name) &&
+                     !plan_has(&world->plan, WITH_BUSY_TOPICS);
     bool deletes = !world->plan.is_mixed || plan_has(&world->plan, WITH_TOPIC_DELETION);
-    if (admin->operation == OP_DELETE && (admin->subject->haunted || copied || !deletes))
+    if (admin->operation == OP_DELETE && (admin->subject->haunted || is_spared || !deletes))
         admin->operation = OP_CONFIGURE;
 }
 
@@ -492,16 +493,22 @@ static bool is_done(const struct machine *machine, struct buf *why)
         for (int m = 1; m <= world->plan.nodes && !why->size; m++)
             if (!is_as_told(&world->machines[m], &admin->topics[i], why))
                 return false;
-    return !admin->subject;
+    return !admin->subject && group_admin_is_done(admin->groups, why);
+}
+
+static void destroy(struct client *client)
+{
+    group_admin_free(container_of(client, struct admin, client)->groups);
 }
 
 static void start(struct machine *machine)
 {
-    static const struct client_ops ops = {NULL, NULL, turn, NULL};
+    static const struct client_ops ops = {NULL, NULL, turn, destroy};
     struct admin *admin = mem_zalloc(sizeof *admin);
     client_start(&admin->client, machine, &ops);
     for (int i = 0; i < machine->world->plan.topics; i++)
         admin->topics[i].name = plan_topic(i);
+    admin->groups = group_admin_new(&admin->client);
     admin->next.fire = on_next;
     timer_set(&admin->client.timers, &admin->next, client_now(&admin->client) + 1);
 }

@@ -145,7 +145,7 @@ void writer_committed(const struct world *world, struct place place, const struc
         struct lane *lane = writer && writer->id == batch->producer_id
                                 ? find_lane(writer, &(struct sent){place, NULL})
                                 : NULL;
-        if (lane && !truth_is_deleted(world, place))
+        if (lane && !truth_is_gone(world, place))
             note_committed(writer, lane, batch);
     }
 }
@@ -465,6 +465,7 @@ static void start(struct machine *machine)
     static const struct client_ops ops = {meet, leave, turn, NULL};
     struct writer *writer = mem_zalloc(sizeof *writer);
     client_start(&writer->client, machine, &ops);
+    writer->client.awaits_topics = true;
     writer->id = -1;
     bool is_first = machine->number == machine->world->plan.nodes + 1;
     writer->acks = is_first && plan_has(&machine->world->plan, WITH_ACKS_1) ? 1 : -1;

@@ -238,12 +238,28 @@ static void leave(struct member *member)
     arena_free(&arena);
 }
 
+/* The member has given up an undeleted topic's partitions, and its coordinator may have seen no change. */
+static bool has_missed_undelete(const struct member *member)
+{
+    const struct client *client = &member->client;
+    const struct world *world = client->process.world;
+
+    for (size_t i = 0; member->told && i < client->partitions.count; i++) {
+        const struct known *known = client->partitions.items[i];
+        if (map_get(&world->truth->returned, &known->place.topic_id, sizeof known->place.topic_id) &&
+            truth_has_changed(world, known->topic, member->given_us))
+            return true;
+    }
+    return false;
+}
+
 /* A leader whose topics have changed shares out anew. */
 static void speak(struct member *member)
 {
     struct partition_set known = {0};
     all_known(member, &known);
-    if (member->epoch > 0 && member->leads && !pset_equal(&known, &member->shared))
+    bool has_other_topics = member->leads && !pset_equal(&known, &member->shared);
+    if (member->epoch > 0 && (has_other_topics || has_missed_undelete(member)))
         member_falls_out(member, 0);
     pset_free(&known);
     if (member->leaving) {

@@ -5,8 +5,19 @@
  */
 #include "tests/sim/group/mixed_commits.h"
 
-enum { CALL_MS = 6000, RETRY_MS = 100, STEPS_PER_RUN = 150, QUIET_MS = 700 };
-enum step { STEP_INIT, STEP_IDLE, STEP_ADD, STEP_OFFSET, STEP_END, STEP_PLAIN };
+#include "tests/sim/group/group_admin.h"
+
+enum { CALL_MS = 6000, RETRY_MS = 100, STEPS_PER_RUN = 150, QUIET_MS = 700, DELETED_ONE_IN = 4 };
+enum step {
+    STEP_INIT,
+    STEP_IDLE,
+    STEP_ADD,
+    STEP_OFFSET,
+    STEP_END,
+    STEP_PLAIN,
+    STEP_DELETE_OFFSET,
+    STEP_DELETE_GROUP
+};
 
 struct committer {
     struct client client; /* First. */
@@ -29,6 +40,11 @@ static void go_on(struct committer *self, enum step step, int64_t in_ms)
     timer_set(&self->client.timers, &self->next, client_now(&self->client) + in_ms);
 }
 
+static bool is_outside_transaction(enum step step)
+{
+    return step >= STEP_PLAIN;
+}
+
 /* ---- responses ---- */
 
 static int16_t error_of(enum step step, const void *body)
@@ -37,6 +53,8 @@ static int16_t error_of(enum step step, const void *body)
     case STEP_INIT: return ((const struct init_producer_id_response *)body)->error_code;
     case STEP_ADD: return ((const struct add_offsets_to_txn_response *)body)->error_code;
     case STEP_END: return ((const struct end_txn_response *)body)->error_code;
+    case STEP_DELETE_OFFSET: return group_admin_error(API_OFFSET_DELETE, body);
+    case STEP_DELETE_GROUP: return group_admin_error(API_DELETE_GROUPS, body);
     case STEP_OFFSET:
         return ((const struct txn_offset_commit_response *)body)
             ->topics.items[0]
@@ -65,7 +83,7 @@ static enum step take_success(struct committer *self, const void *body)
         self->epoch = ((const struct end_txn_response *)body)->producer_epoch;
     }
 
-    if (self->step == STEP_PLAIN || (self->step == STEP_END && self->commits))
+    if (is_outside_transaction(self->step) || (self->step == STEP_END && self->commits))
         mixed_commits_counted(world, self->offset);
     return STEP_IDLE;
 }
@@ -77,8 +95,9 @@ static int64_t pause_ms(struct world *world)
 
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
 {
-    static const char *const names[] = {"InitProducerId",  "",       "AddOffsetsToTxn",
-                                        "TxnOffsetCommit", "EndTxn", "OffsetCommit"};
+    static const char *const names[] = {
+        "InitProducerId", "", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "OffsetCommit", "OffsetDelete",
+        "DeleteGroups"};
     struct committer *self = context;
     struct world *world = self->client.process.world;
     (void)arena;
@@ -91,8 +110,12 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     world_say(world, "%s: %s with the offset %lld of " MIXED_GROUP ": %s", id_of(self).data,
               names[self->step], (long long)self->offset, kafka_error_name(error));
 
+    /* Or a deletion that found nothing could explain any loss for good. */
+    if (error && !err && self->step > STEP_PLAIN)
+        mixed_commits_placed(world, self->offset);
+
     if (error)
-        go_on(self, self->step == STEP_PLAIN ? STEP_IDLE : STEP_INIT, RETRY_MS);
+        go_on(self, is_outside_transaction(self->step) ? STEP_IDLE : STEP_INIT, RETRY_MS);
     else
         go_on(self, take_success(self, body), pause_ms(world));
 }
@@ -107,10 +130,10 @@ static void send_request(struct committer *self, struct peer *peer, struct call 
     peer_call(peer, &call, request);
 }
 
-static void commit_plainly(struct committer *self, struct peer *peer)
+static void commit_plainly(struct committer *self, struct peer *peer, int32_t node)
 {
     struct world *world = self->client.process.world;
-    self->offset = mixed_commits_send(world);
+    self->offset = mixed_commits_send(world, MIXED_COMMIT, node);
     mixed_commits_allow(world, self->offset);
 
     struct offset_commit_request_partition partition = {.committed_offset = self->offset,
@@ -123,9 +146,28 @@ static void commit_plainly(struct committer *self, struct peer *peer)
                                                  .topics = {&topic, 1}});
 }
 
-static void commit_in_transaction(struct committer *self, struct peer *peer)
+static void delete_offset(struct committer *self, struct peer *peer, int32_t node)
 {
-    self->offset = mixed_commits_send(self->client.process.world);
+    struct offset_delete_request_partition partition = {0};
+    struct offset_delete_request_topic topic = {str_of(plan_topic(0)), {&partition, 1}};
+
+    self->offset = mixed_commits_send(self->client.process.world, MIXED_DELETE_OFFSET, node);
+    send_request(self, peer, (struct call){.key = API_OFFSET_DELETE, .version = 0},
+                 &(struct offset_delete_request){STR(MIXED_GROUP), {&topic, 1}});
+}
+
+static void delete_group(struct committer *self, struct peer *peer, int32_t node)
+{
+    struct str group = STR(MIXED_GROUP);
+
+    self->offset = mixed_commits_send(self->client.process.world, MIXED_DELETE_GROUP, node);
+    send_request(self, peer, (struct call){.key = API_DELETE_GROUPS, .version = 2},
+                 &(struct delete_groups_request){{&group, 1}});
+}
+
+static void commit_in_transaction(struct committer *self, struct peer *peer, int32_t node)
+{
+    self->offset = mixed_commits_send(self->client.process.world, MIXED_COMMIT, node);
 
     struct txn_offset_commit_request_partition partition = {.committed_offset = self->offset,
                                                             .committed_leader_epoch = -1};
@@ -170,14 +212,19 @@ static void read_and_choose(struct committer *self, int32_t node)
 
     /* Compilers differ in the order in which they evaluate arguments. */
     int64_t wait_ms = pause_ms(world);
-    go_on(self, steps[world_draw(world, countof(steps))], wait_ms);
+    enum step step = steps[world_draw(world, countof(steps))];
+    if (step == STEP_PLAIN && plan_has(&world->plan, WITH_GROUP_ADMIN) &&
+        world_draw(world, DELETED_ONE_IN) == 0)
+        step = world_draw(world, 2) ? STEP_DELETE_OFFSET : STEP_DELETE_GROUP;
+    go_on(self, step, wait_ms);
 }
 
 static void on_next(struct timer *timer)
 {
     struct committer *self = container_of(timer, struct committer, next);
     struct world *world = self->client.process.world;
-    bool is_for_group = self->step == STEP_IDLE || self->step == STEP_OFFSET || self->step == STEP_PLAIN;
+    bool is_for_group =
+        self->step == STEP_IDLE || self->step == STEP_OFFSET || is_outside_transaction(self->step);
     const struct meta_partition *state =
         is_for_group ? mixed_commits_partition(world, "__consumer_offsets", MIXED_GROUP)
                      : mixed_commits_partition(world, "__transaction_state", id_of(self).data);
@@ -189,8 +236,10 @@ static void on_next(struct timer *timer)
     struct peer *peer = client_peer(&self->client, state->leader);
     switch (self->step) {
     case STEP_IDLE: read_and_choose(self, state->leader); break;
-    case STEP_PLAIN: commit_plainly(self, peer); break;
-    case STEP_OFFSET: commit_in_transaction(self, peer); break;
+    case STEP_PLAIN: commit_plainly(self, peer, state->leader); break;
+    case STEP_DELETE_OFFSET: delete_offset(self, peer, state->leader); break;
+    case STEP_DELETE_GROUP: delete_group(self, peer, state->leader); break;
+    case STEP_OFFSET: commit_in_transaction(self, peer, state->leader); break;
     case STEP_END: end_transaction(self, peer); break;
     case STEP_INIT:
         send_request(self, peer, (struct call){.key = API_INIT_PRODUCER_ID, .version = 5},

@@ -138,6 +138,9 @@ void member_heard(struct member *member)
     struct member_name name = member_name(member);
     int64_t patience_ms =
         plan->group_session_ms < plan->rebalance_ms ? plan->group_session_ms : plan->rebalance_ms;
+    if (member->asked_us <= world_of(member)->truth->undeleted_us)
+        return;
+
     shares_heard(world_of(member), &name, member->coordinator,
                  *member->instance ? member->asked_us : INT64_MAX,
                  member->asked_us + (patience_ms - 1) * 1000); /* Its clock is coarser. */
@@ -367,7 +370,7 @@ static void turn(struct client *client)
             struct member_name name = member_name(member);
             shares_take(client->process.world, &name, client->partitions.items[i]->place);
             holding->owned = true;
-            holding->turn++;
+            holding->turn = ++member->turns;
         }
         if (holding->lane.next < 0 && !holding->asking && member->coordinator &&
             holding->lane.retry_ms <= client_now(client))
@@ -455,6 +458,14 @@ static bool is_done(const struct machine *machine, struct buf *why)
     return true;
 }
 
+/* The last ones are copiers, in a group of their own. */
+int member_group(const struct machine *machine)
+{
+    const struct plan *plan = &machine->world->plan;
+    bool copies = machine->number > client_last_member(machine->world) - plan->copiers;
+    return copies ? plan->groups : machine->number % plan->groups;
+}
+
 static void start(struct machine *machine)
 {
     static const struct client_ops ops = {meet, leave, turn, destroy};
@@ -465,9 +476,8 @@ static void start(struct machine *machine)
     member->feed = (struct feed){.client = client, .on_batch = on_batch};
     peer_init(&member->link, &client->process.env, &client->timers, &client->scratch, machine->host, 0,
               machine->host);
-    /* The last ones are copiers, in a group of their own. */
-    bool copies = machine->number > client_last_member(world) - world->plan.copiers;
-    member->group = copies ? world->plan.groups : machine->number % world->plan.groups;
+    member->group = member_group(machine);
+    bool copies = member->group == world->plan.groups;
     if (copies)
         member->porter = porter_new(member);
     member->feed.committed_only = copies || world_draw(world, 2);

@@ -21,7 +21,7 @@ struct porter;
 struct holding {      /* A partition. */
     struct lane lane; /* First. */
     bool owned, asking;
-    int32_t turn;      /* Counts how often it got it. */
+    int32_t turn;      /* Tells this time that the member has it from all others. */
     int64_t committed; /* Up to there, by this member or before. */
 };
 
@@ -37,9 +37,10 @@ struct member {
     char id[MEMBER_ID_TEXT], instance[INSTANCE_TEXT]; /* The latter "": it is not static. */
     int32_t epoch;                                    /* Generation, or member epoch; 0: not in the group. */
     struct partition_set assigned;                    /* Of them it reads those that its metadata know. */
-    struct peer link;                                 /* To the coordinator... */
-    int32_t coordinator;                              /* ...which is this node; 0: it is not known. */
-    bool looking, asking;                             /* For it; it has been asked something. */
+    int32_t turns;
+    struct peer link;     /* To the coordinator... */
+    int32_t coordinator;  /* ...which is this node; 0: it is not known. */
+    bool looking, asking; /* For it; it has been asked something. */
     int64_t asked_us;
     bool leaving, told;    /* Told: the coordinator knows what it has. */
     struct task_set tasks; /* Of a thread of a Streams application, which has its partitions by them. */
@@ -56,6 +57,8 @@ struct member {
 struct member_name member_name(const struct member *member);
 struct holding *member_holding(const struct member *member, size_t i);
 void member_starts_over(struct member *member); /* From where the group has committed. */
+
+int member_group(const struct machine *machine); /* Of one that has the role of a member. */
 
 /* ---- porter.c: copies what the member reads, exactly once ---- */
 

@@ -5,6 +5,10 @@
  *
  * As in Kafka, a transactional commit has its place at TxnOffsetCommit, and counts from EndTxn on. Each
  * commit has an offset of its own, and the checker knows only what the clients have sent and were told.
+ *
+ * With `group-admin`, OffsetDelete and DeleteGroups are commits of no offset. With `busy-topics` several
+ * topics have the name in turn. Each has its own order of commits, and gets no offset that was committed for
+ * another.
  */
 #ifndef TESTS_SIM_MIXED_COMMITS_H
 #define TESTS_SIM_MIXED_COMMITS_H
@@ -15,10 +19,13 @@
 
 extern const struct role committer_role;
 
-int64_t mixed_commits_send(struct world *world);                 /* Returns the offset to commit. */
-void mixed_commits_placed(struct world *world, int64_t offset);  /* The coordinator has taken it. */
-void mixed_commits_allow(struct world *world, int64_t offset);   /* From here on it may count. */
-void mixed_commits_counted(struct world *world, int64_t offset); /* From here on it does. */
+enum mixed_kind { MIXED_COMMIT, MIXED_DELETE_OFFSET, MIXED_DELETE_GROUP };
+
+/* Returns the commit's number, which is also the offset to commit. */
+int64_t mixed_commits_send(struct world *world, enum mixed_kind kind, int32_t node);
+void mixed_commits_placed(struct world *world, int64_t number);  /* The coordinator has answered it. */
+void mixed_commits_allow(struct world *world, int64_t number);   /* From here on it may count. */
+void mixed_commits_counted(struct world *world, int64_t number); /* From here on it does. */
 void mixed_commits_read(struct client *client, int32_t node);
 void mixed_commits_free(struct world *world);
 

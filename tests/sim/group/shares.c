@@ -158,16 +158,18 @@ void shares_committed(struct world *world, const struct member_name *who, struct
         share->last = commit;
 }
 
+/* One of an earlier epoch does too, if its member had the partition all the time (KIP-1251). */
+static bool may_count(const struct share *share, const struct commit *open)
+{
+    return open->epoch >= share->last.epoch || open->since == share->last.since;
+}
+
 void shares_begin(struct world *world, const struct member_name *who, struct place place, int64_t offset)
 {
     const struct share *share = share_of(world, who->group, place);
     bool good = share->last.number ? offset == share->last.offset : offset < 0;
-    for (size_t i = 0; !good && i < share->open.count; i++) {
-        const struct commit *open = &share->open.items[i];
-        /* Of an earlier epoch, too, if its member had the partition all the time (KIP-1251). */
-        good =
-            open->offset == offset && (open->epoch >= share->last.epoch || open->since == share->last.since);
-    }
+    for (size_t i = 0; !good && i < share->open.count; i++)
+        good = share->open.items[i].offset == offset && may_count(share, &share->open.items[i]);
     world_say(world, "%s: c%d begins %s at %lld", plan_group(who->group), who->machine - world->plan.nodes,
               truth_name(world, place), (long long)offset);
     if (excused(who->epoch < share->epoch, "G1: another member had the partition when the response arrived"))
@@ -184,6 +186,50 @@ void shares_read(struct world *world, const struct member_name *who, struct plac
 {
     struct share *share = share_of(world, who->group, place);
     share->seen = next > share->seen ? next : share->seen;
+}
+
+/* ---- changes by the admin client ---- */
+
+int64_t shares_counted_on_us(const struct world *world, int machine)
+{
+    return is_counted_on(world, machine) ? world->truth->counted_on_us[machine] : 0;
+}
+
+void shares_stop(struct world *world, int group)
+{
+    struct share *share;
+    for (size_t at = 0; map_next(&world->truth->shares, &at, &share);) {
+        if (share->group != group)
+            continue;
+
+        for (size_t i = share->open.count; i-- > 0;) {
+            struct commit *open = &share->open.items[i];
+            if (may_count(share, open))
+                open->epoch = open->since = 0;
+            else
+                vec_remove(&share->open, i);
+        }
+        share->epoch = share->last.epoch = share->last.since = 0;
+    }
+}
+
+int64_t shares_last_offset(struct world *world, int group, struct place place)
+{
+    const struct share *share = share_of(world, group, place);
+    return share->last.number ? share->last.offset : -1;
+}
+
+void shares_reset(struct world *world, int group, struct place place, int64_t offset, bool is_certain)
+{
+    struct share *share = share_of(world, group, place);
+    struct commit commit = {.number = ++world->truth->commits, .offset = offset, .sent_us = world->now_us};
+
+    if (is_certain) {
+        share->open.count = 0;
+        share->last = commit;
+    } else {
+        vec_push(&share->open, commit);
+    }
 }
 
 /* ---- in the end ---- */

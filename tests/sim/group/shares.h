@@ -35,6 +35,15 @@ void shares_committed(struct world *world, const struct member_name *who, struct
 void shares_begin(struct world *world, const struct member_name *who, struct place place, int64_t offset);
 void shares_read(struct world *world, const struct member_name *who, struct place place, int64_t next);
 
+/* ---- for a client that changes a group whose members have all ended ---- */
+
+/* Until when the coordinator has to count on the member that runs there; 0: it need not. */
+int64_t shares_counted_on_us(const struct world *world, int machine);
+void shares_stop(struct world *world, int group); /* The epochs of its next members may be any. */
+int64_t shares_last_offset(struct world *world, int group, struct place place); /* -1: none is known. */
+/* The group has this offset now, or perhaps the one before. -1 is none. */
+void shares_reset(struct world *world, int group, struct place place, int64_t offset, bool is_certain);
+
 /* Has each partition one owner in each group? */
 bool shares_are_well(struct world *world, struct buf *why);
 void shares_free(struct world *world);

@@ -124,15 +124,18 @@ static const struct topic *any_topic(struct world *world)
     return NULL;
 }
 
-static void request_move(struct world *world, struct client *client, const struct topic *topic)
+const char *log_dirs_path(int dir)
 {
-    int32_t index = (int32_t)world_draw(world, (uint64_t)topic->partition_count);
-    int32_t node = client_any_node(client);
-    struct alter_replica_log_dirs_request_topic moved = {str_of(topic->name), {&index, 1}};
-    struct alter_replica_log_dirs_request_dir dir = {str_of(paths[world_draw(world, countof(paths))]),
-                                                     {&moved, 1}};
+    return paths[dir];
+}
 
-    world_say(world, "admin: move %s-%d on n%d to %s", topic->name, index, node, dir.path.data);
+void log_dirs_move(struct world *world, const char *topic, int32_t index, int32_t node, int to)
+{
+    struct client *client = client_admin(world);
+    struct alter_replica_log_dirs_request_topic moved = {str_of(topic), {&index, 1}};
+    struct alter_replica_log_dirs_request_dir dir = {str_of(paths[to]), {&moved, 1}};
+
+    world_say(world, "admin: move %s-%d on n%d to %s", topic, index, node, dir.path.data);
     peer_call(
         client_peer(client, node),
         &(struct call){on_move_response, &world->machines[node], API_ALTER_REPLICA_LOG_DIRS, 2, CALL_MS},
@@ -148,8 +151,11 @@ static void on_move(struct timer *timer)
 
     struct client *client = client_admin(world);
     const struct topic *topic = any_topic(world);
-    if (client && topic)
-        request_move(world, client, topic);
+    if (client && topic) {
+        int32_t index = (int32_t)world_draw(world, (uint64_t)topic->partition_count);
+        int32_t node = client_any_node(client);
+        log_dirs_move(world, topic->name, index, node, (int)world_draw(world, countof(paths)));
+    }
     timer_set(&world->events, timer, world->now_us + world_between(world, 1, MOVE_US));
 }
 

@@ -17,5 +17,8 @@ void log_dirs_begin(struct world *world); /* Before any node starts. */
 void log_dirs_lose_replica(struct machine *machine, struct str name);
 /* For a while it has no space, or with FLAW_SCARCE no file descriptors. */
 void log_dirs_fill(struct machine *machine);
+/* Sends AlterReplicaLogDirs. `to` is 0 or 1. */
+void log_dirs_move(struct world *world, const char *topic, int32_t index, int32_t node, int to);
+const char *log_dirs_path(int dir);
 
 #endif

@@ -35,6 +35,7 @@ struct taking {             /* Of one offset. */
     bool accept_sent, reject_sent;
     bool perhaps; /* Somebody accepted it and never heard whether that counted. */
     bool dead_lettered;
+    bool had_failed; /* Before the group was set back. */
 };
 
 struct leadership { /* Of one node, as that node knows it. */
@@ -292,7 +293,7 @@ static bool is_dead_letter_of(const struct world *world, const struct record *le
                               const struct history *source, int64_t offset)
 {
     const struct taking *record = record_at(world, source->place, offset);
-    if (!record->reject_sent && !may_be_at_limit(world, source->place, record))
+    if (!record->reject_sent && !record->had_failed && !may_be_at_limit(world, source->place, record))
         return false;
     if (offset >= source->end)
         return excused(truth_may_go_on(world, source->place),
@@ -383,8 +384,8 @@ int64_t takings_first_owed_at(const struct world *world, struct place place, int
     for (int64_t offset = 0; history && offset < history->end; offset++) {
         const struct taking *record = record_at(world, place, offset);
         bool was_answered = record->answered_ms && record->answered_ms <= wall_ms;
-        if (!was_answered && !record->dead_lettered && !may_be_at_limit(world, place, record) &&
-            is_owed(world, history, offset))
+        if (!was_answered && !record->dead_lettered && !record->had_failed &&
+            !may_be_at_limit(world, place, record) && is_owed(world, history, offset))
             return offset;
     }
     return INT64_MAX;
@@ -408,13 +409,13 @@ static void note_state(const struct world *world, const struct history *state, c
         const struct share_snapshot_value *value =
             coordinator_decode(&share_snapshot_value_message, record->value, &arena);
         struct place place = {snapshot->topic_id, snapshot->partition};
-        if (!takings_of(world, place)->state && history_at(world, place))
+        if ((!takings_of(world, place)->state || world->truth->resets_takings) && history_at(world, place))
             takings_of(world, place)->subscribed_end = history_at(world, place)->end;
         takings_of(world, place)->state = value ? state : NULL;
         takings_of(world, place)->snapshot = record->offset;
         if (value)
             check_start(world, place, value->start_offset);
-        else if (!truth_is_deleted(world, place))
+        else if (!truth_is_gone(world, place) && !world->truth->resets_takings)
             world_fail(world, "Q6", "the share group's state of %s is deleted", truth_name(world, place));
     } else if (update && str_is(update->group_id, TAKERS)) {
         const struct share_update_value *value =
@@ -464,10 +465,45 @@ void takings_watch(const struct world *world, const struct partition *partition,
         if (takings->state == history && takings->snapshot < partition->log->start_offset &&
             !excused(truth_may_go_on(world, history->place),
                      "Q6: a leader may have committed unseen snapshots") &&
-            !truth_is_deleted(world, takings->place))
+            !truth_is_gone(world, takings->place))
             world_fail(world, "Q6", "%s starts at %lld, after the last snapshot of %s at %lld", history->name,
                        (long long)partition->log->start_offset, truth_name(world, takings->place),
                        (long long)takings->snapshot);
+}
+
+/* ---- changes by the admin client ---- */
+
+void takings_set_resetting(struct world *world, bool is_resetting)
+{
+    world->truth->resets_takings = is_resetting;
+    waits_forget_releases(world);
+}
+
+int64_t takings_start(const struct world *world, struct place place)
+{
+    return min_i64(takings_of(world, place)->stored, takings_of(world, place)->checked);
+}
+
+void takings_rewind(struct world *world, struct place place, int64_t offset, bool is_certain)
+{
+    struct takings *takings = takings_of(world, place);
+    if (is_certain)
+        takings->checked = min_i64(takings->checked, offset);
+
+    for (size_t i = (size_t)offset; i < takings->records.count; i++) {
+        struct taking *record = &takings->records.items[i];
+        record->perhaps |= record->accepted_us > 0;
+        record->accepted_us = 0;
+        if (!is_certain)
+            continue;
+
+        bool had_failed = record->had_failed || record->reject_sent || may_be_at_limit(world, place, record);
+        *record = (struct taking){.is_record = record->is_record,
+                                  .crc = record->crc,
+                                  .lost = takings->lost,
+                                  .answered_ms = record->answered_ms,
+                                  .had_failed = had_failed};
+    }
 }
 
 /* ---- the end ---- */

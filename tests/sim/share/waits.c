@@ -199,6 +199,13 @@ void waits_released(struct world *world, struct place place, struct release rele
                                                   .is_waiting = !deletions_may_lack(world, place, offset)};
 }
 
+void waits_forget_releases(struct world *world)
+{
+    struct partition_waits *waits;
+    for (size_t at = 0; world->truth->waits && map_next(&world->truth->waits->partitions, &at, &waits);)
+        waits->retries.count = waits->passed.count = 0;
+}
+
 /* ---- Q8 ---- */
 
 void waits_fetch(struct world *world, struct place place, enum taking_fetch event, int64_t sent_us)

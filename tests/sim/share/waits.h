@@ -42,6 +42,7 @@ void waits_passed(const struct world *world, const struct history *history, int6
 /* Call it for a partition's leader after each event loop iteration. */
 void waits_watch(const struct machine *machine, const struct partition *partition,
                  const struct history *history);
+void waits_forget_releases(struct world *world); /* A change of the group's offsets ends their back-offs. */
 void waits_free(struct world *world);
 
 #endif

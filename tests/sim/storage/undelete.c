@@ -21,7 +21,8 @@ void undelete_settings(const struct plan *plan, struct buf *out)
 
 bool undelete_is_kept(const struct world *world, struct uuid topic_id)
 {
-    return plan_has(&world->plan, WITH_UNDELETE) && truth_is_deleted(world, (struct place){topic_id, 0});
+    return plan_has(&world->plan, WITH_UNDELETE) &&
+           map_get(&world->truth->deleted, &topic_id, sizeof topic_id);
 }
 
 const struct inode *undelete_find_file(const struct sim_disk *disk, const char *path)

@@ -1,9 +1,9 @@
 /*
  * undelete.h - deleted topics are kept for some seconds, and a client undeletes them.
  *
- * It gives them names that no other client uses, so those go on with the topic that has replaced them. All
- * checkers of logs, uploads and transactions know a partition by its topic's id, and go on until the topic is
- * deleted permanently. script/undelete.c has what clients see of one that returns.
+ * It gives them names that no other client uses, so those go on with the topic that has replaced them. With
+ * `busy-topics` it also undeletes them under their own names (api/admin.h). All checkers of logs, uploads and
+ * transactions know a partition by its topic's id, and go on until the topic is deleted permanently.
  *
  *   Z1  no response shows a deleted topic
  *   Z2  a deleted topic is kept for deleted.topic.retention.ms, unless a client or a full disk ends that

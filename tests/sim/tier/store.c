@@ -4,6 +4,7 @@
 #include "broker/node/node_remote.h"
 #include "broker/services/table/tables.h"
 #include "common/crc32c.h"
+#include "tests/sim/aimed/aimed.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/table/table.h"
 #include "tests/sim/tier/tier.h"
@@ -174,8 +175,11 @@ static void submit_change(struct store_client *client, enum err err, const char 
                                                             .at_us = self->world->now_us}));
     if (!bytes && !is_for_tables(self))
         tier_check_delayed(self->world, key, client->machine);
-    if (bytes)
+    if (bytes) {
         buf_put(&change.object.bytes, bytes->data, bytes->size);
+        interruptions_on_call(self->world, client->machine->number, 0,
+                              is_for_tables(self) ? STEP_TABLE_PUT : STEP_STORE_PUT);
+    }
     change.at_us = self->world->now_us + draw(self, SLOW_US);
     if (fate == 0)
         apply(self, change);

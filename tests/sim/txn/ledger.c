@@ -13,8 +13,12 @@ struct copy { /* As it stands in the log. */
     int64_t first, next;
 };
 
-struct progress {                      /* Of one partition that is copied. */
-    VEC(int) copies;                   /* By offset: how many are committed. */
+struct tally { /* Of one offset. */
+    int copies, rewinds;
+};
+
+struct progress { /* Of one partition that is copied. */
+    VEC(struct tally) tallies;
     VEC(struct written_copy) expected; /* Without those that are seen to be aborted. */
 };
 
@@ -28,11 +32,11 @@ static struct progress *progress_of(const struct world *world, struct place from
     return progress;
 }
 
-static int *copies_of(struct progress *progress, int64_t offset)
+static struct tally *tally_of(struct progress *progress, int64_t offset)
 {
-    while (progress->copies.count <= (size_t)offset)
-        vec_push(&progress->copies, 0);
-    return &progress->copies.items[offset];
+    while (progress->tallies.count <= (size_t)offset)
+        vec_push(&progress->tallies, (struct tally){0});
+    return &progress->tallies.items[offset];
 }
 
 void ledger_free(struct history *history)
@@ -45,7 +49,7 @@ void ledger_free_progress(struct world *world)
 {
     struct progress *progress;
     for (size_t at = 0; map_next(&world->truth->progress, &at, &progress);) {
-        vec_free(&progress->copies);
+        vec_free(&progress->tallies);
         vec_free(&progress->expected);
         mem_free(progress);
     }
@@ -57,6 +61,12 @@ void ledger_free_progress(struct world *world)
 void ledger_expect(struct world *world, struct place from, struct written_copy copy)
 {
     vec_push(&progress_of(world, from)->expected, copy);
+}
+
+void ledger_rewind(struct world *world, struct place from, int64_t offset)
+{
+    for (; offset < truth_end(world, from); offset++)
+        tally_of(progress_of(world, from), offset)->rewinds++;
 }
 
 /* Returns the next copy with this offset that a copier has asked to commit. `*at` starts at 0. */
@@ -85,14 +95,17 @@ static void settle(struct world *world, const struct history *history, const str
     struct progress *progress = progress_of(world, copy->from);
     int64_t base = history->batches.items[copy->batch].base, before = copy->first - 1;
 
-    if (before >= 0 && !*copies_of(progress, before) && !may_be_in_another_topic(history, progress, before))
+    if (before >= 0 && !tally_of(progress, before)->copies &&
+        !may_be_in_another_topic(history, progress, before))
         world_fail(world, "T1", "%s: the copy at %lld begins at %lld of %s, and skips the record before it",
                    history->name, (long long)base, (long long)copy->first, truth_name(world, copy->from));
 
-    for (int64_t offset = copy->first; offset < copy->next; offset++)
-        if (++*copies_of(progress, offset) > 1)
+    for (int64_t offset = copy->first; offset < copy->next; offset++) {
+        struct tally *tally = tally_of(progress, offset);
+        if (++tally->copies > 1 + tally->rewinds)
             world_fail(world, "T1", "%s: the copy at %lld has %lld of %s, which was copied before",
                        history->name, (long long)base, (long long)offset, truth_name(world, copy->from));
+    }
     world_exercise(world, WITH_TRANSACTIONS);
 }
 
@@ -209,7 +222,7 @@ static bool is_copied(const struct world *world, const struct history *history, 
 
     struct progress *progress = progress_of(world, history->place);
     for (int64_t offset = 0; offset < history->end; offset++)
-        if (!*copies_of(progress, offset) && !has_gone_with_topic(world, progress, offset)) {
+        if (!tally_of(progress, offset)->copies && !has_gone_with_topic(world, progress, offset)) {
             buf_printf(why, "%lld of %s has no committed copy", (long long)offset, history->name);
             return false;
         }

@@ -32,6 +32,8 @@ struct written_copy { /* As its copier was told. */
 };
 
 void ledger_expect(struct world *world, struct place from, struct written_copy copy); /* EndTxn is sent. */
+/* The copiers' group may have been set back to this offset, and then copies the rest once more. */
+void ledger_rewind(struct world *world, struct place from, int64_t offset);
 void ledger_note(struct world *world, struct history *history, const struct record_batch *batch);
 /* A reader of committed data was shown this batch, or told to pass over it. */
 void ledger_read(struct world *world, struct place place, const struct record_batch *batch, bool hidden,

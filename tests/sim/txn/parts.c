@@ -24,6 +24,17 @@ bool parts_are_outdated(const struct porter *porter)
     return false;
 }
 
+bool parts_have_lost_input(const struct porter *porter)
+{
+    const struct world *world = world_of(porter);
+
+    for (size_t i = 0; i < porter->count; i++)
+        if (truth_is_deleted(world, porter->parts[i].from) ||
+            truth_has_changed(world, porter->parts[i].topic, porter->begun_us))
+            return true;
+    return false;
+}
+
 void parts_settle_commits(struct porter *porter, enum outcome outcome)
 {
     for (size_t i = 0; i < porter->count; i++) {

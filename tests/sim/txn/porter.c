@@ -12,7 +12,8 @@
  * After it has aborted something it may go on in a new epoch, as older clients do after an error (KIP-360).
  *
  * Whatever may pass is asked again. When the topic that it writes to was deleted and made anew it begins a
- * new life, since its sequences count for the old one.
+ * new life, since its sequences count for the old one. TxnOffsetCommit goes by names too, so it aborts if a
+ * topic that it has read was deleted before that request was answered. After that, it commits.
  *
  * ZOMBIES. Nobody but time may fence it, or who takes over its transactional id. That happens often: a
  * process that starts may take another one's for dead, while that one only stands still, is cut off or even
@@ -28,7 +29,7 @@
 
 #include <stdio.h>
 
-enum { CALL_MS = 3000, RETRY_MS = 50 };
+enum { CALL_MS = 3000, RETRY_MS = 50, LINGER_MS = 1200 };
 
 static struct world *world_of(const struct porter *porter)
 {
@@ -74,7 +75,8 @@ static const struct known *find_output(const struct porter *porter, int32_t inde
 static bool has_lost_output(const struct porter *porter)
 {
     return porter->step == STEP_PRODUCE &&
-           truth_is_deleted(world_of(porter), (struct place){porter->output, 0});
+           (porter->may_have_strayed ||
+            truth_is_deleted(world_of(porter), (struct place){porter->output, 0}));
 }
 
 /* One that nobody has, or just any. */
@@ -140,10 +142,14 @@ static void wait_and_ask_again(struct porter *porter, int16_t error)
     go_on(porter, RETRY_MS);
 }
 
+/* With `busy-topics` a transaction stays open for long enough that the admin client meets it. */
 static void next_step(struct porter *porter, enum step step)
 {
+    struct world *world = world_of(porter);
+    bool may_linger = plan_has(&world->plan, WITH_BUSY_TOPICS) && step >= STEP_OFFSETS && !world->mended;
+
     porter->step = step;
-    go_on(porter, 0);
+    go_on(porter, may_linger && world_draw(world, 2) ? world_between(world, 1, LINGER_MS) : 0);
 }
 
 /* true: the step is done. */
@@ -230,6 +236,7 @@ static void become(struct porter *porter, int64_t producer_id, int16_t epoch)
     porter->producer_id = producer_id;
     porter->epoch = epoch;
     porter->output = UUID_ZERO;
+    porter->may_have_strayed = false;
     memset(porter->sequences, 0, sizeof porter->sequences);
 }
 
@@ -329,6 +336,10 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
     const struct produce_response_partition *result =
         err ? NULL : &response->topics.items[0].partitions.items[0];
 
+    porter->may_have_strayed |=
+        truth_is_deleted(world_of(porter), (struct place){porter->output, 0}) ||
+        truth_has_changed(world_of(porter), porter_output_topic(porter), porter->produced_us);
+
     /* A deposed leader has not seen the marker that fences it, and acknowledges a retry without writing. */
     if (result && !result->error_code && porter->replaced &&
         excused(result->base_offset < porter->committed_end &&
@@ -355,7 +366,8 @@ static void produce(struct porter *porter, struct arena *arena)
         go_on(porter, RETRY_MS);
         return;
     }
-    if (!uuid_is_zero(porter->output) && !uuid_eq(porter->output, output->place.topic_id)) {
+    bool is_another = !uuid_is_zero(porter->output) && !uuid_eq(porter->output, output->place.topic_id);
+    if (is_another || (porter->may_have_strayed && !truth_is_deleted(world_of(porter), output->place))) {
         world_say(world_of(porter), "%s: its output was made anew", porter->id);
         begin_anew(porter);
         return;
@@ -363,6 +375,7 @@ static void produce(struct porter *porter, struct arena *arena)
     porter->output = output->place.topic_id;
     porter->committed_end = truth_end(world_of(porter), output->place);
     porter->asked_node = output->leader;
+    porter->produced_us = world_of(porter)->now_us;
     parts_put_copy(porter, part, &bytes);
     struct produce_request *request = wire_new(arena, produce_request);
     request->transactional_id = str_of(porter->id);
@@ -389,7 +402,14 @@ static void on_offsets(void *context, enum err err, void *body, struct arena *ar
     (void)arena;
     for (int32_t i = 0; !err && i < response->topics.count; i++)
         error = error ? error : response->topics.items[i].partitions.items[0].error_code;
-    if (answered(porter, err, error))
+    bool is_done = answered(porter, err, error);
+    if (porter->member->client.process.dead || porter->step != STEP_OFFSETS)
+        return;
+
+    bool has_lost_input = parts_have_lost_input(porter);
+    porter->abort |= has_lost_input;
+    porter->repeated |= has_lost_input; /* A lost try must not count for the next transaction. */
+    if (is_done || has_lost_input)
         next_step(porter, STEP_END);
 }
 

@@ -28,7 +28,9 @@ struct porter {
     bool replaced;         /* Somebody else was the producer when it asked for what it waits for. */
     int64_t committed_end; /* Of the partition that it produces to, when it asked. */
     int32_t asked_node;
-    bool goes_on; /* It wants to be the producer that it is, in a new epoch. */
+    int64_t produced_us;   /* When it asked. */
+    bool may_have_strayed; /* A batch may have gone to another topic of that name. */
+    bool goes_on;          /* It wants to be the producer that it is, in a new epoch. */
     int64_t producer_id;
     int16_t epoch;
     struct uuid output;             /* The topic that it has written to; zero: none yet... */
@@ -57,6 +59,7 @@ struct porter {
 const char *porter_output_topic(const struct porter *porter);
 void parts_put_copy(const struct porter *porter, const struct part *part, struct buf *out);
 void parts_note_written(struct porter *porter, int64_t offset); /* Of the part that is produced. */
+bool parts_have_lost_input(const struct porter *porter); /* A topic has been deleted since they were read. */
 bool parts_are_outdated(const struct porter *porter);
 void parts_settle_commits(struct porter *porter, enum outcome outcome);
 
