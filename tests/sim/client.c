@@ -235,3 +235,12 @@ bool client_error_passes(int16_t error)
     default: return false;
     }
 }
+
+/* The first config of a tiered topic, a backup or a table raises cairn.version, which all nodes have to
+ * support. */
+bool client_awaits_nodes(struct str error_message)
+{
+    bool needs_level = str_contains_any_case(error_message, STR("needs cairn.version")) ||
+                       str_contains_any_case(error_message, STR("need cairn.version"));
+    return excused(needs_level, "A1: a config needs all nodes to have registered");
+}

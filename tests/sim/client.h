@@ -63,6 +63,7 @@ int client_prober_machine(const struct world *world); /* The committers follow i
 /* The positions of all readers in all partitions, added up. */
 int64_t readers_offset_sum(const struct world *world);
 bool writers_are_done(const struct world *world, struct buf *why);
-bool client_error_passes(int16_t error); /* What was asked for is worth another try. */
+bool client_error_passes(int16_t error);            /* What was asked for is worth another try. */
+bool client_awaits_nodes(struct str error_message); /* Is that why a config was rejected? */
 
 #endif

@@ -104,6 +104,7 @@ void truth_free(struct world *world)
     map_free(&world->truth->kept);
     map_free(&world->truth->later_names);
     map_free(&world->truth->purged);
+    map_free(&world->truth->doomed);
     map_free(&world->truth->awaited);
     map_free(&world->truth->returned);
     vec_free(&world->truth->promises);
@@ -298,8 +299,7 @@ static void agree(struct world *world, const struct machine *machine, const stru
                        history->name, leads ? "the leader" : "the follower", machine->host,
                        batch->leader_epoch, (long long)batch->base_offset, known->epoch);
     }
-    if (history->end < watermark && /* Or its start may be gone. */
-        !excused(truth_is_gone(world, history->place), "P1: the topic may be deleted (also P10)"))
+    if (history->end < watermark && !truth_is_remnant(machine, history->place))
         world_fail(world, broken, "%s: %s commits up to %lld, and its log ends before", history->name,
                    machine->host, (long long)watermark);
     history->agreed[machine->number] = watermark;

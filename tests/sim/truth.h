@@ -113,6 +113,7 @@ struct truth {
     struct map deleted;                           /* Topic ids -> when, in µs. */
     struct map kept, purged;      /* The same for undelete.h, and those that a client has ended. */
     struct map later_names;       /* Its keys are a topic id and a name that the topic has been given. */
+    struct map doomed;            /* The same as `deleted`, with the time of the first try. */
     struct map awaited, returned; /* Topic ids: it may be undeleted under its own name; it has been. */
     int64_t undeleted_us;         /* Until then such an undelete may have removed members of groups. */
     bool resets_takings;          /* A client is changing the share group's offsets. */
@@ -165,7 +166,6 @@ void truth_read(struct world *world, struct place place, int64_t from, const str
 void truth_told(struct world *world, struct place place, int64_t end,
                 const char *who); /* That so much is committed. */
 void truth_check_promises(struct world *world);
-bool truth_fits_another(const struct world *world, struct place place, int64_t end);
 /* NULL: not committed as far as is known. */
 const struct committed *truth_batch(const struct world *world, struct place place, int64_t offset);
 bool truth_may_go_on(const struct world *world,
@@ -186,6 +186,8 @@ void truth_delete(struct world *world, const char *topic,
                   struct uuid *id); /* `id` stays when nobody has it. */
 bool truth_is_deleted(const struct world *world, struct place place);
 bool truth_is_gone(const struct world *world, struct place place); /* The same, and it is not kept. */
+/* May the node have opened this replica from what a deletion had left of it? It counts as an exception. */
+bool truth_is_remnant(const struct machine *machine, struct place place);
 bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us); /* Was one deleted? */
 
 /* Clients go on with it: it has its name again, on every node that runs. */
@@ -217,6 +219,8 @@ bool rot_is_mended(struct world *world, bool gone);
 /* How many of its logs the node with the damage has begun to scrub since then; each counts once. */
 int64_t rot_logs_searched(const struct world *world, int64_t since_us);
 bool rot_was_in(const struct world *world, struct place place); /* Clients may have got some of it. */
+/* A client has got a corrupt batch for a request that it sent at this time: P11 and S8. */
+void rot_check_sent(const struct world *world, struct place place, int64_t asked_us);
 /* The leader's clock is behind the others', who have deleted by theirs what could replace his damaged
  * records. */
 bool rot_is_final(const struct world *world, struct place place, int64_t offset);

@@ -42,6 +42,16 @@ bool truth_is_gone(const struct world *world, struct place place)
     return !plan_has(&world->plan, WITH_UNDELETE) || !image_topic_by_id(image, place.topic_id);
 }
 
+/* A power failure can bring back any part of its files, and the node starts with earlier metadata. */
+bool truth_is_remnant(const struct machine *machine, struct place place)
+{
+    const struct world *world = machine->world;
+    int64_t doomed_us = (intptr_t)map_get(&world->truth->doomed, &place.topic_id, sizeof place.topic_id);
+
+    return excused(doomed_us && machine->process->started_us > doomed_us && truth_is_gone(world, place),
+                   "P10: a node has started with a deleted topic's replica (also P1, P9, K9)");
+}
+
 bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us)
 {
     const struct history *history;
@@ -61,6 +71,8 @@ void truth_delete(struct world *world, const char *topic, struct uuid *id)
     if (uuid_is_zero(*id))
         return;
 
+    if (!truth_is_deleted(world, (struct place){*id, 0}))
+        map_put(&world->truth->doomed, id, sizeof *id, (void *)(intptr_t)world->now_us);
     map_put(&world->truth->deleted, id, sizeof *id, (void *)(intptr_t)world->now_us);
     map_remove(&world->truth->returned, id, sizeof *id);
 }
@@ -90,17 +102,4 @@ struct uuid truth_named_topic(const struct world *world, const char *topic, int3
     const struct node *asked = broker_node(&world->machines[node]);
     const struct topic *named = asked ? image_topic(asked->view.image, str_of(topic)) : NULL;
     return named && !truth_is_deleted(world, (struct place){named->id, 0}) ? named->id : UUID_ZERO;
-}
-
-/* A client asks by name: a broker that has not heard of the new topic yet answers for the one before. */
-bool truth_fits_another(const struct world *world, struct place place, int64_t end)
-{
-    const struct history *asked = map_get(&world->truth->partitions, &place, sizeof place);
-    struct history *history;
-    if (!asked)
-        return false;
-    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
-        if (history != asked && strcmp(history->name, asked->name) == 0 && end <= history->end)
-            return true;
-    return false;
 }

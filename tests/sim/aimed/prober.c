@@ -26,12 +26,13 @@ struct probe {
     struct world *world;
     const struct history *history;
     int32_t node;
-    int64_t end;
+    int64_t end, asked_us;
 };
 
 static void send_probe(struct prober *self, int32_t node, struct call call, const void *request)
 {
-    struct probe probe = {self->client.process.world, self->history, node, self->end};
+    struct probe probe = {self->client.process.world, self->history, node, self->end,
+                          self->client.process.world->now_us};
 
     call.context = mem_copy(&probe, sizeof probe);
     call.timeout_ms = CALL_MS;
@@ -69,8 +70,10 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size)
-        if (batch_crc_ok(&batch) || !excused(rot_was_in(probe.world, place), "P11: the prober met bit rot"))
+        if (batch_crc_ok(&batch))
             truth_read(probe.world, place, batch.base_offset, &batch, "the prober gets");
+        else
+            rot_check_sent(probe.world, place, probe.asked_us);
 }
 
 static void fetch(struct prober *self, int32_t node, struct arena *arena)

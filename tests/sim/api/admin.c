@@ -21,7 +21,6 @@
 #include "tests/sim/share/takings.h"
 #include "tests/sim/storage/undelete.h"
 #include "tests/sim/table/table.h"
-#include "tests/sim/tier/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
 enum { SHORT_PAUSE_MS = 200, DEAD_LETTERS_ONE_IN = 6 };
@@ -288,13 +287,6 @@ static void check_trimmed(const struct admin *admin, const struct delete_records
     world_exercise(world, WITH_DELETE_RECORDS);
 }
 
-/* The first tiered topic and the first table need every controller to have registered. */
-static bool awaits_nodes(const struct world *world, const struct create_topics_response *response)
-{
-    struct str message = response->topics.items[0].error_message;
-    return tier_awaits_nodes(world, message) || table_awaits_nodes(world, message);
-}
-
 static void on_answer(void *context, enum err err, void *body, struct arena *arena)
 {
     struct admin *admin = context;
@@ -308,7 +300,9 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     /* While brokers are missing a topic cannot be made, and one may hear of a change late. */
     bool may_pass = error == KE_NETWORK_EXCEPTION ||
                     excused(error == KE_INVALID_REPLICATION_FACTOR, "A1: brokers may have been missing");
-    may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE && awaits_nodes(world, body);
+    may_pass |=
+        error == KE_INVALID_CONFIG && admin->operation == OP_CREATE &&
+        client_awaits_nodes(((const struct create_topics_response *)body)->topics.items[0].error_message);
     bool undeletes = admin->operation == OP_UNDELETE || admin->operation == OP_UNDO;
     done |= !err && undeletes && undelete_lacks_room(world, body);
     if (!done && !may_pass)

@@ -62,8 +62,7 @@ static void take_records(struct feed *feed, struct lane *lane,
     size_t size = records->size > 0 ? (size_t)records->size : 0;
     for (size_t at = 0; at < size && !batch_view(records->data + at, size - at, &batch);
          at += (size_t)batch.size) {
-        if (!batch_crc_ok(&batch) &&
-            excused(rot_was_in(world, lane->known->place), "P11: the partition has had bit rot")) {
+        if (!batch_crc_ok(&batch)) { /* check_corrupt() has judged it. */
             lane->retry_ms = client_now(feed->client) + RETRY_MS;
             break;
         }
@@ -71,8 +70,6 @@ static void take_records(struct feed *feed, struct lane *lane,
             batch_last_offset(&batch) >= lane->next && is_hidden(partition, lane->next, &batch, &aborted);
         tier_check_read(world, lane->known->place, &batch,
                         feed->committed_only && batch_last_offset(&batch) >= lane->next ? hidden : -1);
-        if (!batch_crc_ok(&batch))
-            world_fail(world, "P11", "%s got a damaged batch", feed->client->process.machine->host);
         if (batch_last_offset(&batch) < lane->next)
             continue; /* Read before: a fetch yields whole batches. */
         truth_read(world, lane->known->place, lane->next, &batch, feed->client->process.machine->host);
@@ -197,20 +194,21 @@ static int32_t source_of(const struct client *client, const struct lane *lane)
                                                                           : lane->known->leader;
 }
 
-/* A bit that flips while an answer is under way may be in it. */
-static void check_proved(const struct asked *asked, const struct records *records)
+static void check_corrupt(const struct asked *asked, struct place place, const struct records *records)
 {
     struct world *world = asked->feed->client->process.world;
     struct record_batch batch;
-    if (!world->plan.proves_all ||
-        excused(asked->at_us <= world->truth->rot.at_us, "S8: a bit flipped during a fetch"))
-        return;
+
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
-         at += batch.size)
-        if (!batch_crc_ok(&batch))
-            world_fail(world, "S8", "n%d has sent a batch that was damaged before it was asked for",
-                       asked->node);
+         at += batch.size) {
+        if (batch_crc_ok(&batch))
+            continue;
+
+        if (!rot_was_in(world, place)) /* If it is from the store, O3 is the better report. */
+            tier_check_read(world, place, &batch, -1);
+        rot_check_sent(world, place, asked->at_us);
+    }
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
@@ -227,7 +225,9 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
             const struct fetch_response_partition *partition = &response->topics.items[t].partitions.items[p];
             struct lane *lane =
                 feed_find(client, response->topics.items[t].topic_id, partition->partition_index);
-            check_proved(asked, &partition->records);
+            check_corrupt(asked,
+                          (struct place){response->topics.items[t].topic_id, partition->partition_index},
+                          &partition->records);
             for (size_t i = 0; lane && i < asked->count; i++)
                 if (asked->lanes[i] == lane &&
                     asked->next[i] == lane->next) /* It has not started over since. */

@@ -257,18 +257,22 @@ static void check_dead_letters(const struct seen_call *call, const void *body, s
 
 /* ---- dispatch ---- */
 
+int32_t node_acks_leader(const struct history *history, int32_t epoch)
+{
+    bool is_known = (size_t)epoch < history->leaders.count && history->leaders.items[epoch];
+    return is_known ? history->leaders.items[epoch] : -1;
+}
+
 static void note_records(struct world *world, const struct history *history, const struct record_batch *batch,
                          void (*note)(struct world *, int32_t, const struct record *, struct arena *))
 {
-    size_t epoch = (size_t)batch->leader_epoch;
-    bool is_known = epoch < history->leaders.count && history->leaders.items[epoch];
     struct arena arena = {0};
     struct record_iter iter;
     struct record record;
 
     enum err err = record_iter_init(&iter, batch, SIZE_MAX);
     while (!err && record_next(&iter, &record))
-        note(world, is_known ? history->leaders.items[epoch] : -1, &record, &arena);
+        note(world, node_acks_leader(history, batch->leader_epoch), &record, &arena);
     record_iter_free(&iter);
     arena_free(&arena);
 }

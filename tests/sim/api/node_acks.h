@@ -19,6 +19,7 @@
 void node_acks_note(struct world *world, const struct history *history, const struct record_batch *batch);
 bool node_acks_cover(int16_t key);
 void node_acks_check(const struct seen_call *call, const void *response);
+int32_t node_acks_leader(const struct history *history, int32_t epoch); /* -1: it is not known. */
 
 /* ---- controller_acks.c ---- */
 
@@ -26,6 +27,8 @@ typedef void ack_check(const struct seen_call *call, const void *body, struct ar
 
 void controller_acks_note(struct world *world, int32_t leader, const struct record *record,
                           struct arena *arena);
+/* The record is committed in this epoch, and brokers_image() does not have it yet. */
+void controller_acks_note_configs(struct world *world, int32_t epoch, const struct meta_record *record);
 ack_check *controller_acks_find(int16_t key); /* NULL: that request is not checked. */
 
 #endif

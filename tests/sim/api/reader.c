@@ -66,9 +66,6 @@ static void on_latest(void *context, enum err err, void *body, struct arena *are
         response->topics.items[0].partitions.items[0].error_code)
         return;
     int64_t latest = response->topics.items[0].partitions.items[0].offset;
-    if (excused(truth_fits_another(world, lane->known->place, latest),
-                "P5: the offset fits another topic of that name"))
-        return;
     truth_told(world, lane->known->place, latest, reader->client.process.machine->host);
     if (latest < known)
         world_fail(world, "P5", "%s is told that a partition ends at %lld, and it was at %lld when he asked",

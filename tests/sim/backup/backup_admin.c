@@ -15,7 +15,7 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
         return;
 
     struct str message = response->responses.items[0].error_message;
-    if (!tier_awaits_nodes(context, message))
+    if (!client_awaits_nodes(message))
         world_fail(context, "A1", "the backup cannot be switched: %.*s", STR_ARG(message));
 }
 

@@ -2,6 +2,7 @@
 #include "tests/sim/controller/brokers.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/api/node_acks.h"
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/balancer/balancer.h"
 #include "tests/sim/broker.h"
@@ -145,7 +146,7 @@ static void check_fenced(const struct world *world, const struct image *image)
         }
 }
 
-static void note_record(struct world *world, const struct record *record)
+static void note_record(struct world *world, int32_t epoch, const struct record *record)
 {
     struct brokers *brokers = world->truth->brokers;
     struct arena arena = {0};
@@ -164,6 +165,7 @@ static void note_record(struct world *world, const struct record *record)
     balancer_truth_on_metadata(world, &change);
     deletions_on_metadata(world, &change);
     undelete_on_metadata(world, &change);
+    controller_acks_note_configs(world, epoch, &change);
     tier_note(world, &change);
     table_on_metadata(world, &change);
     backup_note_metadata(world, &change);
@@ -184,7 +186,7 @@ void brokers_note(struct world *world, const struct record_batch *batch)
     if (!(batch->attributes & BATCH_CONTROL)) {
         enum err err = record_iter_init(&iter, batch, SIZE_MAX);
         while (!err && record_next(&iter, &record))
-            note_record(world, &record);
+            note_record(world, batch->leader_epoch, &record);
         record_iter_free(&iter);
         check_fenced(world, brokers->image);
     }

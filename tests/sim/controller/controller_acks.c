@@ -56,6 +56,41 @@ static void note_partition(struct world *world, int32_t leader, const struct met
         facts_add(world, PREFERRED);
 }
 
+static void note_config(struct world *world, int32_t leader, int32_t type, struct str name, struct str key,
+                        struct str value)
+{
+    facts_replace(world, leader, CONFIG, type, STR_ARG(name), STR_ARG(key));
+    facts_add(world, "%s", value.size < 0 ? FACT_ABSENT : PRESENT);
+    if (value.size >= 0)
+        facts_add(world, VALUE, STR_ARG(value));
+}
+
+/* A topic's configs go with it, or to its new name, without records of their own. */
+static void move_configs(struct world *world, int32_t leader, const struct meta_record *record)
+{
+    const struct image *image = brokers_image(world);
+    struct str name = str_of(image_topic_by_id(image, record->topic.id)->name), key;
+    const struct config_set *set = image_config_set(image, RESOURCE_TOPIC, name);
+    const char *value;
+
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
+        note_config(world, leader, RESOURCE_TOPIC, name, key, STR_NULL);
+        if (record->type == META_TOPIC_RENAMED)
+            note_config(world, leader, RESOURCE_TOPIC, record->topic.name, key, str_of(value));
+    }
+}
+
+void controller_acks_note_configs(struct world *world, int32_t epoch, const struct meta_record *record)
+{
+    int32_t leader = node_acks_leader(&world->truth->metadata, epoch);
+
+    if (record->type == META_CONFIG)
+        note_config(world, leader, record->config.type, record->config.name, record->config.key,
+                    record->config.value);
+    else if (record->type == META_TOPIC_RENAMED || record->type == META_TOPIC_GONE)
+        move_configs(world, leader, record);
+}
+
 void controller_acks_note(struct world *world, int32_t leader, const struct record *record,
                           struct arena *arena)
 {
@@ -74,13 +109,6 @@ void controller_acks_note(struct world *world, int32_t leader, const struct reco
     case META_TOPIC: facts_add_event(world, TOPIC ": created", uuid_print(change.topic.id, id)); break;
     case META_TOPIC_RENAMED:
     case META_TOPIC_GONE: facts_add_event(world, TOPIC ": deleted", uuid_print(change.topic.id, id)); break;
-    case META_CONFIG:
-        facts_replace(world, leader, CONFIG, change.config.type, STR_ARG(change.config.name),
-                      STR_ARG(change.config.key));
-        facts_add(world, "%s", change.config.value.size < 0 ? FACT_ABSENT : PRESENT);
-        if (change.config.value.size >= 0)
-            facts_add(world, VALUE, STR_ARG(change.config.value));
-        break;
     default: break;
     }
 }
@@ -226,12 +254,9 @@ static void check_configs(const struct seen_call *call, const void *body, struct
             struct str subject = arena_printf(arena, CONFIG, resource->resource_type,
                                               STR_ARG(resource->resource_name), STR_ARG(config->name));
 
-            /* A topic's configs go with it without a record, so a deletion may find nothing to write. */
             if (config->config_operation == CONFIG_SET)
                 claim(call, arena_printf(arena, "%s: " VALUE, subject.data, STR_ARG(config->value)));
-            else if (config->config_operation == CONFIG_DELETE &&
-                     !excused(call->world->truth->deleted.count,
-                              "K8: a config was deleted after some topic was"))
+            else if (config->config_operation == CONFIG_DELETE)
                 claim(call, arena_printf(arena, "%s: " FACT_ABSENT, subject.data));
         }
     }

@@ -13,11 +13,17 @@ struct commit {
     int32_t epoch, since; /* Then, and when its member took the partition. */
 };
 
+struct replaced { /* An acknowledged offset. */
+    int64_t offset;
+    int32_t by_epoch; /* Of the commit that has replaced it. */
+};
+
 struct share { /* A partition as one group reads it. */
     int group;
     struct place place;
-    int64_t seen;                    /* The group has read all before it. */
-    struct commit last;              /* Acknowledged. */
+    int64_t seen;       /* The group has read all before it. */
+    struct commit last; /* Acknowledged. */
+    VEC(struct replaced) replaced;
     VEC(struct commit) open;         /* Sent, and nobody knows yet, or ever, what became of them. */
     int32_t owner[MACHINES_MAX + 1]; /* The epoch in which each machine took it; 0: it does not have it. */
     int32_t epoch;                   /* The latest of them... */
@@ -45,6 +51,7 @@ void shares_free(struct world *world)
     struct share *share;
     for (size_t at = 0; map_next(&world->truth->shares, &at, &share);) {
         vec_free(&share->open);
+        vec_free(&share->replaced);
         mem_free(share);
     }
     map_free(&world->truth->shares);
@@ -123,6 +130,11 @@ void shares_heard(struct world *world, const struct member_name *who, int32_t no
 
 /* ---- offsets ---- */
 
+static int64_t offset_of(const struct commit *commit)
+{
+    return commit->number ? commit->offset : -1;
+}
+
 uint64_t shares_commit(struct world *world, const struct member_name *who, struct place place, int64_t offset)
 {
     struct share *share = share_of(world, who->group, place);
@@ -153,9 +165,13 @@ void shares_committed(struct world *world, const struct member_name *who, struct
                    "%s: c%d could commit %lld of %s in epoch %d, and somebody has it in epoch %d",
                    plan_group(who->group), who->machine - world->plan.nodes, (long long)commit.offset,
                    truth_name(world, place), commit.epoch, share->epoch);
-    if (commit.epoch > share->last.epoch ||
-        (commit.epoch == share->last.epoch && commit.number > share->last.number))
+
+    bool is_last = commit.epoch > share->last.epoch ||
+                   (commit.epoch == share->last.epoch && commit.number > share->last.number);
+    int64_t replaced = is_last ? offset_of(&share->last) : commit.offset;
+    if (is_last)
         share->last = commit;
+    vec_push(&share->replaced, ((struct replaced){replaced, share->last.epoch}));
 }
 
 /* One of an earlier epoch does too, if its member had the partition all the time (KIP-1251). */
@@ -164,22 +180,31 @@ static bool may_count(const struct share *share, const struct commit *open)
     return open->epoch >= share->last.epoch || open->since == share->last.since;
 }
 
+/* Its response may be long under way, so a member need not hear of what later owners have committed. */
+static bool may_be_told(const struct share *share, const struct member_name *who, int64_t offset)
+{
+    bool is_overtaken = share->last.epoch > who->epoch;
+    for (size_t i = 0; i < share->open.count; i++)
+        if (share->open.items[i].offset == offset &&
+            (is_overtaken || may_count(share, &share->open.items[i])))
+            return true;
+
+    for (size_t i = 0; i < share->replaced.count; i++)
+        if (share->replaced.items[i].offset == offset && share->replaced.items[i].by_epoch > who->epoch)
+            return true;
+    return offset == offset_of(&share->last);
+}
+
 void shares_begin(struct world *world, const struct member_name *who, struct place place, int64_t offset)
 {
     const struct share *share = share_of(world, who->group, place);
-    bool good = share->last.number ? offset == share->last.offset : offset < 0;
-    for (size_t i = 0; !good && i < share->open.count; i++)
-        good = share->open.items[i].offset == offset && may_count(share, &share->open.items[i]);
     world_say(world, "%s: c%d begins %s at %lld", plan_group(who->group), who->machine - world->plan.nodes,
               truth_name(world, place), (long long)offset);
-    if (excused(who->epoch < share->epoch, "G1: another member had the partition when the response arrived"))
-        return; /* The answer was a long time under way, and somebody else has it by now. */
-    if (!good || (offset > share->seen && offset > deletions_start(world, place)))
+    if (!may_be_told(share, who, offset) || (offset > share->seen && offset > deletions_start(world, place)))
         world_fail(world, "G1",
                    "%s: c%d is to begin %s at %lld; %lld was committed, and the group has read %lld",
                    plan_group(who->group), who->machine - world->plan.nodes, truth_name(world, place),
-                   (long long)offset, share->last.number ? (long long)share->last.offset : -1,
-                   (long long)share->seen);
+                   (long long)offset, (long long)offset_of(&share->last), (long long)share->seen);
 }
 
 void shares_read(struct world *world, const struct member_name *who, struct place place, int64_t next)
@@ -210,13 +235,13 @@ void shares_stop(struct world *world, int group)
                 vec_remove(&share->open, i);
         }
         share->epoch = share->last.epoch = share->last.since = 0;
+        share->replaced.count = 0;
     }
 }
 
 int64_t shares_last_offset(struct world *world, int group, struct place place)
 {
-    const struct share *share = share_of(world, group, place);
-    return share->last.number ? share->last.offset : -1;
+    return offset_of(&share_of(world, group, place)->last);
 }
 
 void shares_reset(struct world *world, int group, struct place place, int64_t offset, bool is_certain)

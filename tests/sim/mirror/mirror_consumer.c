@@ -29,6 +29,7 @@ struct consumer {
 
     /* The request in flight. */
     int16_t key;
+    int64_t asked_us;
     struct source_partition *source;
     struct position *position;
     struct place place;
@@ -93,9 +94,10 @@ static void take_records(struct consumer *consumer, const struct fetch_response_
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size) {
-        if (!batch_crc_ok(&batch) &&
-            excused(rot_was_in(world_of(consumer), consumer->place), "L5: the partition has had bit rot"))
+        if (!batch_crc_ok(&batch)) {
+            rot_check_sent(world_of(consumer), consumer->place, consumer->asked_us);
             break;
+        }
         if (batch.attributes & BATCH_CONTROL)
             map_put_int(&marker_ends, batch.producer_id, (void *)(intptr_t)batch_next_offset(&batch));
         if (batch_last_offset(&batch) < consumer->position->next)
@@ -185,6 +187,7 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
 static void send(struct consumer *consumer, int32_t node, struct call call, const void *request)
 {
     consumer->key = call.key;
+    consumer->asked_us = world_of(consumer)->now_us;
     peer_call(client_peer(&consumer->client, node),
               &(struct call){on_response, consumer, call.key, call.version, CALL_MS}, request);
 }

@@ -78,7 +78,7 @@ static void check_partition(const struct machine *machine, int64_t broker_epoch,
     const struct plog *log =
         is_metadata ? node->quorum.log : replicas_peek(&node->replicas, topic_id, sent->partition)->log;
     const char *fault = find_fault(machine, log, topic_id, sent, is_metadata || world->plan.flush);
-    if (fault && !excused(truth_is_gone(world, key.place), "K9: the topic may be deleted"))
+    if (fault && !truth_is_remnant(machine, key.place))
         world_fail(world, "K9", "%s fetches from %lld for %s, and the batch before that %s", machine->host,
                    (long long)sent->fetch_offset, log->dir, fault);
 

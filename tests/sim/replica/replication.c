@@ -301,9 +301,7 @@ void replication_check_batch(const struct world *world, const struct machine *ma
     bool gap =
         !history->compacted && ((batch->base_offset > from && batch->base_offset > walk->log->start_offset) ||
                                 batch->count != batch->last_offset_delta + 1);
-    /* A power failure can bring back any part of a deleted topic. */
-    if ((listed == batch->leader_epoch && !falls && !gap) ||
-        excused(truth_is_gone(world, history->place), "P10: the topic may be deleted (also P9)"))
+    if ((listed == batch->leader_epoch && !falls && !gap) || truth_is_remnant(machine, history->place))
         return;
     if (falls)
         world_fail(world, "P10", "%s: %s commits records of epoch %d behind those of epoch %d", history->name,

@@ -28,6 +28,7 @@ struct unclean_consumer {
     bool needs_reset;  /* Its position is out of range. */
     int32_t epoch;     /* The leader epoch of its last request. */
     int32_t validated; /* The leader epoch in which its position was last validated. */
+    int64_t asked_us;  /* Its last fetch. */
     int64_t position;
     const struct branch *last; /* What it read before its position; NULL: nothing. */
     int64_t paused_until_ms;

@@ -75,11 +75,10 @@ static void take_records(struct unclean_client *self, const struct fetch_respons
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size) {
-        if (!batch_crc_ok(&batch) &&
-            excused(rot_was_in(self->truth->world, self->truth->place), "U4: the partition has had bit rot"))
+        if (!batch_crc_ok(&batch)) {
+            rot_check_sent(self->truth->world, self->truth->place, self->consumer.asked_us);
             return;
-        if (!batch_crc_ok(&batch))
-            world_fail(self->truth->world, "U4", "a consumer gets a corrupt batch");
+        }
 
         if (batch_next_offset(&batch) > self->consumer.position)
             take_batch(self, &batch, result->log_start_offset);
@@ -124,6 +123,7 @@ static void fetch(struct unclean_client *self, struct peer *peer, struct arena *
     partition->partition_max_bytes = 10000;
     if (consumer->last && consumer->last->batch.next == consumer->position && !consumer->validates)
         partition->last_fetched_epoch = consumer->last->batch.epoch;
+    consumer->asked_us = self->truth->world->now_us;
     peer_call(peer, &(struct call){on_fetched, self, API_FETCH, 17, UNCLEAN_CALL_MS}, request);
 }
 

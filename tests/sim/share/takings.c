@@ -161,16 +161,6 @@ static void check_gap(const struct world *world, const struct history *history, 
                        history->name);
 }
 
-static void check_corrupt(const struct world *world, const struct history *history, const struct taken *taken)
-{
-    if (!excused(rot_was_in(world, history->place), "Q4: the partition has had bit rot"))
-        world_fail(world, "Q4", "n%d has sent a corrupt batch of %s", taken->node, history->name);
-    if (world->plan.proves_all &&
-        !excused(taken->asked_us <= world->truth->rot.at_us, "S8: a bit flipped during a share fetch"))
-        world_fail(world, "S8", "n%d has sent a batch of %s that was corrupt before the request", taken->node,
-                   history->name);
-}
-
 static bool check_records(const struct world *world, const char *who, const struct history *history,
                           const struct taken *taken)
 {
@@ -184,7 +174,7 @@ static bool check_records(const struct world *world, const char *who, const stru
          at < bytes->size && !batch_view(bytes->data + at, (size_t)(bytes->size - at), &batch);
          at += batch.size) {
         if (!batch_crc_ok(&batch)) {
-            check_corrupt(world, history, taken);
+            rot_check_sent(world, history->place, taken->asked_us);
             return false;
         }
         if (batch_last_offset(&batch) < next || (batch.attributes & BATCH_CONTROL))

@@ -9,6 +9,7 @@
  * without its vote for a while.
  */
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/truth.h"
 
 static struct partition *rotten_partition(const struct world *world)
@@ -100,6 +101,18 @@ bool rot_was_in(const struct world *world, struct place place)
         if (memcmp(&world->truth->rotted.items[i], &place, sizeof place) == 0)
             return true;
     return false;
+}
+
+void rot_check_sent(const struct world *world, struct place place, int64_t asked_us)
+{
+    if (!excused(rot_was_in(world, place), "P11: the partition has had bit rot"))
+        world_fail(world, "P11", "a client gets a corrupt batch of %s", truth_name(world, place));
+
+    /* A bit that flips while a response is under way may be in it. */
+    if (world->plan.proves_all &&
+        !excused(asked_us <= world->truth->rot.at_us, "S8: a bit flipped during a fetch"))
+        world_fail(world, "S8", "a client gets a batch of %s that was corrupt before its request",
+                   truth_name(world, place));
 }
 
 bool rot_is_final(const struct world *world, struct place place, int64_t offset)

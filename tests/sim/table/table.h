@@ -122,6 +122,5 @@ int64_t table_mirrored_next(const struct source_partition *source, int64_t offse
 void table_admin_begin(struct world *world);
 void table_admin_add_configs(const struct plan *plan, struct arena *arena,
                              struct create_topics_request_topic *topic);
-bool table_awaits_nodes(const struct world *world, struct str error_message);
 
 #endif

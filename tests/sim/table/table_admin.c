@@ -24,14 +24,6 @@ static struct str retention_of(const struct table_plan *plan, struct arena *aren
     return arena_printf(arena, "%d", plan->retention_ms < 0 ? -1 : plan->retention_ms * US_PER_MS);
 }
 
-bool table_awaits_nodes(const struct world *world, struct str error_message)
-{
-    struct str begin = STR(TABLE_ENABLE ": Tables need cairn.version");
-    return world->truth->tables && error_message.size > begin.size &&
-           excused(str_eq((struct str){error_message.data, begin.size}, begin),
-                   "A1: a table needs all nodes to have registered");
-}
-
 void table_admin_add_configs(const struct plan *plan, struct arena *arena,
                              struct create_topics_request_topic *topic)
 {
@@ -66,7 +58,7 @@ static void on_switched(void *context, enum err err, void *body, struct arena *a
         return;
 
     struct str message = response->responses.items[0].error_message;
-    if (!table_awaits_nodes(context, message))
+    if (!client_awaits_nodes(message))
         world_fail(context, "A1", "a table cannot be switched: %.*s", STR_ARG(message));
 }
 

@@ -65,7 +65,6 @@ void tier_ending(struct world *world, void (*get_well)(struct world *world));
 /* ---- tier_client.c ---- */
 
 extern const struct role tier_client_role;
-bool tier_awaits_nodes(const struct world *world, struct str error_message); /* Is that why it was refused? */
 
 enum tiering { TIERING_ON, TIERING_PAUSED, TIERING_OFF };
 

@@ -63,9 +63,8 @@ static void on_offset(void *context, enum err err, void *body, struct arena *are
         return;
     const struct list_offsets_response_partition *answer = &response->topics.items[0].partitions.items[0];
     const char *topic = truth_topic(world, question.place);
-    /* It asks by name, and a former leader lacks what later ones have committed. */
+    /* A former leader lacks what later ones have committed. */
     if (answer->error_code || !topic ||
-        excused(truth_has_changed(world, topic, 0), "O3: a topic of that name was once deleted") ||
         excused(
             image_topic(brokers_image(world), str_of(topic))->partitions[question.place.index].leader_epoch !=
                 question.leader_epoch,
@@ -115,20 +114,12 @@ static void on_probe(struct timer *timer)
 
 /* ---- configs ---- */
 
-bool tier_awaits_nodes(const struct world *world, struct str error_message)
-{
-    struct str begin = STR("This needs cairn.version");
-    return world->store && error_message.size > begin.size &&
-           excused(str_eq((struct str){error_message.data, begin.size}, begin),
-                   "A1: a config needs all nodes to have registered");
-}
-
 static void on_changed(void *context, enum err err, void *body, struct arena *arena)
 {
     const struct incremental_alter_configs_response *response = body;
     (void)arena;
     if (!err && response->responses.items[0].error_code == KE_INVALID_CONFIG &&
-        !tier_awaits_nodes(context, response->responses.items[0].error_message))
+        !client_awaits_nodes(response->responses.items[0].error_message))
         world_fail(context, "A1", "tiered storage cannot be switched: %.*s",
                    STR_ARG(response->responses.items[0].error_message));
 }
