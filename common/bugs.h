@@ -329,6 +329,12 @@ enum bug {
     BUG_WATERMARK_PAST_CUT, /* H3 with only,ordinary,durable,caching-changes: the checkpoint's high watermark
                                passes a truncation that is not flushed. */
 
+    /* Admin actions on what the workloads use. */
+    BUG_PENDING_LOST,     /* G1 with only,busy-topics,undelete,transactions: a deletion drops a transaction's
+                             offset. */
+    BUG_PENDING_OUTLIVES, /* G8 with only,group-admin,mixed-commits: such an offset survives DeleteGroups. */
+    BUG_SUBSCRIPTION_IGNORED, /* G9 with only,group-admin,groups: OffsetDelete sees no consumer's topics. */
+
     /* No simulation reaches these. Each comment begins with the integration test that has to fail. */
     BUG_OUTDATED_ADMITTED,   /* test_the_old_majority_returns_with_a_longer_log: its nodes stay. */
     BUG_OTHER_RESTORE_JOINS, /* test_it_disturbs_nothing_and_names_the_config: restores are not compared. */

@@ -9,6 +9,7 @@
 #include "broker/coordinators/group/pending_offsets.h"
 #include "broker/coordinators/group/renamed_offsets.h"
 #include "broker/core/replica/wall_clock.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 
 struct group *group_find(const struct groups *groups, struct str id)
@@ -115,7 +116,7 @@ void group_add_topics(const struct group *group, struct read_topics *topics)
         share_group_add_topics(group, topics);
     else if (group->streams)
         streams_add_topics(group, topics);
-    else if (group->consumer)
+    else if (group->consumer && !has_bug(BUG_SUBSCRIPTION_IGNORED))
         consumer_add_topics(group, topics);
     else
         classic_add_topics(group, topics);
@@ -207,7 +208,8 @@ int16_t group_delete(struct groups *groups, struct str id)
         mirror_mark_own(group, str_of(offset->topic), offset->partition);
         group_forget_offset(group, str_of(offset->topic), offset->partition);
     }
-    pending_offsets_forget(group);
+    if (!has_bug(BUG_PENDING_OUTLIVES))
+        pending_offsets_forget(group);
     group_put_end(group);
     free_group(group);
     return KE_NONE;

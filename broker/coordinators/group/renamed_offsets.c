@@ -103,7 +103,7 @@ static void move_offset(struct group *group, struct str from, int32_t partition)
         to = str_of(reserved.text);
     mark_if(pending_at(group, from, partition), "undelete,transactions",
             "the offset of a renamed topic waits for a transaction");
-    if (str_eq(to, from) || pending_at(group, from, partition))
+    if (str_eq(to, from) || (pending_at(group, from, partition) && !has_bug(BUG_PENDING_LOST)))
         return;
 
     const struct group_offset *there = committed_at(group, to, partition);
