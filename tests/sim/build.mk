@@ -15,6 +15,7 @@ $(B)/sim: $(SIM_O) $(B)/libcairn.a
 	$(SIM_LINK) -o $@ $^ $(LIBS)
 
 include tests/sim/marks.mk
+include tests/sim/gaps.mk
 
 .PHONY: sim swarm faults bugs hashes
 sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
