@@ -16,6 +16,7 @@
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/node/moves.h"
 #include "tests/sim/ordinary/ordinary.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/storage/deletions.h"
@@ -151,6 +152,7 @@ void broker_settings(const struct machine *machine, struct buf *out)
     undelete_settings(plan, out);
     mistakes_settings(machine, out);
     ordinary_settings(plan, out);
+    rare_settings(plan, out);
     script_rights_settings(machine, out);
     if (broker && plan->script && plan->script->settings)
         buf_printf(out, "%s", plan->script->settings);
@@ -198,7 +200,8 @@ static void gave_up(struct process *process, const char *why)
     struct machine *machine = process->machine;
     const struct node *node = broker_node(machine);
     bool runs = node && node->runtime.published; /* Who only begins may refuse to. */
-    if (excused(machine->sync_failed, "S0: a node exited after a failed sync") ||
+    if (disk_errors_explain_exit(machine, runs) ||
+        excused(machine->sync_failed, "S0: a node exited after a failed sync") ||
         excused(mistakes_explain_exit(machine), "S0: a node exited with another node's volume")) {
         process->dead = machine->blown = true;
         return;
@@ -365,8 +368,10 @@ void broker_start(struct machine *machine)
     broker_settings(machine, &settings);
     enum err err =
         config_parse(&broker->config, (struct str){(char *)settings.data, (int32_t)settings.size}, &why);
+    broker->process.is_working = true;
     if (!err)
         err = node_create(&broker->process.env, &broker->config, &broker->node, &why);
+    broker->process.is_working = false;
     if (err && !broker->process.dead) {
         buf_put_u8(&why, 0);
         world_say(world, "%s: %s", machine->host, (char *)why.data);

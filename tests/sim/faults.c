@@ -10,6 +10,7 @@
 #include "tests/sim/late.h"
 #include "tests/sim/node/blocks.h"
 #include "tests/sim/node/mistakes.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/log_dirs.h"
 
 /* ---- starting and starting again ---- */
@@ -353,6 +354,7 @@ void faults_begin(struct world *world)
     aimed_begin(world);
     aimed_moves_begin(world);
     interruptions_begin(world);
+    rare_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;

@@ -62,6 +62,14 @@ static const struct {
     [WITH_BUSY_TOPICS] = {"busy-topics", 25, 0},
     [WITH_GROUP_ADMIN] = {"group-admin", 35, 0},
     [WITH_INTERRUPTED_COMMITS] = {"interrupted-commits", 40, 0},
+    [WITH_RARE_PATHS] = {"rare-paths", 60, 0},
+    [WITH_DISK_ERRORS] = {"disk-errors", 60, BIT(RARE_PATHS)},
+    [WITH_LOST_FILES] = {"lost-files", 60, BIT(RARE_PATHS)},
+    [WITH_ODD_REQUESTS] = {"odd-requests", 60, BIT(RARE_PATHS)},
+    [WITH_TINY_CLEANER] = {"tiny-cleaner", 60, BIT(RARE_PATHS) | BIT(COMPACTION)},
+    [WITH_FAULTY_SOURCE] = {"faulty-source", 60, BIT(RARE_PATHS) | BIT(MIRROR)},
+    [WITH_LOST_OBJECTS] = {"lost-objects", 70, BIT(RARE_PATHS) | BIT(BACKUP)},
+    [WITH_BACKUP_READS] = {"backup-reads", 70, BIT(RARE_PATHS) | BIT(BACKUP)},
 };
 
 /* These features only make others meet, which by their own chances would seldom be in one seed. */
@@ -83,7 +91,8 @@ static const struct {
     {BIT(TIERS), BIT(COMPACTION), true},
     {BIT(ORDINARY),
      BIT(WRONG_VOLUMES) | BIT(CLONED_NODE) | BIT(DIFFERING_FILE) | BIT(WRONG_CLOCK) | BIT(BIT_ROT) |
-         BIT(FULL_DISKS) | BIT(UNCLEAN_ELECTIONS) | BIT(SCRIPTED_FAULTS),
+         BIT(FULL_DISKS) | BIT(UNCLEAN_ELECTIONS) | BIT(SCRIPTED_FAULTS) | BIT(DISK_ERRORS) |
+         BIT(LOST_FILES) | BIT(FAULTY_SOURCE),
      true},
 };
 
@@ -95,6 +104,14 @@ static const uint64_t chosen_streams[SIM_FEATURES] = {
     [WITH_BUSY_TOPICS] = 0xb0579c51,
     [WITH_GROUP_ADMIN] = 0x6ad31277,
     [WITH_INTERRUPTED_COMMITS] = 0x1e77a9d3,
+    [WITH_RARE_PATHS] = 0x7a7e000,
+    [WITH_DISK_ERRORS] = 0x7a7e001,
+    [WITH_LOST_FILES] = 0x7a7e002,
+    [WITH_ODD_REQUESTS] = 0x7a7e003,
+    [WITH_TINY_CLEANER] = 0x7a7e004,
+    [WITH_FAULTY_SOURCE] = 0x7a7e005,
+    [WITH_LOST_OBJECTS] = 0x7a7e006,
+    [WITH_BACKUP_READS] = 0x7a7e007,
 };
 
 static uint64_t with_whole(int feature)
@@ -142,6 +159,14 @@ static uint64_t draw_companions(uint64_t drawn, struct prng prng)
     return brought;
 }
 
+static uint64_t without_lone_parts(uint64_t set)
+{
+    for (int i = 0; i < SIM_FEATURES; i++)
+        if (features[i].part_of & ~set)
+            set &= ~FEATURE_BIT(i);
+    return set;
+}
+
 uint64_t features_draw(struct prng *prng)
 {
     uint64_t drawn = 0, forced = 0, banned = 0;
@@ -165,6 +190,7 @@ uint64_t features_draw(struct prng *prng)
     read_variable(&forced, &banned);
     drawn = (drawn & ~banned) | forced;
     drawn |= draw_companions(drawn, (struct prng){prng->state ^ 0xc0a9a2105}) & ~banned;
+    drawn = without_lone_parts(drawn);
 
     uint64_t coins = prng_next(prng);
     for (size_t i = 0; i < countof(left_out); i++) {
@@ -174,10 +200,7 @@ uint64_t features_draw(struct prng *prng)
             drawn &= ~(keeps_one ? others : one) | forced;
     }
 
-    for (int i = 0; i < SIM_FEATURES; i++)
-        if (features[i].part_of & ~drawn)
-            drawn &= ~FEATURE_BIT(i);
-    return drawn;
+    return without_lone_parts(drawn);
 }
 
 void features_print(uint64_t set, struct buf *out)

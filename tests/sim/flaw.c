@@ -33,6 +33,12 @@ bool flaw_is_told(const struct flaw *flaw, const char *line, size_t size)
 /* Counts an operation with these needs, and says whether it fails. */
 static enum err strike(struct flaw *flaw, const char *what, const char *path, int needs)
 {
+    enum flaw_kind chosen = flaw->choose ? flaw->choose(flaw, what, path, needs) : FLAW_NONE;
+    if (chosen) {
+        flaw->struck++;
+        return errors[chosen];
+    }
+
     if (strncmp(path, flaw->where, strlen(flaw->where)) != 0 || flaw->mended || !(needs >> flaw->kind & 1))
         return OK;
     flaw->seen++;

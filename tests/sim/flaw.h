@@ -26,7 +26,9 @@ struct flaw {
     bool reopens;         /* A read needs a descriptor, as if the file cache had closed its file. */
     int64_t seen, struck; /* How many could have failed so far, and how many did. */
     char first[200];      /* What failed first. */
-    bool mended;          /* Nothing fails any more. */
+    /* May let any operation fail. Its needs have the bit of each kind that applies. NULL: it lets none. */
+    enum flaw_kind (*choose)(struct flaw *flaw, const char *what, const char *path, int needs);
+    bool mended; /* Nothing fails any more. */
 };
 
 void flaw_init(struct flaw *flaw, struct disk *below);

@@ -171,7 +171,7 @@ static void note_run(struct listed *listed, bool good, uint64_t hash)
 /* Many stored seeds would draw these, and lose the schedule that they are stored for. */
 static void leave_out_unnamed(struct listed *listed)
 {
-    static const char *const names[] = {"busy-topics", "group-admin", "interrupted-commits"};
+    static const char *const names[] = {"busy-topics", "group-admin", "interrupted-commits", "rare-paths"};
 
     for (size_t i = 0; i < countof(names) && (listed->trial.seed & SEED_MIXED); i++) {
         size_t size = strlen(listed->features);
@@ -218,7 +218,7 @@ static int run_list(struct pool *pool, const char *path)
     }
     while (fgets(line, sizeof line, file)) {
         struct listed listed = {0};
-        if (sscanf(line, "%*s FEATURES=%99s", listed.features) != 1)
+        if (sscanf(line, "%*s FEATURES=%999s", listed.features) != 1)
             snprintf(listed.features, sizeof listed.features, "%s", features ? features : "");
         if (line[0] == '#' || line[strspn(line, " \t\r\n")] == '\0')
             continue;

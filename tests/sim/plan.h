@@ -105,6 +105,7 @@ struct plan {
 
     bool compact; /* All topics; the coordinators' own have small segments too. */
     int keys, cleaner_ms;
+    int cleaner_load_ppm, compaction_lag_ms;    /* Both are 0 in a seed without a tiny cleaner. */
     int tombstone_percent, delete_retention_ms; /* Both are 0 in a seed without tombstones. */
     enum protocols { PROTOCOLS_CLASSIC, PROTOCOLS_NEW, PROTOCOLS_BOTH } protocols;
     bool streams; /* The first group is a Streams application... */
@@ -148,6 +149,7 @@ void plan_draw(struct plan *plan, struct prng *prng); /* The generator's state i
 void plan_add_features(struct plan *plan, struct prng prng);
 int plan_forced_loops(void);
 const char *plan_forced_script(void); /* SCRIPT, or NULL. */
+void plan_add_tiny_cleaner(struct plan *plan, struct prng *prng);
 void plan_add_mirror(struct plan *plan, struct prng *prng);
 const char *plan_seed_letter(uint64_t seed); /* That is written before its number. */
 uint64_t plan_seed_number(uint64_t seed);

@@ -129,7 +129,7 @@ void plan_add_features(struct plan *plan, struct prng prng)
 {
     static void (*const steps[])(struct plan * plan, struct prng * prng) = {
         add_admin,   add_groups,        add_share_groups, add_cleanup,     add_disks,   add_loops,
-        add_schemas, plan_add_balancer, add_aimed,        plan_add_tables, add_durable,
+        add_schemas, plan_add_balancer, add_aimed,        plan_add_tables, add_durable, plan_add_tiny_cleaner,
     };
 
     plan->is_mixed = true;

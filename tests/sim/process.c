@@ -100,8 +100,9 @@ static void on_task(struct timer *timer)
     } else if (predecessor) {
         timer_set(&world->events, timer, predecessor->timer.at_ms + 1);
     } else if (!task->worked) {
-        task->worked = true;
+        task->worked = process->is_working = true;
         task->job->work(task->job);
+        process->is_working = false;
         timer_set(&world->events, timer,
                   world->now_us + 1 + (int64_t)world_draw(world, 200) + store_spent_us(world));
     } else {

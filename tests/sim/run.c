@@ -16,6 +16,7 @@
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/ordinary/ordinary.h"
 #include "tests/sim/quorum/large_images.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/script/script.h"
 #include "tests/sim/share/takings.h"
@@ -271,6 +272,7 @@ static void do_mischief(struct world *world)
 {
     if (!ordinary_is_on(world))
         spoil_and_haunt(world);
+    lost_files_ending(world, get_well);
     if (late_reregister(world))
         get_well(world);
     mistakes_ending(world, get_well);
@@ -319,6 +321,7 @@ static void end_world(struct world *world)
         sim_disk_free(&world->machines[i].disk);
         sim_disk_free(&world->machines[i].other_disk);
     }
+    rare_end(world);
     durable_free(world);
     truth_free(world);
     vec_free(&world->events.heap);

@@ -80,7 +80,9 @@ struct process {
     struct list finished; /* Jobs to be reported. */
     int turns_alone;      /* Since it last heard from another machine. */
     struct door doors[DOORS_MAX];
-    bool dead; /* Nothing that it does reaches the world any more. */
+    bool is_working;      /* It starts, or runs a job, which no loop does. */
+    unsigned disk_errors; /* One bit for each flaw_kind that rare/disk_errors.c has given it. */
+    bool dead;            /* Nothing that it does reaches the world any more. */
 };
 
 struct process_ops {
@@ -151,6 +153,7 @@ struct world {
     struct aimed_moves *aimed_moves;
     struct interruptions *interruptions; /* See aimed.h; NULL: the seed lacks the feature. */
     struct durable *durable;       /* See durable.h; NULL: the seed lacks the feature, or is a script. */
+    struct rare *rare;             /* See rare.h; NULL: the seed lacks the feature. */
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
     struct sim_store *store;       /* See store.h; NULL: nothing is tiered or backed up. */

@@ -157,6 +157,7 @@ struct restored_log {
 };
 
 void backup_restore(struct world *world, enum restore_demand demand);
+void backup_restore_with(struct world *world, enum restore_demand demand, struct restore_options options);
 void backup_run_restore(struct world *world, enum restore_demand demand, const struct config *config,
                         struct restore_options options);
 

@@ -16,6 +16,7 @@
 #include "tests/sim/backup/backup.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/tier/store.h"
 
@@ -57,13 +58,25 @@ static bool is_covered(const struct cut_partition *known)
     return known->covered_ms && known->covered_ms >= known->untiered_ms;
 }
 
-/* V2 to V6 do not apply to a partition that the cut reports as doubtful, not covered, or left out. */
-static bool is_promised(const struct cut *cut, const struct topic *topic, const struct cut_partition *known)
+/* The oldest segments leave an intact store too, by retention. */
+static bool reports_loss(const struct restoring *self, const struct cut_partition *known)
 {
+    if (self->demand == RESTORE_DAMAGED && plan_has(&self->world->plan, WITH_LOST_OBJECTS))
+        return known->base.losses.count || known->segments.losses.count;
+
     for (size_t i = 0; i < known->segments.losses.count; i++)
-        if (excused(known->segments.losses.items[i].kind != LOSS_OLDEST,
-                    "V2: the cut reports lost segments (also V3 to V6)"))
-            return false;
+        if (known->segments.losses.items[i].kind != LOSS_OLDEST)
+            return true;
+    return false;
+}
+
+/* V2 to V6 do not apply to a partition that the cut reports as doubtful, not covered, or left out. */
+static bool is_promised(const struct restoring *self, const struct topic *topic,
+                        const struct cut_partition *known)
+{
+    const struct cut *cut = self->cut;
+    if (excused(reports_loss(self, known), "V2: the cut reports lost segments (also V3 to V6)"))
+        return false;
     return !excused(!is_covered(known) && !cut->is_shut_down && !cut->is_past,
                     "V2: a partition is not covered (also V3 to V6)") &&
            !excused(known->is_doubtful, "V2: a partition is doubtful (also V3 to V6)") &&
@@ -83,7 +96,7 @@ static void restore_partition(struct restoring *self, const struct topic *topic,
                                .known = known,
                                .history = history && !history->mirrored ? history : NULL,
                                .noted = backup_log_of(world, place),
-                               .is_promised = is_promised(self->cut, topic, known),
+                               .is_promised = is_promised(self, topic, known),
                                .start = known->start};
     world_say(world, "    %s-%d from %lld to %lld, covered until %lld%s", topic->name, index,
               (long long)known->start, (long long)known->end, (long long)known->covered_ms,
@@ -202,7 +215,7 @@ static void check_restore(struct restoring *self, struct restore_draft *draft)
         for (int32_t i = 0; cut_partition_of(cut, topic->id, i); i++)
             restore_partition(self, topic, i);
     check_topics(self);
-    if (!excused(self->demand == RESTORE_DAMAGED, "V9: a script has taken objects from the store"))
+    if (!excused(self->demand == RESTORE_DAMAGED, "V9: objects were taken from the store"))
         check_point(self);
     backup_check_cluster(self);
     backup_check_checkpointed(self, draft);
@@ -286,6 +299,8 @@ void backup_run_restore(struct world *world, enum restore_demand demand, const s
     } else if (good) {
         check_restore(&restoring, &draft);
         backup_restore_earlier(world, &restore, &draft.cut);
+        if (demand != RESTORE_DAMAGED)
+            backup_reads_check(world, &restore, &source);
     } else if (options.time.is_set) {
         world_say(world, "a restore to %lld refuses: %s", (long long)options.time.at_ms,
                   findings.refusals.items[0]);
@@ -300,7 +315,7 @@ void backup_run_restore(struct world *world, enum restore_demand demand, const s
     findings_free(&findings);
 }
 
-void backup_restore(struct world *world, enum restore_demand demand)
+void backup_restore_with(struct world *world, enum restore_demand demand, struct restore_options options)
 {
     struct tier_generations generations = image_tier_generations(brokers_image(world));
     if (!generations.count)
@@ -311,6 +326,12 @@ void backup_restore(struct world *world, enum restore_demand demand)
     char from[NUMBER_TEXT];
     snprintf(from, sizeof from, "%016llx", (unsigned long long)generation);
 
-    backup_run_restore(world, demand, &world->truth->backup->config,
-                       (struct restore_options){.from = from, .allow_weaker_security = true});
+    options.from = from;
+    options.allow_weaker_security = true;
+    backup_run_restore(world, demand, &world->truth->backup->config, options);
+}
+
+void backup_restore(struct world *world, enum restore_demand demand)
+{
+    backup_restore_with(world, demand, (struct restore_options){0});
 }

@@ -12,6 +12,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/txn/markers.h"
 
@@ -26,6 +27,7 @@ static void on_restore(struct timer *timer)
     uint64_t most_us = world->quiet ? HEALED_RESTORE_US : RESTORE_US;
 
     backup_restore(world, RESTORE_ANY);
+    lost_objects_restore(world);
     timer_set(&world->events, timer, world->now_us + 1 + (int64_t)prng_below(&self->prng, most_us));
 }
 

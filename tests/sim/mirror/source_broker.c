@@ -5,6 +5,7 @@
 #include "broker/base/net/header.h"
 #include "protocol/list_offsets.h"
 #include "tests/sim/mirror/mirror_groups.h"
+#include "tests/sim/rare/rare.h"
 
 struct connection {
     struct stream stream;
@@ -341,6 +342,7 @@ static void fetch(struct exchange *self, const struct fetch_request *request, st
         }
     }
     self->wait_ms = urgent || sent ? 0 : request->max_wait_ms;
+    faulty_source_change(self->world, response);
 }
 
 /* ---- connections ---- */

@@ -73,6 +73,8 @@ static void check_missing(struct log_check *check, int64_t end)
             history->cleaned->removed_end = check->next + 1;
         if (known.key && plan_has_topic(history->topic))
             world_exercise(check->world, WITH_COMPACTION);
+        if (known.key && plan_has(&check->world->plan, WITH_TINY_CLEANER))
+            world_exercise(check->world, WITH_TINY_CLEANER);
 
         if (keys_is_last_tombstone(history, check->next) && check->has_value[known.key])
             world_fail(check->world, "D4",

@@ -155,7 +155,7 @@ static void stay_down(struct machine *machine)
     truth_restart(machine->world, machine);
 }
 
-static void take_down(struct world *world, struct machine *machine, bool in_order)
+void spoil_take_down(struct world *world, struct machine *machine, bool in_order)
 {
     void (*on_end)(struct machine *) = machine->on_end;
     machine->on_end = stay_down;
@@ -170,7 +170,7 @@ static void take_down(struct world *world, struct machine *machine, bool in_orde
 void spoil_derived(struct world *world, struct machine *machine)
 {
     struct partition *partition;
-    take_down(world, machine, world_draw(world, 3) > 0);
+    spoil_take_down(world, machine, world_draw(world, 3) > 0);
     world_say(world, "--- what %s can make anew is spoiled", machine->host);
     spoil_dir(world, machine->disk.root);
     broker_start(machine);
@@ -185,13 +185,12 @@ void spoil_derived(struct world *world, struct machine *machine)
     }
 }
 
-/* What the next process will find written of it; 0: nothing. */
-static int64_t noted_recovery_point(const struct machine *machine, const struct partition *partition)
+int64_t spoil_recovery_point(const struct machine *machine, const char *dir, const char *topic, int32_t index)
 {
     char path[SEGMENT_PATH_MAX], line[PARTITION_NAME];
     struct buf text = {0};
-    snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", partition->dir->path);
-    snprintf(line, sizeof line, "\n%s %d ", partition->topic, partition->index);
+    snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", dir);
+    snprintf(line, sizeof line, "\n%s %d ", topic, index);
     const struct buf *file = sim_disk_peek(&machine->disk, path);
     if (file)
         buf_put(&text, file->data, file->size);
@@ -215,7 +214,8 @@ bool spoil_flushed(struct world *world, struct machine *machine)
         struct log_walk walk;
         log_walk_init(&walk, machine, log, last->base > log->start_offset ? last->base : log->start_offset);
         if (!log_walk_next(&walk) ||
-            batch_next_offset(&walk.batch) > noted_recovery_point(machine, partition))
+            batch_next_offset(&walk.batch) >
+                spoil_recovery_point(machine, partition->dir->path, partition->topic, partition->index))
             continue;
         struct inode *file = (struct inode *)(uintptr_t)log_segment_inode(&machine->disk, last);
         world_say(world, "--- a bit flips in %s, and %s is killed", last->path, machine->host);

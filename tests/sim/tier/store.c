@@ -45,6 +45,7 @@ struct sim_store {
     bool dead;
     enum store_view view;
     int64_t hidden_since_us;
+    const char *hidden_key;
 };
 
 static int64_t draw(struct sim_store *self, int64_t limit)
@@ -201,6 +202,8 @@ static bool is_hidden(const struct store_client *client, const struct object *ob
     if (client->machine && self->view >= least)
         return true;
     if (client->machine && self->view == STORE_LACKS_CLAIMS && strstr(object->key, "/claims/"))
+        return true;
+    if (self->hidden_key && strcmp(object->key, self->hidden_key) == 0)
         return true;
     return self->hidden_since_us && object->put_us >= self->hidden_since_us &&
            (text_ends_with(object->key, ".log") || text_ends_with(object->key, ".index"));
@@ -387,6 +390,11 @@ bool store_lacks_claims(const struct world *world)
 void store_hide_segments(struct world *world, int64_t since_us)
 {
     world->store->hidden_since_us = since_us;
+}
+
+void store_hide_object(struct world *world, const char *key)
+{
+    world->store->hidden_key = key;
 }
 
 bool store_is_settled(const struct world *world)

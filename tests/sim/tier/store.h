@@ -38,6 +38,8 @@ void store_set_view(struct world *world, enum store_view view); /* For all nodes
 bool store_lacks_claims(const struct world *world);
 /* Gets and listings, also direct ones, miss the segments that were put since then. 0 ends that. */
 void store_hide_segments(struct world *world, int64_t since_us);
+/* They also miss this object. NULL ends that. The key is borrowed. */
+void store_hide_object(struct world *world, const char *key);
 
 /* ---- for the checkers, without faults ---- */
 
