@@ -201,6 +201,7 @@ static void check_partition(struct walk *walk, const struct table_state *next)
     walk->is_leading = from.offset < 0;
     walk->offset = walk->is_leading ? 0 : from.offset;
     int64_t kept = from.offset;
+    bool was_overtaken = false;
 
     int64_t new_gaps = next->gap_count - (last ? last->gap_count : 0);
     verify(new_gaps >= 0 && new_gaps <= next->gaps.count);
@@ -208,13 +209,17 @@ static void check_partition(struct walk *walk, const struct table_state *next)
         if (next->gaps.items[i].partition == index) {
             pass_gap(walk, &next->gaps.items[i]);
             kept = next->gaps.items[i].first_offset < kept ? next->gaps.items[i].first_offset : kept;
+            was_overtaken |=
+                next->gaps.items[i].reason == GAP_DELETED && next->gaps.items[i].first_offset == from.offset;
         }
 
     if (to.offset >= 0 || !walk->is_leading)
         walk_to(walk, to.offset);
     if (next_row(walk))
         fail_at(walk, "has a row twice, out of order or outside its positions", next_row(walk)->offset);
-    if (is_unclean(walk))
+
+    /* A leader that has deleted the record at the position cannot say what came before it. */
+    if (is_unclean(walk) && !was_overtaken)
         check_one_history(walk, from, to, kept);
 }
 
