@@ -38,7 +38,12 @@ static void note_batch(written_list *all, const struct record_batch *batch)
                  ((struct written){.id = batch->producer_id, .epoch = -1, .open_from = -1, .ended_at = -1}));
     struct written *written = find_written(all, batch->producer_id);
     bool ends = batch->attributes & BATCH_CONTROL;
-    if (batch->producer_epoch > written->epoch) {
+
+    /*
+     * An epoch falls only in a mirror, as I1 checks: its source has lost the later one, and has deleted the
+     * records that would show the truncation. The producer goes on in the epoch of its last records.
+     */
+    if (ends ? batch->producer_epoch > written->epoch : batch->producer_epoch != written->epoch) {
         written->epoch = batch->producer_epoch;
         written->count = 0;
     }
