@@ -170,9 +170,12 @@ void partition_review_flush(struct partition *partition)
 void partition_expire(struct partition *partition, int64_t producer_expiration_ms)
 {
     const struct replicas *replicas = partition->replicas;
-    producers_expire(&partition->log->producers,
-                     wall_clock_for_retention(replicas, producer_expiration_ms) - producer_expiration_ms,
-                     env_now(replicas->env) - producer_expiration_ms);
+
+    /* Only current metadata shows the gaps in time, during which no producer ages. */
+    if (replicas_are_informed(replicas))
+        producers_expire(&partition->log->producers,
+                         wall_clock_for_retention(replicas, producer_expiration_ms) - producer_expiration_ms,
+                         env_now(replicas->env) - producer_expiration_ms);
     if (applies_retention(partition))
         partition_retain(partition);
 }

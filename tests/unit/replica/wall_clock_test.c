@@ -2,6 +2,8 @@
 #include "broker/core/replica/wall_clock.h"
 
 #include "broker/core/replica/replicas.h"
+#include "broker/core/replica/tiered.h"
+#include "broker/core/replica/visits.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -134,4 +136,35 @@ Test(wall_clock, a_full_disk_is_no_reason_to_believe_a_clock, .init = begin, .fi
 
     confirm();
     cr_expect_eq(wall_clock_if_full(&replicas, &log), read_wall(&clocks));
+}
+
+static bool is_always_informed(const struct replicas *unused)
+{
+    (void)unused;
+    return true;
+}
+
+/* A broker learns the agreed time before the metadata, which alone shows that the cluster was down. */
+Test(wall_clock, no_producer_expires_before_a_broker_has_the_metadata, .init = begin, .fini = end)
+{
+    const struct record_batch batch = {.producer_id = 1, .count = 1, .max_timestamp = START_MS};
+    struct plog log = {0};
+    struct tiered tier = {0};
+    struct ended_txn ended;
+
+    /* A data loop leaves the retention of a tiered log to the control loop. */
+    struct partition partition = {
+        .replicas = &replicas, .log = &log, .tier = &tier, .loop = CONTROL_LOOP + 1};
+    producers_note(&log.producers, &batch, 0, &ended);
+    replicas.time.source = TIME_OWN;
+    replicas.is_informed = is_always_informed;
+    error_ms = 2 * DAY_MS;
+
+    partition_expire(&partition, DAY_MS);
+    cr_expect_not_null(producers_find(&log.producers, batch.producer_id));
+
+    replicas.settled = true;
+    partition_expire(&partition, DAY_MS);
+    cr_expect_null(producers_find(&log.producers, batch.producer_id));
+    producers_clear(&log.producers);
 }
