@@ -401,6 +401,15 @@ static bool add_checked_run(const struct planning *self, struct tier_state run, 
     tier_access_init(&access, restore->store, &place, &run);
     enum err err = tier_survey(&access, &survey);
     bool good = !err, has_gap = false;
+
+    /* A newer segment no longer lists those that were trimmed before its upload, so it gets a run of its own.
+     */
+    bool is_extended = good && access.state.head.end > run.head.end && survey.segments.count;
+    if (is_extended && survey.segments.items[0].segment.base > max_i64(run.start, run.first_base)) {
+        good = add_checked_run(self, run, false);
+        access.state.start = survey.segments.items[0].segment.base;
+    }
+
     for (size_t i = 0; good && i < survey.segments.count; i++) {
         const struct surveyed_segment *listed = &survey.segments.items[i];
         good = check_listed(self, &place, listed);

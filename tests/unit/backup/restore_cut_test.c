@@ -1,6 +1,7 @@
 /* restore_cut_test.c - whatever was uploaded when a cluster was lost, the cut keeps whole transactions only.
  */
 #include "broker/base/metadata/tiers.h"
+#include "broker/services/restore/topic_backup.h"
 #include "common/prng.h"
 #include "storage/tier_cut.h"
 #include "tests/unit/memory_disk.h"
@@ -27,6 +28,7 @@ struct world {
     struct map objects; /* Key -> struct buf */
     struct memory_disk disk;
     struct prng prng;
+    struct uuid topic_id;
     int64_t now_ms;
     struct part parts[PARTS];
     struct txn txns[STEPS + WRITERS]; /* The number is the producer id. */
@@ -112,7 +114,7 @@ static struct plog *open_log(struct world *world, const char *name, int index)
 static void open_access(struct world *world, int index, const struct tier_state *state,
                         struct tier_access *access)
 {
-    tier_access_init(access, &world->store, &(struct tier_place){"cluster", UUID_ZERO, index}, state);
+    tier_access_init(access, &world->store, &(struct tier_place){"cluster", world->topic_id, index}, state);
 }
 
 static void append(struct plog *log, struct buf *batch)
@@ -385,17 +387,34 @@ static void restore_without_front(struct world *world, int index, int64_t cut_ms
     plog_close(log);
 }
 
-Test(restore_cut, keeps_exactly_the_transactions_committed_before_it)
+static struct world *new_world(uint64_t seed)
 {
     static const struct store_ops ops = {put, get, list, NULL, NULL};
+    struct world *world = mem_zalloc(sizeof *world);
+
+    world->store = (struct store){&ops, "memory"};
+    world->prng.state = seed;
+    memory_disk_init(&world->disk);
+    return world;
+}
+
+static void free_world(struct world *world)
+{
+    struct str key;
+    void *bytes;
+
+    for (size_t at = 0; map_next_key(&world->objects, &at, &key, &bytes);)
+        drop_object(world, key);
+    map_free(&world->objects);
+    memory_disk_free(&world->disk);
+    mem_free(world);
+}
+
+Test(restore_cut, keeps_exactly_the_transactions_committed_before_it)
+{
     int whole = 0, aborted = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *world = mem_zalloc(sizeof *world);
-        struct str key;
-        void *bytes;
-        world->store = (struct store){&ops, "memory"};
-        world->prng.state = seed;
-        memory_disk_init(&world->disk);
+        struct world *world = new_world(seed);
         int64_t cut_ms = run_cluster(world);
         for (int i = 0; i < PARTS; i++) {
             restore_part(world, i, cut_ms);
@@ -410,11 +429,92 @@ Test(restore_cut, keeps_exactly_the_transactions_committed_before_it)
             whole += stays;
             aborted += txn->commit && !stays;
         }
-        for (size_t at = 0; map_next_key(&world->objects, &at, &key, &bytes);)
-            drop_object(world, key);
-        map_free(&world->objects);
-        memory_disk_free(&world->disk);
-        mem_free(world);
+        free_world(world);
     }
     cr_assert(whole > SEEDS && aborted > SEEDS);
+}
+
+/* ---- `cairn backup read` ---- */
+
+struct counting {
+    struct tier_reader reader;
+    int64_t next;
+};
+
+static bool count_record(struct tier_reader *reader, const struct record *record)
+{
+    cr_assert_eq(record->offset, container_of(reader, struct counting, reader)->next++);
+    return true;
+}
+
+static bool go_on(struct tier_reader *reader, int64_t size)
+{
+    (void)reader;
+    return size > 0;
+}
+
+/* Returns how many records it delivers of the first partition, whose state in the checkpoint is this one. */
+static int64_t read_backup(struct world *world, struct tier_state state)
+{
+    static const struct config config;
+    const struct uuid id = world->topic_id;
+    struct image *image = image_new();
+    image->cluster_id = mem_copy_str(STR("cluster"));
+    image_apply(image, &(struct meta_record){.type = META_TOPIC, .topic = {.id = id, .name = STR("t")}});
+    image_apply(image, &(struct meta_record){.type = META_PARTITION, .partition = {.topic_id = id}});
+
+    const struct restore_source source = {.set.metadata = &(struct tier_checkpoint){.image = image}};
+    struct cut_partition known = {.state = state};
+    struct topic_backup backup = {.restore = &(struct restore){.store = &world->store, .config = &config},
+                                  .source = &source,
+                                  .at_ms = INT64_MAX,
+                                  .end_offset = INT64_MAX,
+                                  .topic = image_topic_by_id(image, id),
+                                  .cut = {.set = &source.set, .settings = {&config, image, -1}}};
+    map_put(&backup.cut.topics, &id, sizeof id, &known);
+
+    struct tier_range range;
+    struct buf why = {0};
+    struct counting counting = {.reader = {.store = &world->store,
+                                           .place = cut_place(&backup.cut, backup.topic, 0),
+                                           .range = &range,
+                                           .on_record = count_record,
+                                           .on_download = go_on}};
+    cr_assert(topic_backup_plan(&backup, 0, &range));
+    cr_assert_eq(tier_read_committed(&counting.reader, &why), OK);
+
+    vec_free(&range.runs);
+    map_free(&backup.cut.topics);
+    image_free(image);
+    return counting.next;
+}
+
+Test(restore_cut, a_read_has_the_segments_that_were_trimmed_or_uploaded_after_the_checkpoint)
+{
+    enum { SEGMENTS = 5 };
+    struct world *world = new_world(1);
+    struct part *part = &world->parts[0];
+    world->topic_id = (struct uuid){{1}};
+    part->log = open_log(world, "source", 0);
+    for (int i = 0; i < SEGMENTS; i++) {
+        write_records(world, 0, -1);
+        upload_some(world, 0);
+    }
+    const struct tier_state checkpoint = part->state;
+
+    struct tier_access access;
+    struct tier_retention retention = {.before_ms = INT64_MIN,
+                                       .excess_bytes = tier_size(&checkpoint) - checkpoint.head.size};
+    open_access(world, 0, &checkpoint, &access);
+    cr_assert_eq(tier_plan_retention(&access, &retention), OK);
+    cr_assert_eq(tier_segment_count(&retention.next), 1);
+    part->state = retention.next;
+    tier_access_free(&access);
+
+    write_records(world, 0, -1);
+    upload_some(world, 0);
+    cr_expect_eq(read_backup(world, checkpoint), part->log->end_offset);
+
+    plog_close(part->log);
+    free_world(world);
 }
