@@ -51,13 +51,17 @@ static const struct backup_entry *newest_entry(const struct cut_partition *known
 
 /* A trim (backup/backup_trim.c) keeps a base's time, and also applies to the earlier states with that base.
  */
-static int64_t trimmed_start(const struct choosing *self, const struct backup_state *state)
+static int64_t trimmed_start(const struct choosing *self, const struct backup_option *option)
 {
     const struct backup_entry *newest = NULL;
 
     for (size_t i = 0; i < self->known->entries.count; i++) {
         const struct backup_entry *entry = &self->known->entries.items[i];
-        if (entry->state->base.taken_ms == state->base.taken_ms && (!newest || is_newer(entry, newest)))
+
+        /* The option's base may have been a `next`, and have replaced that of its state before the trim. */
+        int64_t taken_ms = entry->state->base.taken_ms;
+        bool is_same = taken_ms == option->state->base.taken_ms || taken_ms == option->base->taken_ms;
+        if (is_same && (!newest || is_newer(entry, newest)))
             newest = entry;
     }
     return newest ? backup_base_start(&newest->state->base) : 0;
@@ -66,7 +70,7 @@ static int64_t trimmed_start(const struct choosing *self, const struct backup_st
 /* A later start may be the result of a transaction that the cut aborts, as in Kafka Streams. */
 static int64_t start_at_cut(const struct choosing *self, const struct backup_option *option)
 {
-    int64_t start = max_of(backup_base_start(option->base), trimmed_start(self, option->state));
+    int64_t start = max_of(backup_base_start(option->base), trimmed_start(self, option));
     if (self->is_closed)
         return max_of(option->state->start, start);
 

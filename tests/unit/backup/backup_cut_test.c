@@ -216,6 +216,28 @@ Test(backup_cut, it_goes_back_however_often_deletions_have_overtaken_the_uploads
     cr_expect(!is_doubtful(RESTARTED));
 }
 
+/* The trimmed state is of a new leader, whose uploads have not caught up. */
+Test(backup_cut, a_trim_applies_to_an_earlier_state_in_which_its_base_was_the_next)
+{
+    struct backup_state earlier = upload_base(OTHER, FIRST_MS);
+    earlier.next = upload_base(OTHER, FIRST_MS + 1).base;
+    add_entry(OTHER, earlier, POINT_MS);
+
+    add_entry(OTHER,
+              (struct backup_state){
+                  .version = NOW_MS, .base = {.end = 1, .taken_ms = earlier.next.taken_ms}, .log.start = 1},
+              0);
+    vec_last(&set.checkpoints).content.stamp.metadata_offset = NOW_MS;
+    empty_store();
+    add_entry(RESTARTED, (struct backup_state){0}, NOW_MS);
+
+    choose_time();
+    cr_assert_eq(cut_plan(&cut, store, &why), OK);
+    cr_expect_eq(cut.cut_ms, POINT_MS);
+    cr_expect(!is_doubtful(OTHER));
+    cr_expect_eq(cut_partition_of(&cut, topic_id, OTHER)->start, 1);
+}
+
 /* Once that upload has reached its first sample, a restore cuts at the time of the sample. */
 Test(backup_cut, no_base_is_deleted_during_a_first_upload)
 {
