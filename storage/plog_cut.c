@@ -37,12 +37,29 @@ enum err plog_discard(struct plog *log, struct segment *segment)
     return err;
 }
 
+/* A rename may need space, and a full disk depends on this deletion. */
+static enum err expire_file(struct plog_change *change)
+{
+    enum err err = change_set_aside(change, change->path);
+    if (err_may_pass(err))
+        err = change->disk->ops->remove(change->disk, change->path);
+    return err == ERR_MISSING ? OK : err;
+}
+
+/* A failure is final: if this segment stayed and later ones went, the next start would find a hole. */
 void plog_discard_later(struct plog *log, struct segment *segment, bool is_replaced)
 {
+    log->names_unsynced = true;
     for (int i = 0; i < SEGMENT_FILES; i++) {
         char path[SEGMENT_PATH_MAX];
         segment_path(segment, discard_order[i], path);
-        plog_set_aside_later(log, path, is_replaced ? CHANGE_FINAL : CHANGE_OPTIONAL);
+        if (is_replaced)
+            plog_set_aside_later(log, path, CHANGE_FINAL);
+        else
+            plog_change_later(log, &(struct plog_change){.work = expire_file,
+                                                         .failure = CHANGE_FINAL,
+                                                         .complaint = "cannot rename a file for deletion",
+                                                         .path = path});
     }
     segment_free(segment);
 }

@@ -117,6 +117,10 @@ static enum err replace(struct plog_change *change)
     enum err err = change->old_range.count ? disk->ops->remove(disk, from) : OK;
     if (err == ERR_MISSING)
         err = segment_range_remove(disk, change->path);
+
+    /* The old name stays, and claims segments that the next changes would delete. */
+    if (err == ERR_IO)
+        change->failure = CHANGE_FINAL;
     return err || !change->new_range.count ? err : create(disk, to);
 }
 

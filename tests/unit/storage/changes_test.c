@@ -15,8 +15,9 @@ static struct slow_disk {
     VEC(struct disk_task *) tasks;
     bool is_in_task, is_crashing;
     int direct_calls; /* Calls outside tasks that name one of its files. */
-    enum err rename_error;
-} slow; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
+    enum err rename_error, remove_error;
+    const char *failing_path; /* Only its rename has that error; NULL: all do. */
+} slow;                       /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 
 static void run_tasks(size_t count)
 {
@@ -49,13 +50,14 @@ static enum err slow_open(struct disk *disk, const char *path, int flags, struct
 
 static enum err slow_rename(struct disk *disk, const char *from, const char *to)
 {
-    enum err err = err_worse(begin_call(from), slow.rename_error);
+    bool is_meant = !slow.failing_path || strcmp(from, slow.failing_path) == 0;
+    enum err err = err_worse(begin_call(from), is_meant ? slow.rename_error : OK);
     return err ? err : slow.real->rename(disk, from, to);
 }
 
 static enum err slow_remove(struct disk *disk, const char *path)
 {
-    enum err err = begin_call(path);
+    enum err err = err_worse(begin_call(path), slow.remove_error);
     return err ? err : slow.real->remove(disk, path);
 }
 
@@ -285,6 +287,59 @@ Test(changes, after_a_failed_rename_nothing_is_deleted_and_a_start_has_all_recor
     cr_assert_eq(plog_roll(world->log), ERR_IO);
     crash(world);
     assert_equals_twin(world);
+    end();
+}
+
+/* Two closed segments expire, and the first cannot be renamed. */
+static struct world *expire_with_error(enum err error)
+{
+    struct world *world = begin(1);
+    append_until_roll(world);
+    append_until_roll(world);
+    cr_assert_eq(plog_finish_changes(world->log), OK);
+    cr_assert_eq(world->log->segments.count, 3);
+
+    slow.failing_path = "log/00000000000000000000.log";
+    slow.rename_error = error;
+    plog_cut_start(world->log, plog_active(world->log)->base);
+    run_tasks(SIZE_MAX);
+    slow.rename_error = OK;
+    return world;
+}
+
+Test(changes, a_segment_that_cannot_be_deleted_leaves_no_hole_after_it)
+{
+    struct world *world = expire_with_error(ERR_IO);
+    cr_expect_eq(plog_finish_changes(world->log), ERR_IO);
+
+    crash(world);
+    assert_equals_twin(world);
+    end();
+}
+
+Test(changes, a_full_disk_deletes_a_segment_without_a_rename)
+{
+    struct world *world = expire_with_error(ERR_FULL);
+    cr_expect_eq(plog_finish_changes(world->log), OK);
+    cr_expect_eq(count_files(".log"), 1);
+    end();
+}
+
+Test(changes, no_segment_is_deleted_while_the_name_of_the_range_claims_it)
+{
+    struct world *world = begin(1);
+    world->log->keeps_range = true;
+    append_until_roll(world);
+    cr_assert_eq(plog_flush_now(world->log, true), OK);
+
+    plog_cut_start(world->log, plog_active(world->log)->base);
+    slow.rename_error = slow.remove_error = ERR_IO;
+    run_tasks(1);
+    slow.rename_error = slow.remove_error = OK;
+    cr_expect_eq(plog_finish_changes(world->log), ERR_IO);
+
+    crash(world);
+    cr_expect_not(world->log->found_holes);
     end();
 }
 
