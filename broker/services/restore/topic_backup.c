@@ -405,7 +405,7 @@ static bool add_checked_run(const struct planning *self, struct tier_state run, 
     /* A newer segment no longer lists those that were trimmed before its upload, so it gets a run of its own.
      */
     bool is_extended = good && access.state.head.end > run.head.end && survey.segments.count;
-    if (is_extended && survey.segments.items[0].segment.base > max_i64(run.start, run.first_base)) {
+    if (is_extended && survey.segments.items[0].segment.base > max_of(run.start, run.first_base)) {
         good = add_checked_run(self, run, false);
         access.state.start = survey.segments.items[0].segment.base;
     }

@@ -138,7 +138,7 @@ static void fail_dir(struct interruptions *self, const struct partition *partiti
     world_say(world, "--- %s of %s fails", flaw->where, machine->host);
     mark_reached("interrupted-commits", "a log directory fails within a commit");
     timer_set(&world->events, &self->mend,
-              world->now_us + min_i64(world_between(world, 1, FAILED_US), left_us));
+              world->now_us + min_of(world_between(world, 1, FAILED_US), left_us));
 }
 
 static void hold_back(struct world *world, int32_t from, int64_t us)

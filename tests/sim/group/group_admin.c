@@ -108,11 +108,11 @@ static void note_change(const struct group_admin *self, bool has_worked)
 
         bool is_certain = has_worked && has_touched(self, history);
         if (self->group == SHARE_GROUP)
-            takings_rewind(world, history->place, max_i64(offset, 0), is_certain);
+            takings_rewind(world, history->place, max_of(offset, 0), is_certain);
         else
             shares_reset(world, self->group, history->place, offset, is_certain);
         if (self->group == world->plan.groups)
-            ledger_rewind(world, history->place, max_i64(offset, 0));
+            ledger_rewind(world, history->place, max_of(offset, 0));
     }
 }
 
@@ -292,7 +292,7 @@ static int64_t draw_offset(const struct group_admin *self, struct place place)
 
     int64_t most = self->group == SHARE_GROUP ? takings_start(world, place)
                                               : shares_last_offset(world, self->group, place);
-    const struct committed *batch = truth_batch(world, place, world_between(world, 0, max_i64(most, 0)));
+    const struct committed *batch = truth_batch(world, place, world_between(world, 0, max_of(most, 0)));
     return batch ? batch->base : 0;
 }
 
@@ -318,7 +318,7 @@ static void stop_members(struct group_admin *self)
 
         const struct member *member = (const struct member *)(const void *)machine->process;
         if (self->group != SHARE_GROUP && member && !member->leaving)
-            self->counted_on_us = max_i64(self->counted_on_us, shares_counted_on_us(world, i));
+            self->counted_on_us = max_of(self->counted_on_us, shares_counted_on_us(world, i));
         machine->stays_down = true;
         process_kill(machine);
     }

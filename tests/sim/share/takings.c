@@ -471,14 +471,14 @@ void takings_set_resetting(struct world *world, bool is_resetting)
 
 int64_t takings_start(const struct world *world, struct place place)
 {
-    return min_i64(takings_of(world, place)->stored, takings_of(world, place)->checked);
+    return min_of(takings_of(world, place)->stored, takings_of(world, place)->checked);
 }
 
 void takings_rewind(struct world *world, struct place place, int64_t offset, bool is_certain)
 {
     struct takings *takings = takings_of(world, place);
     if (is_certain)
-        takings->checked = min_i64(takings->checked, offset);
+        takings->checked = min_of(takings->checked, offset);
 
     for (size_t i = (size_t)offset; i < takings->records.count; i++) {
         struct taking *record = &takings->records.items[i];
