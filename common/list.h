@@ -4,6 +4,7 @@
 #ifndef COMMON_LIST_H
 #define COMMON_LIST_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct list {
