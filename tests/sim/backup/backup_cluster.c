@@ -44,10 +44,15 @@ static void check_share_start(void *context, const struct record *record)
     if (!str_is(key->group_id, TAKERS))
         return;
 
+    /* A group cannot skip the records of segments that the restore reports as lost. */
+    const struct cut_partition *known = cut_partition_of(self->cut, key->topic_id, key->partition);
+    bool has_losses = known && (known->base.losses.count || known->segments.losses.count);
+    int64_t from = has_losses ? known->start : 0;
+
     /* A checkpoint is from before the cut by its broker's clock, which may be behind. */
     struct place place = {key->topic_id, key->partition};
     int64_t owed = takings_first_owed_at(
-        world, place, backup_latest_time_of(world, self->cut->cut_ms) + world->plan.skew_ms);
+        world, place, from, backup_latest_time_of(world, self->cut->cut_ms) + world->plan.skew_ms);
     if (value->start_offset > owed)
         world_fail(world, "V12",
                    "the share group is restored at %lld of %s, and had not accepted %lld at the cut",

@@ -367,11 +367,11 @@ static void check_start(const struct world *world, struct place place, int64_t s
     }
 }
 
-int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t wall_ms)
+int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t from, int64_t wall_ms)
 {
     const struct history *history = history_at(world, place);
 
-    for (int64_t offset = 0; history && offset < history->end; offset++) {
+    for (int64_t offset = from; history && offset < history->end; offset++) {
         const struct taking *record = record_at(world, place, offset);
         bool was_answered = record->answered_ms && record->answered_ms <= wall_ms;
         if (!was_answered && !record->dead_lettered && !record->had_failed &&

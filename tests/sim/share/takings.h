@@ -48,8 +48,8 @@ void takings_set_resetting(struct world *world, bool is_resetting);
 int64_t takings_start(const struct world *world, struct place place); /* No record before it is owed. */
 /* The group begins again at this offset, or perhaps goes on as before. */
 void takings_rewind(struct world *world, struct place place, int64_t offset, bool is_certain);
-/* Returns the first offset that the group had no reason to pass at that time, or INT64_MAX. */
-int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t wall_ms);
+/* Returns the first offset from `from` on that the group had no reason to pass at that time, or INT64_MAX. */
+int64_t takings_first_owed_at(const struct world *world, struct place place, int64_t from, int64_t wall_ms);
 /* The first offset that the group has not passed, of those committed since it subscribed, or INT64_MAX. */
 int64_t takings_owed_from(const struct world *world, struct place place);
 int64_t takings_accepted(const struct world *world); /* How many records; each counts once. */
