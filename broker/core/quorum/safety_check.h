@@ -108,7 +108,7 @@ struct safety_check {
 };
 
 #define safety_each(quorum, check) \
-    for (const struct safety_check *const *check = (quorum)->checks; *check; check++)
+    for (const struct safety_check *const *(check) = (quorum)->checks; *(check); (check)++)
 #define SAFETY_FIRST(first, ...) first
 
 /* safety_call(on_applied, quorum, batch) calls that function of each row that has one. */

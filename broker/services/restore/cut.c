@@ -161,7 +161,10 @@ static int64_t take_checkpoints(struct cut *cut)
 
         take_partitions(cut, checkpoint);
         take_backups(cut, checkpoint);
-        if (take_topics(cut, checkpoint))
+
+        /* If the metadata is the later one, it lacks only topics that were deleted since. */
+        bool is_included = checkpoint->stamp.metadata_offset <= cut->stamp.metadata_offset;
+        if (take_topics(cut, checkpoint) || is_included)
             raise_to(&complete_ms, checkpoint->stamp.confirmed_ms);
     }
     return complete_ms;

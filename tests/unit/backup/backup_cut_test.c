@@ -238,6 +238,31 @@ Test(backup_cut, a_trim_applies_to_an_earlier_state_in_which_its_base_was_the_ne
     cr_expect_eq(cut_partition_of(&cut, topic_id, OTHER)->start, 1);
 }
 
+/* A broker that stops soon after its start writes the metadata without the controller's confirmation. */
+Test(backup_cut, a_topic_that_was_deleted_before_unconfirmed_metadata_does_not_hold_the_cut)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        add_entry(i, upload_base(i, FIRST_MS), POINT_MS);
+        vec_push(&vec_last(&set.checkpoints).content.topics,
+                 ((struct checkpoint_topic){.id = {{2}}, .partition_count = 1}));
+    }
+
+    cut = (struct cut){.set = &set,
+                       .settings = {&config, image, -1},
+                       .stamp = {.metadata_offset = POINT_MS + 1, .interval_ms = INTERVAL_MS}};
+    cut_choose_time(&cut);
+    cr_expect_eq(cut.cut_ms, POINT_MS);
+
+    /* Metadata from before those checkpoints may not have the topic yet. */
+    cut_free(&cut);
+    cut = (struct cut){
+        .set = &set,
+        .settings = {&config, image, -1},
+        .stamp = {.confirmed_ms = FIRST_MS, .metadata_offset = POINT_MS - 1, .interval_ms = INTERVAL_MS}};
+    cut_choose_time(&cut);
+    cr_expect_eq(cut.cut_ms, FIRST_MS);
+}
+
 /* Once that upload has reached its first sample, a restore cuts at the time of the sample. */
 Test(backup_cut, no_base_is_deleted_during_a_first_upload)
 {
