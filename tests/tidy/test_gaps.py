@@ -32,7 +32,7 @@ def report(folder, compiler, *objects):
 
 def test_it_prints_the_lines_that_have_not_run(tmp_path):
     objects = [name.replace(".c", ".o") for name in SOURCES]
-    for (name, text), target in zip(SOURCES.items(), objects):
+    for (name, text), target in zip(SOURCES.items(), objects, strict=True):
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(text)
         subprocess.run(["gcc", "--coverage", "-c", "-o", target, name], cwd=tmp_path, check=True)

@@ -27,10 +27,10 @@ struct porter {
     char id[16];
     bool replaced;         /* Somebody else was the producer when it asked for what it waits for. */
     int64_t committed_end; /* Of the partition that it produces to, when it asked. */
-    int32_t asked_node;
     int64_t produced_us;   /* When it asked. */
     bool may_have_strayed; /* A batch may have gone to another topic of that name. */
     bool goes_on;          /* It wants to be the producer that it is, in a new epoch. */
+    int32_t asked_node;
     int64_t producer_id;
     int16_t epoch;
     struct uuid output;             /* The topic that it has written to; zero: none yet... */
@@ -45,12 +45,12 @@ struct porter {
     bool abort, ending;      /* On purpose; it was asked for the end... */
     bool repeated;           /* ...more than once. */
     bool outdated;           /* It was told so, for a reason that is known, and has yet to abort. */
+    bool busy;
     int64_t begun_us;
     struct abandoned_add {          /* The last request to add that got no response. */
         int64_t at_us, producer_id; /* 0, 0: there was none. */
         int16_t epoch;
     } abandoned;
-    bool busy;
     struct timer timer;
 };
 
