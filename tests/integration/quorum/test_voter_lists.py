@@ -48,6 +48,9 @@ def test_doctor_names_the_listed_controllers_until_they_vote(parts):
     cluster, lacking, others = parts
     serve([lacking], **ALONE)
     serve(others)
+
+    # A broker answers before it is unfenced, and doctor asks only those that are.
+    wait_for(lambda: " is down" not in cluster.run("doctor").stdout, "all brokers to be unfenced")
     done = cluster.run("doctor")
     assert done.returncode == 1
     for node in others:
