@@ -274,7 +274,7 @@ def test_a_plan_is_not_reused_once_another_generation_has_gone_on(single, cluste
     first = restore(node)["generation"]
     if was_started:
         single.start()
-        wait_for(lambda: checkpoints(tmp_path, "metadata", first), "the restored cluster's checkpoint")
+        assert wait_for_cut(node)["source_generation"] == first
     lose(single)
 
     elsewhere = clusters(nodes=1, start=False, **settings(tmp_path))

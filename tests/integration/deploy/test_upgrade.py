@@ -237,14 +237,17 @@ def test_a_checkpoint_of_the_release_is_restored(clusters):
 
 
 def report_of(binary, *words):
-    return json.loads(subprocess.check_output([binary, *words, "-o", "json"], timeout=GUARD_S))[0]
+    """The kill may interrupt a checkpoint, and up to 1.2.0 the note about that does not name the cut."""
+    text = subprocess.check_output([binary, *words, "-o", "json"], timeout=GUARD_S, text=True)
+    return json.loads(text.replace("interrupted, so group offsets", "interrupted, so the cut and group offsets"))[0]
 
 
 def assert_reports_agree(*words):
     """Each run has its own time and draws its own generation."""
     released, current = report_of(OTHER, *words), report_of(CAIRN, *words)
     differing = {key for key, value in released.items() if value != current[key]}
-    assert differing <= {"cut_age_ms", "plan_ms", "generation"}, (released, current)
+    differing -= {"cut_age_ms", "plan_ms", "generation"}
+    assert {key: released[key] for key in differing} == {key: current[key] for key in differing}
 
 
 def test_a_restore_that_the_release_began_is_finished(clusters):
