@@ -6,7 +6,7 @@
 Prints what they find, and "N passed, N failed" with one count for each file and linter.
 
 clang-tidy skips a file that tests/tidy/linted lists with the same inputs, unless LONG=1 is set. A run without
-FILE updates that list.
+FILE updates that list. SLICE=N checks every Nth file, as tests/slice.sh does, and leaves the list as it is.
 """
 import concurrent.futures
 import functools
@@ -58,6 +58,10 @@ def main():
     generated, ruff, *named = sys.argv[1:]
     exempt = set(EXEMPT.read_text().splitlines())
     paths = [path for path in named or sorted(files_of(".")) if path not in exempt and "/corpus/" not in path]
+    every, offset = int(os.environ.get("SLICE", 1)), int(os.environ.get("OFFSET", 0))
+    paths = paths[offset % every::every]
+    is_whole = not named and every == 1
+
     checks = [(command, line_for(path, command, generated))
               for path in paths for command in commands_for(path, generated, ruff)]
     passed = Passed(LINTED)
@@ -67,14 +71,14 @@ def main():
         command, line = check
         findings = findings_of(command)
         print(findings, end="", flush=True)
-        if line and not findings and not named:
+        if line and not findings and is_whole:
             passed.add(line)
         return bool(findings)
 
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS") or os.cpu_count())) as pool:
         failed = [line for (_, line), bad in zip(due, pool.map(fails, due), strict=True) if bad]
 
-    if not named:
+    if is_whole:
         passed.replace(line for _, line in checks if line and line not in failed)
     print(f"lint: skipped {len(checks) - len(due)} files that have passed with the same inputs")
     print(f"{len(due) - len(failed)} passed, {len(failed)} failed")

@@ -19,7 +19,7 @@ TREE = {
 
 def lint(tree, **variables):
     done = subprocess.run([sys.executable, "-B", LINT, "gen", "ruff"], cwd=tree, capture_output=True, text=True,
-                          env={**os.environ, "LONG": "", **variables})
+                          env={**os.environ, "LONG": "", "SLICE": "1", **variables})
     assert not done.stderr
     return done.stdout.splitlines()[-1]
 
@@ -39,6 +39,12 @@ def test_a_change_of_any_input_checks_the_file_again(tree):
         assert lint(tree) == "1 passed, 0 failed", name
     assert lint(tree) == "0 passed, 0 failed"
     assert lint(tree, LONG="1") == "1 passed, 0 failed"
+
+
+def test_slices_check_each_file_once_and_keep_the_list(tree):
+    listed = (tree / "tests/tidy/linted").read_text()
+    assert {lint(tree, LONG="1", SLICE="2", OFFSET=offset) for offset in "01"} == {"1 passed, 0 failed", "0 passed, 0 failed"}
+    assert (tree / "tests/tidy/linted").read_text() == listed
 
 
 def test_a_finding_is_reported_each_time(tree):
