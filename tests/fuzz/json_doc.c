@@ -1,5 +1,6 @@
 /* json_doc.c - JSON with comments and with numbers of any size; see fuzz.h. */
 #include "broker/base/schema/json_doc.h"
+#include "common/encoding.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <jansson.h>
@@ -35,6 +36,21 @@ static json_t *load(struct str text)
     return json_loadb(text.data, (size_t)text.size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 }
 
+/* What jansson refuses is refused too, except for large numbers and a byte order mark. */
+static void check_refusals(struct str text, struct arena *arena)
+{
+    json_error_t failure;
+    struct doc_error error;
+    const struct doc *value = doc_read(text, DOC_UNIQUE_NAMES, arena, &error);
+    text = encoding_skip_mark(text);
+    json_t *other = json_loadb(text.data, (size_t)text.size,
+                               JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &failure);
+
+    verify(implies(value && !other, json_error_code(&failure) == json_error_numeric_overflow));
+    verify(implies(!value && error.fault == DOC_REPEATED_NAME, !other));
+    json_decref(other);
+}
+
 void fuzz_json_doc(const uint8_t *data, size_t size)
 {
     struct str text = {size ? (const char *)data : "", (int32_t)size};
@@ -56,6 +72,7 @@ void fuzz_json_doc(const uint8_t *data, size_t size)
         json_decref(copy);
     }
 
+    check_refusals(text, &arena);
     json_decref(original);
     buf_free(&why);
     arena_free(&arena);

@@ -169,7 +169,8 @@ static void encode_all(struct probe *probe, const struct schema *schema, const s
 
     buf_printf(&probe->out, ",\"encoded\":[");
     for (uint32_t i = 0; i < list->count; i++) {
-        struct schema_input input = {list->items[i].text, message ? message->text : STR("")};
+        struct schema_input input = {.json = list->items[i].text,
+                                     .message = message ? message->text : STR("")};
         buf_printf(&probe->out, "%s{", i ? "," : "");
 
         enum err err = schema_encode(schema, &input, &probe->result, &probe->why);

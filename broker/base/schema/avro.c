@@ -83,7 +83,7 @@ static enum err encode(const struct schema *schema, const struct schema_input *i
         buf_printf(why, "Only Protobuf schemas have messages to choose from, and this is an Avro schema.");
         return ERR_INVALID;
     }
-    return avro_encode(avro_of(schema)->root, input->json, out, why);
+    return avro_encode(avro_of(schema)->root, input->parsed, out, why);
 }
 
 const struct schema_format avro_format = {.parse = parse,

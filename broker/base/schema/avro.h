@@ -192,7 +192,7 @@ void avro_compare(const struct avro_type *reader, const struct avro_type *writer
 
 NODISCARD enum err avro_decode(const struct avro_type *type, struct str payload,
                                struct schema_visitor *visitor, struct buf *why);
-NODISCARD enum err avro_encode(const struct avro_type *type, struct str json, struct buf *out,
+NODISCARD enum err avro_encode(const struct avro_type *type, const struct doc *value, struct buf *out,
                                struct buf *why);
 
 #endif

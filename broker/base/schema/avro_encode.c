@@ -263,19 +263,27 @@ static bool encode_default(struct encoder *encoder, const struct avro_field *fie
     return is_valid;
 }
 
+/* Most records list their fields in the schema's order, which spares a search by name. */
+static bool is_in_place(const struct avro_type *type, const struct doc *value, uint32_t index)
+{
+    bool is_in_both = index < value->count && index < (uint32_t)type->members.count;
+    return is_in_both && str_eq(value->items[index].name, type->members.items[index]);
+}
+
 static bool encode_record(struct encoder *encoder, const struct avro_type *type, const struct doc *value,
                           const struct avro_path *parent)
 {
     for (uint32_t i = 0; !encoder->is_default && i < value->count; i++, encoder->steps++) {
         struct avro_path path = {parent, value->items[i].name, AVRO_NONE};
-        if (avro_names_find(&type->members, path.name) == AVRO_NONE)
+        if (!is_in_place(type, value, i) && avro_names_find(&type->members, path.name) == AVRO_NONE)
             return avro_refuse(&encoder->error, &path, "the record %.*s has no such field",
                                AVRO_QUOTE(type->name.full));
     }
 
     for (int32_t i = 0; i < type->members.count; i++) {
         struct avro_path path = {parent, type->members.items[i], AVRO_NONE};
-        const struct doc *given = doc_find(value, path.name);
+        const struct doc *given =
+            is_in_place(type, value, (uint32_t)i) ? &value->items[i] : doc_find(value, path.name);
         bool is_valid = given ? encode_value(encoder, type->fields[i].type, given, &path)
                               : encode_default(encoder, &type->fields[i], &path);
         if (!is_valid)
@@ -420,23 +428,15 @@ static void encode_bare_bytes(struct encoder *encoder, const struct avro_type *t
         buf_put(encoder->out, encoder->bytes.data, encoder->bytes.size);
 }
 
-enum err avro_encode(const struct avro_type *type, struct str json, struct buf *out, struct buf *why)
+enum err avro_encode(const struct avro_type *type, const struct doc *value, struct buf *out, struct buf *why)
 {
     struct encoder encoder = {
         .out = out, .out_size_max = out->size + SCHEMA_DECODED_MAX, .error = {.why = why}};
-    if (json.size > SCHEMA_DECODED_MAX) {
-        avro_exceed(&encoder.error, NULL, "the JSON has more than %d bytes", SCHEMA_DECODED_MAX);
-        return encoder.error.err;
-    }
-
-    struct arena arena = {0};
-    const struct doc *value = doc_parse(json, DOC_STRICT, &arena, &encoder.error.err, why);
-    if (value && type->kind == AVRO_BYTES)
+    if (type->kind == AVRO_BYTES)
         encode_bare_bytes(&encoder, type, value);
-    else if (value)
+    else
         encode_value(&encoder, type, value, NULL);
 
     buf_free(&encoder.bytes);
-    arena_free(&arena);
     return encoder.error.err;
 }

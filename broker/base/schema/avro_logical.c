@@ -60,6 +60,78 @@ void avro_logical_detect(struct avro_type *type)
     }
 }
 
+/* ---- logical types that have no effect ---- */
+
+struct search {
+    avro_warner warn;
+    const void *context;
+};
+
+static void report(const struct search *search, const struct avro_path *path, struct str name,
+                   const char *reason)
+{
+    struct buf text = {0};
+    struct avro_error sentence = {.why = &text};
+    avro_refuse(&sentence, path, "the logical type %.*s is ignored, because %s", AVRO_QUOTE(name), reason);
+    search->warn(search->context, buf_text(&text));
+    buf_free(&text);
+}
+
+/* Returns NULL if the logical type has an effect. */
+static const char *reason_to_ignore(const struct doc *json, struct str name)
+{
+    int64_t size = 0;
+    struct avro_type type = {.kind = avro_kind_of(doc_string(doc_get(json, "type"))), .json = json};
+    if (type.kind == AVRO_FIXED && doc_int64(doc_get(json, "size"), &size) && size <= INT32_MAX)
+        type.size = (int32_t)size;
+
+    avro_logical_detect(&type);
+    if (type.logical != AVRO_PLAIN)
+        return NULL;
+
+    bool is_decimal = str_is(name, "decimal"), is_known = is_decimal;
+    if (is_decimal && (type.kind == AVRO_BYTES || type.kind == AVRO_FIXED))
+        return "precision and scale must be whole numbers without quotes, the precision from 1 to what the "
+               "type holds, and the scale from 0 to the precision";
+
+    for (size_t i = 0; i < countof(LOGICAL_NAMES); i++)
+        is_known |= str_is(name, LOGICAL_NAMES[i].name);
+    return is_known ? "Avro does not define it for this type" : "Avro defines none with that name";
+}
+
+static void search_type(const struct search *search, const struct doc *json, const struct avro_path *path)
+{
+    for (uint32_t i = 0; doc_is(json, DOC_ARRAY) && i < json->count; i++)
+        search_type(search, &json->items[i], path);
+    if (!doc_is(json, DOC_OBJECT))
+        return;
+
+    struct str name = doc_string(doc_get(json, "logicalType"));
+    const char *reason = name.size >= 0 ? reason_to_ignore(json, name) : NULL;
+    if (reason)
+        report(search, path, name, reason);
+
+    search_type(search, doc_get(json, "items"), path);
+    search_type(search, doc_get(json, "values"), path);
+
+    const struct doc *fields = doc_get(json, "fields");
+    for (uint32_t i = 0; doc_is(fields, DOC_ARRAY) && i < fields->count; i++) {
+        const struct doc *field = &fields->items[i], *type = doc_get(field, "type");
+        const struct avro_path inner = {path, doc_string(doc_get(field, "name")), AVRO_NONE};
+        struct str misplaced = doc_string(doc_get(field, "logicalType"));
+        if (misplaced.size >= 0 && !doc_get(type, "logicalType"))
+            report(search, &inner, misplaced, "it belongs inside the field's \"type\", and not beside it");
+        search_type(search, type, &inner);
+    }
+}
+
+void avro_logical_each_ignored(const struct doc *json, avro_warner warn, const void *context)
+{
+    search_type(&(struct search){warn, context}, json, NULL);
+}
+
+/* ---- UUIDs ---- */
+
 static bool follows_dash(int index)
 {
     return index == 4 || index == 6 || index == 8 || index == 10;

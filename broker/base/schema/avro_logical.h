@@ -67,4 +67,11 @@ bool avro_time_read(const struct avro_type *type, struct str text, int64_t *valu
 void avro_duration_put(const uint8_t bytes[AVRO_DURATION_SIZE], struct buf *out);
 bool avro_duration_read(struct str text, uint8_t bytes[AVRO_DURATION_SIZE]);
 
+/*
+ * Gives a printable sentence about each logical type in a schema's JSON that is ignored. `json` may be NULL,
+ * and need not be a valid schema.
+ */
+typedef void (*avro_warner)(const void *context, struct str warning);
+void avro_logical_each_ignored(const struct doc *json, avro_warner warn, const void *context);
+
 #endif

@@ -8,6 +8,7 @@
 #define BROKER_SCHEMA_FORMAT_H
 
 #include "broker/base/schema/visitor.h"
+#include "common/arena.h"
 
 struct schema_format {
     enum err (*parse)(const struct schema_source *source, enum schema_origin origin, struct schema **schema,
@@ -21,11 +22,16 @@ struct schema_format {
 
     enum err (*visit)(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
                       struct buf *why);
+
+    /* The input is parsed. */
     enum err (*encode)(const struct schema *schema, const struct schema_input *input, struct buf *out,
                        struct buf *why);
 };
 
 extern const struct schema_format avro_format, json_schema_format, protobuf_format;
+
+/* The same as doc_parse(), for the JSON of one record. */
+const struct doc *schema_parse_record(struct str text, struct arena *arena, enum err *err, struct buf *why);
 
 /* false: the comparison has used up SCHEMA_STEPS_MAX. */
 static inline bool schema_take_step(struct schema_comparison *comparison)

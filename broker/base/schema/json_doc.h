@@ -1,11 +1,12 @@
 /*
  * json_doc.h - a JSON text as a tree in an arena, with each number as it was written.
  *
- * WHY. jansson refuses comments and integers beyond 64 bits, and prints 0.1 as 0.10000000000000001. A pass
- * before it removes the comments and takes the numbers out.
+ * WHY. jansson refuses comments and integers beyond 64 bits, prints 0.1 as 0.10000000000000001, and is too
+ * slow for records. The faster parsers in Debian 12 are C++ or no longer maintained.
  *
- * Members keep their order. Of two with one name the last value counts. A byte order mark is skipped.
- * jansson refuses \u0000 in a member's name, and half of a surrogate pair anywhere. PURE.
+ * Members keep their order. Of two with one name the last value counts. A byte order mark is skipped. \u0000
+ * in a member's name is refused, and half of a surrogate pair anywhere. The tree does not point into the
+ * text. PURE.
  */
 #ifndef BROKER_SCHEMA_JSON_DOC_H
 #define BROKER_SCHEMA_JSON_DOC_H
@@ -28,9 +29,37 @@ struct doc {
     const struct doc **sorted; /* An object's members, by name. */
 };
 
-enum doc_syntax { DOC_STRICT, DOC_WITH_COMMENTS };
+enum doc_syntax {
+    DOC_STRICT,
+    DOC_WITH_COMMENTS,
+    DOC_UNIQUE_NAMES, /* This is strict, and refuses two members with one name. */
+};
 
-/* NULL: `why` has the reason with its line, and `err` is ERR_INVALID or ERR_LIMIT. */
+enum doc_fault {
+    DOC_MALFORMED,
+    DOC_CUT_OFF,
+    DOC_TRAILING_TEXT,
+    DOC_NOT_UTF8,
+    DOC_REPEATED_NAME,
+    DOC_TOO_DEEP,
+    DOC_TOO_MANY,
+};
+
+struct doc_error {
+    enum doc_fault fault;
+    const char *reason; /* It quotes nothing of the text. */
+    int line, column;   /* Both count from 1, and the column counts characters. */
+    bool has_lines;     /* The text has an LF. */
+};
+
+/* NULL: `error` is filled in. */
+const struct doc *doc_read(struct str text, enum doc_syntax syntax, struct arena *arena,
+                           struct doc_error *error);
+
+/*
+ * NULL: `why` has a sentence, and `err` is ERR_INVALID or ERR_LIMIT. The sentence names no line in a text
+ * without line ends, since that is often itself a line of a file.
+ */
 const struct doc *doc_parse(struct str text, enum doc_syntax syntax, struct arena *arena, enum err *err,
                             struct buf *why);
 

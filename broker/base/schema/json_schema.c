@@ -65,30 +65,6 @@ static struct str name(const struct schema *schema)
     return doc_is(title, DOC_STRING) ? title->text : STR("");
 }
 
-static const struct doc *parse_record(struct str text, struct arena *arena, enum err *err, struct buf *why)
-{
-    if (text.size <= SCHEMA_DECODED_MAX)
-        return doc_parse(text, DOC_STRICT, arena, err, why);
-
-    buf_printf(why, "The record has %d bytes, and the limit is %d.", text.size, SCHEMA_DECODED_MAX);
-    *err = ERR_LIMIT;
-    return NULL;
-}
-
-static enum err reprint(const struct json_schema *schema, struct str text, struct buf *out, struct buf *why)
-{
-    struct arena arena = {0};
-    enum err err = OK;
-    const struct doc *value = parse_record(text, &arena, &err, why);
-    if (value)
-        err = json_schema_validate(schema, value, why);
-    if (value && !err)
-        doc_print(value, DOC_AS_WRITTEN, out);
-
-    arena_free(&arena);
-    return err;
-}
-
 static bool visit_value(const struct doc *doc, struct schema_visitor *visitor, const struct avro_path *path,
                         struct avro_error *error)
 {
@@ -121,7 +97,7 @@ static enum err visit(const struct schema *schema, struct str payload, struct sc
     struct avro_error error = {.why = why};
     (void)schema;
 
-    const struct doc *value = parse_record(payload, &arena, &error.err, why);
+    const struct doc *value = schema_parse_record(payload, &arena, &error.err, why);
     if (value)
         visit_value(value, visitor, NULL, &error);
 
@@ -138,7 +114,11 @@ static enum err encode(const struct schema *base, const struct schema_input *inp
                    STR_ARG(buf_text(&schema->problem)));
         return ERR_INVALID;
     }
-    return reprint(schema, input->json, out, why);
+
+    enum err err = json_schema_validate(schema, input->parsed, why);
+    if (!err)
+        doc_print(input->parsed, DOC_AS_WRITTEN, out);
+    return err;
 }
 
 const struct schema_format json_schema_format = {.parse = parse,

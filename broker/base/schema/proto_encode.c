@@ -467,18 +467,13 @@ enum err proto_encode(const struct schema *schema, const struct schema_input *in
                               .out = out,
                               .out_size_max = out->size + SCHEMA_DECODED_MAX,
                               .error = {.why = why}};
-    if (input->json.size > SCHEMA_DECODED_MAX)
-        avro_exceed(&encoder.error, NULL, "the record has more than %d bytes as JSON", SCHEMA_DECODED_MAX);
-
-    const struct proto_message *message = encoder.error.err ? NULL : find_message(&encoder, input->message);
-    const struct doc *value =
-        message ? doc_parse(input->json, DOC_STRICT, &encoder.arena, &encoder.error.err, why) : NULL;
-    if (value) {
+    const struct proto_message *message = find_message(&encoder, input->message);
+    if (message) {
         bool is_first = message->depth == 1 && !index_of(message);
         if (!is_first)
             buf_put_varint(out, message->depth);
         put_indexes(out, message);
-        put_message(&encoder, message, value, NULL);
+        put_message(&encoder, message, input->parsed, NULL);
     }
 
     buf_free(&encoder.bytes);

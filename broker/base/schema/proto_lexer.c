@@ -36,9 +36,14 @@ static char peek(const struct proto_lexer *lexer, int32_t ahead)
     return char_at(lexer->in, lexer->pos + ahead);
 }
 
+static bool is_at_line_end(const struct proto_lexer *lexer)
+{
+    return peek(lexer, 0) == '\n' || (peek(lexer, 0) == '\r' && peek(lexer, 1) != '\n');
+}
+
 static void step(struct proto_lexer *lexer)
 {
-    lexer->line += peek(lexer, 0) == '\n' || (peek(lexer, 0) == '\r' && peek(lexer, 1) != '\n');
+    lexer->line += is_at_line_end(lexer);
     lexer->pos++;
 }
 
@@ -63,7 +68,7 @@ static void skip_space(struct proto_lexer *lexer)
         } else if (c == '/' && peek(lexer, 1) == '*') {
             skip_block_comment(lexer);
         } else if (c == '/' && peek(lexer, 1) == '/') {
-            while (lexer->pos < lexer->in.size && peek(lexer, 0) != '\n')
+            while (lexer->pos < lexer->in.size && !is_at_line_end(lexer))
                 lexer->pos++;
         } else {
             return;

@@ -1,5 +1,6 @@
 /* schema.c - see schema.h. It checks the limits that all formats share, and passes each call on. */
 #include "broker/base/schema/format.h"
+#include "broker/base/schema/json_doc.h"
 
 #include "broker/base/schema/visitor_json.h"
 #include "common/map.h"
@@ -181,8 +182,27 @@ bool visitor_refuse(struct schema_visitor *visitor, enum err err, const char *fo
     return false;
 }
 
+const struct doc *schema_parse_record(struct str text, struct arena *arena, enum err *err, struct buf *why)
+{
+    if (text.size <= SCHEMA_DECODED_MAX)
+        return doc_parse(text, DOC_STRICT, arena, err, why);
+
+    buf_printf(why, "The record has %d bytes, and the limit is %d.", text.size, SCHEMA_DECODED_MAX);
+    *err = ERR_LIMIT;
+    return NULL;
+}
+
 enum err schema_encode(const struct schema *schema, const struct schema_input *input, struct buf *out,
                        struct buf *why)
 {
-    return FORMATS[schema->type]->encode(schema, input, out, why);
+    struct arena arena = {0};
+    struct schema_input whole = *input;
+    enum err err = OK;
+    if (!whole.parsed)
+        whole.parsed = schema_parse_record(input->json, &arena, &err, why);
+    if (!err)
+        err = FORMATS[schema->type]->encode(schema, &whole, out, why);
+
+    arena_free(&arena);
+    return err;
 }

@@ -93,9 +93,13 @@ NODISCARD enum err schema_compare(struct schema_comparison *comparison, struct b
 NODISCARD enum err schema_decode(const struct schema *schema, struct str payload, struct buf *out,
                                  struct buf *why);
 
+struct doc;
+
 struct schema_input {
     struct str json;    /* As schema_decode() prints it. */
     struct str message; /* Which Protobuf message it is. Empty: the first one. */
+
+    const struct doc *parsed; /* Unless it is NULL, it takes the place of `json`. */
 };
 
 /* The reverse of schema_decode(). The JSON must be valid by the schema. */

@@ -400,9 +400,10 @@ enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct
 {
     begin_result(result);
     cache->target.size = 0;
-    buf_printf(&cache->target, "/subjects/");
+    buf_put_str(&cache->target, STR("/subjects/"));
     schema_put_segment(&cache->target, choice->subject);
-    buf_printf(&cache->target, "/versions/%d", choice->version);
+    buf_put_str(&cache->target, STR("/versions/"));
+    buf_put_decimal(&cache->target, choice->version);
 
     struct entry *entry;
     enum schema_outcome outcome = find_schema(cache, &entry, &result->why);

@@ -284,6 +284,7 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
         rest_fail(call, 400, "INVALID_REQUEST", "%.*s takes no body", STR_ARG(request->method));
     call->handler = route->handler;
     call->body_text = request->body;
+    call->reads_doc = strcmp(route->path, REST_RECORDS_PATH) == 0;
     if (!call->ended)
         run_step(call, rest_start);
 }

@@ -20,6 +20,7 @@
 #include "protocol/kafka_error.h"
 
 struct admin;
+struct doc;
 struct json_t;
 struct rest_call;
 struct rest_route;
@@ -33,6 +34,9 @@ enum {
 
 /* The only route whose response is a stream. */
 #define REST_TAIL_PATH "/v1/topics/{topic}/records/tail"
+
+/* The only route whose handler parses the body itself, by rest_read_doc(). */
+#define REST_RECORDS_PATH "/v1/topics/{topic}/records"
 
 /* ---- for the HTTP server ---- */
 
@@ -114,6 +118,7 @@ struct rest_call {
     rest_step *next;
     struct timer timer;
     bool streams;
+    bool reads_doc;
 };
 
 /*
@@ -156,6 +161,8 @@ size_t rest_unsent(const struct rest_call *call);
 
 void rest_start(struct rest_call *call);     /* The first step of every call. */
 void rest_drop_body(struct rest_call *call); /* For a handler that has copied what it needs. */
+/* The body as an object in `arena`. NULL: the call has ended with 400 or 413. */
+const struct doc *rest_read_doc(struct rest_call *call, struct arena *arena);
 
 /* ---- rest_input.c: on a wrong value the call ends with 400, and the fallback is returned ---- */
 

@@ -1,24 +1,34 @@
 /* record_json.c - see record_json.h. */
 #include "broker/front/operations/record_json.h"
 
-#include "common/config.h"
 #include "common/crypto.h"
-
-#include <jansson.h>
 
 enum { HEADERS_MAX = 1000 };
 
 #define NO_BYTES ((struct bytes){NULL, -1})
 
-/* The two members that can hold the same bytes, and what an error calls them. */
-struct field {
-    const char *member, *base64_member, *title;
-};
+/* The members of a record, and then those that only `cairn consume -o json` prints. */
+enum { KEY, VALUE, HEADERS, PARTITION, TIMESTAMP, KEY_BASE64, VALUE_BASE64, TOPIC, OFFSET, RECORD_MEMBERS };
 
-static const struct field key_field = {"key", "key_base64", "key"};
-static const struct field value_field = {"value", "value_base64", "value"};
-static const struct field header_name_field = {"name", "name_base64", "a header's name"};
-static const struct field header_value_field = {"value", "value_base64", "a header's value"};
+/* A header's members have the places of the key and the value. */
+enum { NAME = KEY, NAME_BASE64 = KEY_BASE64 };
+
+#define MEMBER(name)           \
+    {                          \
+        name, sizeof(name) - 1 \
+    }
+
+static const struct str record_names[RECORD_MEMBERS] = {
+    MEMBER("key"),        MEMBER("value"),        MEMBER("headers"), MEMBER("partition"), MEMBER("timestamp"),
+    MEMBER("key_base64"), MEMBER("value_base64"), MEMBER("topic"),   MEMBER("offset")};
+static const struct str header_names[RECORD_MEMBERS] = {[NAME] = MEMBER("name"),
+                                                        [VALUE] = MEMBER("value"),
+                                                        [NAME_BASE64] = MEMBER("name_base64"),
+                                                        [VALUE_BASE64] = MEMBER("value_base64")};
+
+struct members {
+    const struct doc *given[RECORD_MEMBERS]; /* NULL: the member is missing or null. */
+};
 
 /* The first error is kept, so a function can read all of its input before anyone looks at it. */
 #define REJECT(reader, ...) \
@@ -26,71 +36,82 @@ static const struct field header_value_field = {"value", "value_base64", "a head
 
 /* ---- members ---- */
 
-static json_t *member_of(const json_t *object, const char *name)
+static const char *list_names(const struct record_json *reader, const struct str *names, int count)
 {
-    json_t *value = json_object_get(object, name);
-    return json_is_null(value) ? NULL : value;
+    struct buf list = {0};
+    for (int i = 0; i < count; i++)
+        if (names[i].size)
+            buf_printf(&list, "%s%s", list.size ? "," : "", names[i].data);
+
+    const char *text = arena_str(reader->arena, buf_text(&list)).data;
+    buf_free(&list);
+    return text;
 }
 
-static void allow_members(struct record_json *reader, json_t *object, const char *names)
+static struct members read_members(struct record_json *reader, const struct doc *object,
+                                   const struct str *names)
 {
-    if (!json_is_object(object))
-        REJECT(reader, "expected a JSON object with these members: %s", names);
+    struct members members = {0};
+    int count = reader->accepts_consumed ? RECORD_MEMBERS : KEY_BASE64;
+    if (object->kind != DOC_OBJECT)
+        REJECT(reader, "expected a JSON object with these members: %s", list_names(reader, names, count));
 
-    for (void *at = json_object_iter(object); at && !reader->error.size;
-         at = json_object_iter_next(object, at)) {
-        const char *key = json_object_iter_key(at);
-        reader->has_unknown_member = !list_has(names, str_of(key));
+    for (uint32_t i = 0; i < object->count && !reader->error.size; i++) {
+        const struct doc *member = &object->items[i];
+        int index = 0;
+        while (index < count && !(names[index].size && str_eq(member->name, names[index])))
+            index++;
+
+        reader->has_unknown_member = index == count;
         if (reader->has_unknown_member)
-            REJECT(reader, "unknown member \"%.100s\"; the members are: %s", key, names);
+            REJECT(reader, "unknown member \"%.100s\"; the members are: %s", member->name.data,
+                   list_names(reader, names, count));
+        else if (member->kind != DOC_NULL)
+            members.given[index] = member;
     }
+    return members;
 }
 
-static void read_number(struct record_json *reader, const json_t *object, const char *name, int64_t max,
-                        int64_t *number)
+static void read_number(struct record_json *reader, const struct doc *member, int64_t max, int64_t *number)
 {
-    const json_t *value = member_of(object, name);
-    if (json_is_integer(value) && json_integer_value(value) >= 0 && json_integer_value(value) <= max)
-        *number = json_integer_value(value);
-    else if (value)
-        REJECT(reader, "%s must be a whole number from 0 to %lld", name, (long long)max);
+    int64_t given;
+    if (doc_int64(member, &given) && given >= 0 && given <= max)
+        *number = given;
+    else if (member)
+        REJECT(reader, "%s must be a whole number from 0 to %lld", member->name.data, (long long)max);
 }
 
-static void read_timestamp(struct record_json *reader, const json_t *object)
+static void read_timestamp(struct record_json *reader, const struct doc *member)
 {
     const int64_t exact_in_json = ((int64_t)1 << 53) - 1;
-    const json_t *value = member_of(object, "timestamp");
     if (!reader->accepts_consumed)
-        read_number(reader, object, "timestamp", exact_in_json, &reader->record.timestamp);
-    else if (json_is_integer(value))
-        reader->record.timestamp = json_integer_value(value);
-    else if (value)
+        read_number(reader, member, exact_in_json, &reader->record.timestamp);
+    else if (member && !doc_int64(member, &reader->record.timestamp))
         REJECT(reader, "timestamp must be a whole number of milliseconds since 1970, such as 1767225600000");
 }
 
 /* ---- bytes ---- */
 
-static struct bytes decode(struct record_json *reader, const json_t *string, const char *title)
+static struct bytes decode(struct record_json *reader, const struct doc *string, const char *title)
 {
-    size_t size, cap = json_string_length(string);
+    size_t size, cap = (size_t)string->text.size;
     uint8_t *data = arena_alloc(reader->arena, cap + 1);
-    if (json_is_string(string) &&
-        base64_read((struct str){json_string_value(string), (int32_t)cap}, data, cap, &size))
+    if (string->kind == DOC_STRING && base64_read(string->text, data, cap, &size))
         return (struct bytes){data, (int32_t)size};
 
     REJECT(reader, "%s is not valid base64 with padding", title);
     return NO_BYTES;
 }
 
-static struct bytes read_bytes(struct record_json *reader, const json_t *value, const char *title)
+static struct bytes read_bytes(struct record_json *reader, const struct doc *value, const char *title)
 {
-    if (!value || json_is_null(value))
+    if (!value || value->kind == DOC_NULL)
         return NO_BYTES;
-    if (json_is_string(value))
-        return (struct bytes){(const uint8_t *)json_string_value(value), (int32_t)json_string_length(value)};
+    if (value->kind == DOC_STRING)
+        return (struct bytes){(const uint8_t *)value->text.data, value->text.size};
 
-    const json_t *encoded = json_object_get(value, "base64");
-    if (json_is_string(encoded) && json_object_size(value) == 1)
+    const struct doc *encoded = doc_get(value, "base64");
+    if (doc_is(encoded, DOC_STRING) && value->count == 1)
         return decode(reader, encoded, title);
 
     REJECT(reader, "%s must be a string, {\"base64\": \"...\"} or null; put a JSON document into a string",
@@ -98,76 +119,73 @@ static struct bytes read_bytes(struct record_json *reader, const json_t *value, 
     return NO_BYTES;
 }
 
-static struct bytes read_field(struct record_json *reader, const json_t *object, const struct field *field)
+/* Reads KEY or VALUE, which either of two members may hold. An error calls it `title`. */
+static struct bytes read_field(struct record_json *reader, const struct members *members, int index,
+                               const char *title)
 {
-    const json_t *plain = member_of(object, field->member),
-                 *encoded = member_of(object, field->base64_member);
+    const struct doc *plain = members->given[index], *encoded = members->given[KEY_BASE64 + index];
     if (plain && encoded)
-        REJECT(reader, "%s is given twice; leave out \"%s\" or \"%s\"", field->title, field->member,
-               field->base64_member);
+        REJECT(reader, "%s is given twice; leave out \"%s\" or \"%s\"", title, plain->name.data,
+               encoded->name.data);
 
-    return encoded ? decode(reader, encoded, field->title) : read_bytes(reader, plain, field->title);
+    return encoded ? decode(reader, encoded, title) : read_bytes(reader, plain, title);
 }
 
 /* ---- headers ---- */
 
-static struct record_header read_header(struct record_json *reader, json_t *header)
+static struct record_header read_header(struct record_json *reader, const struct doc *header)
 {
-    allow_members(reader, header,
-                  reader->accepts_consumed ? "name,value,name_base64,value_base64" : "name,value");
-    const json_t *given = json_object_get(header, "name");
-    if (!json_is_string(given) && !json_is_object(given) && !member_of(header, "name_base64"))
+    const struct members members = read_members(reader, header, header_names);
+    const struct doc *given = members.given[NAME];
+    if (!doc_is(given, DOC_STRING) && !doc_is(given, DOC_OBJECT) && !members.given[NAME_BASE64])
         REJECT(reader, "a header needs a string \"name\"");
 
-    struct bytes name = read_field(reader, header, &header_name_field);
-    struct bytes value = read_field(reader, header, &header_value_field);
+    struct bytes name = read_field(reader, &members, NAME, "a header's name");
+    struct bytes value = read_field(reader, &members, VALUE, "a header's value");
     return (struct record_header){{(const char *)name.data, name.size}, value};
 }
 
-static void read_headers(struct record_json *reader, json_t *given)
+static void read_headers(struct record_json *reader, const struct doc *given)
 {
-    size_t count = json_array_size(given) + json_object_size(given);
-    bool is_collection = json_is_array(given) || json_is_object(given);
-    if (!reader->accepts_consumed && (!is_collection || count > HEADERS_MAX))
+    bool is_collection = given->kind == DOC_ARRAY || given->kind == DOC_OBJECT;
+    if (!reader->accepts_consumed && (!is_collection || given->count > HEADERS_MAX))
         REJECT(reader, "headers must be a list or an object, with at most %d entries", HEADERS_MAX);
     if (!is_collection)
         REJECT(reader, "headers must be a list or an object");
     if (reader->error.size)
         return;
 
-    struct record_header *next = arena_alloc(reader->arena, (count + 1) * sizeof *next);
-    reader->record.headers = next;
-    reader->record.header_count = (int32_t)count;
+    struct record_header *headers = arena_alloc(reader->arena, given->count * sizeof *headers);
+    reader->record.headers = headers;
+    reader->record.header_count = (int32_t)given->count;
 
-    for (size_t i = 0; i < json_array_size(given); i++)
-        *next++ = read_header(reader, json_array_get(given, i));
-    for (void *at = json_object_iter(given); at; at = json_object_iter_next(given, at))
-        *next++ =
-            (struct record_header){str_of(json_object_iter_key(at)),
-                                   read_bytes(reader, json_object_iter_value(at), header_value_field.title)};
+    for (uint32_t i = 0; i < given->count; i++) {
+        const struct doc *item = &given->items[i];
+        if (given->kind == DOC_ARRAY)
+            headers[i] = read_header(reader, item);
+        else
+            headers[i] = (struct record_header){item->name, read_bytes(reader, item, "a header's value")};
+    }
 }
 
 /* ---- the record ---- */
 
-#define MEMBERS "key,value,headers,partition,timestamp"
-
-bool record_json_read(struct record_json *reader, json_t *object)
+bool record_json_read(struct record_json *reader, const struct doc *object)
 {
     verify(reader->error.size == 0);
     verify(reader->record.header_count == 0);
-    allow_members(reader, object,
-                  reader->accepts_consumed ? MEMBERS ",key_base64,value_base64,topic,offset" : MEMBERS);
-    if (json_object_size(object) == 0)
+    const struct members members = read_members(reader, object, record_names);
+    if (object->count == 0)
         REJECT(reader, "a record needs a member, such as \"value\"");
 
-    read_timestamp(reader, object);
-    reader->record.key = read_field(reader, object, &key_field);
-    reader->record.value = read_field(reader, object, &value_field);
-    if (member_of(object, "headers"))
-        read_headers(reader, member_of(object, "headers"));
+    read_timestamp(reader, members.given[TIMESTAMP]);
+    reader->record.key = read_field(reader, &members, KEY, "key");
+    reader->record.value = read_field(reader, &members, VALUE, "value");
+    if (members.given[HEADERS])
+        read_headers(reader, members.given[HEADERS]);
 
     int64_t partition = reader->partition;
-    read_number(reader, object, "partition", INT32_MAX, &partition);
+    read_number(reader, members.given[PARTITION], INT32_MAX, &partition);
     reader->partition = (int32_t)partition;
     return reader->error.size == 0;
 }

@@ -9,10 +9,8 @@
 #ifndef BROKER_OPERATIONS_RECORD_JSON_H
 #define BROKER_OPERATIONS_RECORD_JSON_H
 
-#include "common/arena.h"
+#include "broker/base/schema/json_doc.h"
 #include "protocol/record_batch.h"
-
-struct json_t;
 
 struct record_json {
     struct arena *arena; /* It receives decoded bytes, the list of headers and the error. */
@@ -30,7 +28,7 @@ struct record_json {
     bool has_unknown_member; /* The error is about a member that no record has. */
 };
 
-/* Returns false if the object is no record, and `error` says why. */
-NODISCARD bool record_json_read(struct record_json *reader, struct json_t *object);
+/* Returns false if the object is no record, and `error` says why. It does not use `object->sorted`. */
+NODISCARD bool record_json_read(struct record_json *reader, const struct doc *object);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "broker/base/schema/schema_id.h"
 #include "broker/tools/cli/registry_client.h"
+#include "broker/tools/cli/schema_file.h"
 #include "common/printable.h"
 
 #include <stdio.h>
@@ -10,15 +11,19 @@
 
 enum { KEY, VALUE, FIELDS, NAME_SIZE = 32 };
 
-static const char *const FIELD_NAMES[FIELDS] = {"key", "value"};
+static const struct str FIELD_NAMES[FIELDS] = {{"key", sizeof "key" - 1}, {"value", sizeof "value" - 1}};
 static const char *const HEADER_NAMES[FIELDS] = {SCHEMA_KEY_HEADER, SCHEMA_VALUE_HEADER};
 
 struct field {
     struct schema_choice choice; /* Its subject is null if the field is not encoded. */
     struct str message;          /* From the arguments. */
-    struct str line_message;     /* From the JSON line that is being read. */
     bool is_protobuf;
     struct schema_result result;
+
+    /* These are from the JSON line that is being read. */
+    struct str line_message;
+    const struct doc *line_value; /* NULL: the record's own bytes are the JSON to encode. */
+    struct doc held;              /* A member that `line_value` may point to. */
 };
 
 struct encoder {
@@ -70,8 +75,11 @@ static void fix_version(struct encoder *encoder, struct field *field)
     int64_t version = 0;
     client_expect(doc_int64(doc_get(reply.json, "version"), &version));
     choice->version = (int32_t)version;
-    field->is_protobuf =
-        str_is(doc_string(doc_get(reply.json, "schemaType")), schema_type_name(SCHEMA_PROTOBUF));
+
+    struct str type = doc_string(doc_get(reply.json, "schemaType"));
+    field->is_protobuf = str_is(type, schema_type_name(SCHEMA_PROTOBUF));
+    if (type.size < 0 || str_is(type, schema_type_name(SCHEMA_AVRO)))
+        schema_file_warn_of_avro(choice->subject.data, doc_string(doc_get(reply.json, "schema")));
 }
 
 struct encoder *encoder_new(const struct args *args)
@@ -112,12 +120,13 @@ void encoder_free(struct encoder *encoder)
 static bool encode(struct encoder *encoder, int index, struct bytes *bytes, struct buf *error)
 {
     struct field *field = &encoder->fields[index];
-    if (!is_encoded(field) || bytes->size < 0)
+    if (!is_encoded(field) || (bytes->size < 0 && !field->line_value))
         return true;
 
     bool line_chooses = str_empty(field->message) && field->is_protobuf;
     const struct schema_input input = {{(const char *)bytes->data, bytes->size},
-                                       line_chooses ? field->line_message : field->message};
+                                       line_chooses ? field->line_message : field->message,
+                                       field->line_value};
     enum schema_outcome outcome;
     while ((outcome = schema_cache_encode(encoder->cache, &field->choice, &input, &field->result)) ==
            SCHEMA_WANTED)
@@ -128,7 +137,7 @@ static bool encode(struct encoder *encoder, int index, struct bytes *bytes, stru
         return true;
     }
 
-    buf_printf(error, "cannot encode the %s by version %d of subject ", FIELD_NAMES[index],
+    buf_printf(error, "cannot encode the %s by version %d of subject ", FIELD_NAMES[index].data,
                field->choice.version);
     printable_put(error, field->choice.subject);
     buf_printf(error, ": ");
@@ -143,75 +152,66 @@ bool encoder_run(struct encoder *encoder, struct record_data *record, struct buf
 
 /* ---- JSON lines ---- */
 
-static bool is_named(const struct doc *member, int index, const char *suffix)
+/* Returns what follows "key" or "value" in the member's name, or null if that begins otherwise. */
+static struct str suffix_of(const struct doc *member, int index)
 {
-    char name[NAME_SIZE];
-    snprintf(name, sizeof name, "%s%s", FIELD_NAMES[index], suffix);
-    return str_is(member->name, name);
+    struct str name = member->name, prefix = FIELD_NAMES[index];
+    bool is_about_field = name.size >= prefix.size && str_eq((struct str){name.data, prefix.size}, prefix);
+    return is_about_field ? (struct str){name.data + prefix.size, name.size - prefix.size} : STR_NULL;
 }
 
-static const struct doc *decoded_of(const struct doc *object, int index)
+/* Notes what `cairn consume --decode` has added about the field. Returns false for any other member. */
+static bool take_addition(struct field *field, const struct doc *member, struct str suffix)
 {
-    return doc_get(object, index == KEY ? "key_decoded" : "value_decoded");
-}
-
-static void put_name(struct buf *out, struct str name)
-{
-    if (out->size > 1)
-        buf_put_u8(out, ',');
-    doc_print_string(name, out);
-    buf_put_u8(out, ':');
-}
-
-static void put_as_text(struct buf *out, int index, const struct doc *value)
-{
-    struct buf text = {0};
-    doc_print(value, DOC_AS_WRITTEN, &text);
-
-    put_name(out, str_of(FIELD_NAMES[index]));
-    doc_print_string(buf_text(&text), out);
-    buf_free(&text);
-}
-
-/* Returns false if the member is not about this field, or needs no change. */
-static bool put_field_member(const struct encoder *encoder, int index, const struct doc *object,
-                             const struct doc *member, struct buf *out)
-{
-    bool encodes = is_encoded(&encoder->fields[index]);
-    if (encodes && member == decoded_of(object, index)) {
-        put_as_text(out, index, member);
-        return true;
-    }
-    if (is_named(member, index, "_decoded") || is_named(member, index, "_schema_id") ||
-        is_named(member, index, "_decode_error") || is_named(member, index, "_message"))
-        return true;
-
-    bool is_plain = is_named(member, index, "");
-    if (!encodes || (!is_plain && !is_named(member, index, "_base64")))
-        return false;
-    if (decoded_of(object, index))
-        return true;
-    if (!is_plain || member->kind == DOC_STRING || member->kind == DOC_NULL)
+    if (suffix.size <= 0)
         return false;
 
-    put_as_text(out, index, member);
+    if (str_is(suffix, "_decoded"))
+        field->line_value = is_encoded(field) ? member : NULL;
+    else if (str_is(suffix, "_message"))
+        field->line_message = doc_string(member);
+    else
+        return str_is(suffix, "_schema_id") || str_is(suffix, "_decode_error");
     return true;
 }
 
-/* Writes the line as json_line_read() takes it, with the JSON to encode in strings. */
-static void put_plain_line(const struct encoder *encoder, const struct doc *object, struct buf *out)
+/* A key or value that is decoded, or is JSON outside a string, is encoded without being parsed again. */
+static void take_value(struct field *field, struct doc *member, struct str suffix)
 {
-    buf_put_u8(out, '{');
-    for (uint32_t i = 0; i < object->count; i++) {
-        const struct doc *member = &object->items[i];
-        if (put_field_member(encoder, KEY, object, member, out) ||
-            put_field_member(encoder, VALUE, object, member, out))
-            continue;
+    bool is_plain = suffix.size == 0;
+    bool is_json = is_plain && member->kind != DOC_STRING && member->kind != DOC_NULL;
+    bool is_replaced = field->line_value && (is_plain || str_is(suffix, "_base64"));
+    if (!is_encoded(field) || !(is_json || is_replaced))
+        return;
 
-        put_name(out, member->name);
-        doc_print(member, DOC_AS_WRITTEN, out);
+    if (!is_replaced) {
+        field->held = *member;
+        field->line_value = &field->held;
     }
-    buf_put_u8(out, '}');
+    member->kind = DOC_NULL;
+}
+
+/* Returns the line as json_line_take() reads it, without what the fields have taken. */
+static struct doc take_members(struct encoder *encoder, struct json_line *line)
+{
+    const struct doc *tree = line->tree;
+    struct doc *kept = arena_alloc(&line->arena, (tree->count + 1) * sizeof *kept);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < tree->count; i++) {
+        const struct doc *member = &tree->items[i];
+        if (!take_addition(&encoder->fields[KEY], member, suffix_of(member, KEY)) &&
+            !take_addition(&encoder->fields[VALUE], member, suffix_of(member, VALUE)))
+            kept[count++] = *member;
+    }
+
+    for (uint32_t i = 0; i < count; i++)
+        for (int index = 0; index < FIELDS; index++)
+            take_value(&encoder->fields[index], &kept[i], suffix_of(&kept[i], index));
+
+    /* A decoded key or value is enough for a record. */
+    if (!count && (encoder->fields[KEY].line_value || encoder->fields[VALUE].line_value))
+        kept[count++] = (struct doc){.kind = DOC_NULL, .name = FIELD_NAMES[VALUE]};
+    return (struct doc){.kind = DOC_OBJECT, .count = count, .items = kept};
 }
 
 /* Such a header would take precedence over the schema id in the new key or value. */
@@ -239,26 +239,19 @@ static void drop_schema_headers(const struct encoder *encoder, struct json_line 
 bool encoder_read_line(struct encoder *encoder, struct json_line *line, struct str text, int64_t now_ms,
                        struct buf *error)
 {
-    struct arena arena = {0};
-    struct buf plain = {0}, ignored = {0};
-    enum err err;
-    const struct doc *object = doc_parse(text, DOC_STRICT, &arena, &err, &ignored);
-    if (doc_is(object, DOC_OBJECT))
-        put_plain_line(encoder, object, &plain);
+    if (!json_line_parse(line, text, DOC_STRICT, error))
+        return false;
 
-    /* json_line_read() explains what is wrong with a line that is no object. */
-    bool is_read = json_line_read(line, plain.size ? buf_text(&plain) : text, now_ms, error);
-    buf_free(&plain);
-    buf_free(&ignored);
-
+    const struct doc object = take_members(encoder, line);
+    bool is_read = json_line_take(line, &object, now_ms, error);
     if (is_read) {
-        encoder->fields[KEY].line_message = doc_string(doc_get(object, "key_message"));
-        encoder->fields[VALUE].line_message = doc_string(doc_get(object, "value_message"));
         drop_schema_headers(encoder, line);
         is_read = encoder_run(encoder, &line->record, error);
     }
 
-    encoder->fields[KEY].line_message = encoder->fields[VALUE].line_message = STR_NULL;
-    arena_free(&arena);
+    for (int index = 0; index < FIELDS; index++) {
+        encoder->fields[index].line_message = STR_NULL;
+        encoder->fields[index].line_value = NULL;
+    }
     return is_read;
 }

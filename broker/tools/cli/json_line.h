@@ -15,7 +15,7 @@ void json_line_put(struct buf *out, const char *topic, int32_t partition, const 
 struct json_line {
     struct record_data record;
     int32_t partition; /* It is -1 if the line names none. */
-    struct json_t *tree;
+    const struct doc *tree;
     struct arena arena;
 };
 
@@ -25,5 +25,11 @@ struct json_line {
  */
 NODISCARD bool json_line_read(struct json_line *line, struct str text, int64_t now_ms, struct buf *error);
 void json_line_free(struct json_line *line);
+
+/* The two steps of json_line_read(), for a caller that reads a changed copy of the tree as `object`. */
+NODISCARD bool json_line_parse(struct json_line *line, struct str text, enum doc_syntax syntax,
+                               struct buf *error);
+NODISCARD bool json_line_take(struct json_line *line, const struct doc *object, int64_t now_ms,
+                              struct buf *error);
 
 #endif

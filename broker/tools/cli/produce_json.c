@@ -4,7 +4,6 @@
 #include "broker/tools/cli/encoder.h"
 #include "broker/tools/cli/topic_times.h"
 
-#include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -148,8 +147,9 @@ static bool require_partition(struct json_load *load, int32_t partition)
  */
 static bool match_source(struct json_load *load)
 {
-    const char *name = json_string_value(json_object_get(load->line.tree, "topic"));
-    if (!name || load->knows_source || !load->may_grow)
+    bool is_wanted = load->may_grow && !load->knows_source;
+    const char *name = is_wanted ? doc_string(doc_get(load->line.tree, "topic")).data : NULL;
+    if (!name)
         return true;
 
     struct arena arena = {0};

@@ -1,7 +1,7 @@
 /* schema_file.c - see schema_file.h. */
 #include "broker/tools/cli/schema_file.h"
 
-#include "broker/base/schema/json_doc.h"
+#include "broker/base/schema/avro_logical.h"
 #include "broker/tools/cli/text_file.h"
 #include "broker/tools/client/terminal.h"
 #include "common/utf8.h"
@@ -23,15 +23,17 @@ bool schema_file_type(const struct args *args, const char *path, enum schema_typ
     }
 
     /* Avro schemas are often saved as .json too, so that extension says nothing. */
-    *type = text_ends_with(path, ".proto") ? SCHEMA_PROTOBUF : SCHEMA_AVRO;
-    return *type == SCHEMA_PROTOBUF || text_ends_with(path, ".avsc");
+    const char *dot = strrchr(path, '.');
+    struct str extension = str_of(dot ? dot : "");
+    *type = str_is_any_case(extension, ".proto") ? SCHEMA_PROTOBUF : SCHEMA_AVRO;
+    return *type == SCHEMA_PROTOBUF || str_is_any_case(extension, ".avsc");
 }
 
 static void require_utf8(const char *path, struct str text)
 {
     int line = 1;
     for (int32_t at = 0, size; at < text.size; at += size) {
-        line += text.data[at] == '\n';
+        line += text.data[at] == '\n' || (text.data[at] == '\r' && text.data[at + 1] != '\n');
         size = utf8_size((struct str){text.data + at, text.size - at});
         if (size == 0) {
             fprintf(stderr, "cairn: %s: line %d is not UTF-8; save the file as UTF-8\n", terminal_name(path),
@@ -57,11 +59,6 @@ static struct str read_text(const char *path, struct arena *arena)
         exit(1);
     }
 
-    /* A comment of Protobuf ends only at an LF, so after a lone CR it would hide the rest of the file. */
-    for (char *at = (char *)text.data; (at = strchr(at, '\r')); at++)
-        if (at[1] != '\n')
-            *at = '\n';
-
     require_utf8(path, text);
     return text;
 }
@@ -83,6 +80,19 @@ static void put_reference(const char *text, struct buf *body)
                (long long)arg_number("the version in --reference", colon + 1, 1, INT32_MAX));
 }
 
+static void warn(const void *context, struct str warning)
+{
+    fprintf(stderr, "cairn: warning: %s: %.*s\n", terminal_name(context), STR_ARG(warning));
+}
+
+void schema_file_warn_of_avro(const char *name, struct str text)
+{
+    struct arena arena = {0};
+    struct doc_error error;
+    avro_logical_each_ignored(doc_read(text, DOC_WITH_COMMENTS, &arena, &error), warn, name);
+    arena_free(&arena);
+}
+
 void schema_file_put_body(const struct args *args, const char *path, enum schema_type type, struct buf *body)
 {
     buf_printf(body, "{\"schemaType\":\"%s\",\"references\":[", schema_type_name(type));
@@ -94,8 +104,12 @@ void schema_file_put_body(const struct args *args, const char *path, enum schema
     }
 
     struct arena arena = {0};
+    struct str text = read_text(path, &arena);
+    if (type == SCHEMA_AVRO)
+        schema_file_warn_of_avro(path, text);
+
     buf_printf(body, "],\"schema\":");
-    doc_print_string(read_text(path, &arena), body);
+    doc_print_string(text, body);
     buf_put_u8(body, '}');
     arena_free(&arena);
 }

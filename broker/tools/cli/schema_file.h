@@ -14,4 +14,7 @@ bool schema_file_type(const struct args *args, const char *path, enum schema_typ
 /* Reads the file, where "-" is the standard input, and each --reference. Ends the command if one is wrong. */
 void schema_file_put_body(const struct args *args, const char *path, enum schema_type type, struct buf *body);
 
+/* Warns of each logical type in an Avro schema that has no effect. `name` is that of the file or subject. */
+void schema_file_warn_of_avro(const char *name, struct str text);
+
 #endif

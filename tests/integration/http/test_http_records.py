@@ -104,6 +104,27 @@ def test_bad_input_is_rejected_and_writes_nothing(shared):
     create(shared, "other", 2).get(path("other", cursor=cursor), 409)
 
 
+def test_records_beyond_one_batch_are_split_and_keep_their_order(shared):
+    api, sent = create(shared, "split", 2), [f"{n:05}" + "x" * 145 for n in range(10000)]
+    places = api.post(path("split", partition=1), {"records": [{"value": value} for value in sent]})["records"]
+    assert places == [{"partition": 1, "offset": n} for n in range(10000)]
+    assert [record["value"] for record in read_pages(shared, "split", limit=5000)] == sent
+
+
+def test_a_failed_batch_ends_its_partition_and_no_other(shared):
+    api = create(shared, "rounds", 3, max_message_bytes=1000, cleanup_policy="compact")
+    records = [{"partition": n % 3, "key": str(n), "value": "x" * 400} for n in range(18)]
+    del records[7]["key"]  # The topic refuses the second batch of partition 1.
+    records[14]["value"] *= 3  # No batch holds this record of partition 2.
+
+    places = api.post(path("rounds"), {"records": records}, 207)["records"]
+    assert [place["offset"] for place in places[0::3]] == list(range(6))
+    assert [place.get("error") or place["offset"] for place in places[1::3]] == [0, 1] + ["INVALID_RECORD"] * 4
+    assert [place.get("error") for place in places[2::3]] == ["MESSAGE_TOO_LARGE"] * 6
+    assert sorted(int(record["key"]) for record in read_pages(shared, "rounds")) == [0, 1, 3, 4, 6, 9, 12, 15]
+    assert "record 2 takes" in api.post(path("rounds"), {"records": [records[2], records[14]]}, 413)["error"]["message"]
+
+
 def take(events, count):
     """The next values of a tail, and its cursor after them."""
     found = []

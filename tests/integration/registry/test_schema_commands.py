@@ -125,6 +125,54 @@ def test_files_of_all_editors_are_the_same_schema(case, name):
         assert case.register(name, variant) == first
 
 
+@pytest.mark.parametrize("name", ["order.avsc", "order.proto"])
+def test_an_extension_may_have_any_case(case, name):
+    assert case.register(name.upper(), SCHEMAS[name]) == case.register(name, SCHEMAS[name])
+
+
+def test_the_registry_ends_a_protobuf_comment_at_a_lone_cr(case, shared):
+    text = SCHEMAS["order.proto"].replace("1;", "1; // The key.")
+    first = case.register("order.proto", text)
+    body = {"schemaType": "PROTOBUF", "schema": (text + "// End.\n").replace("\n", "\r")}
+    assert shared.registry.ok("POST", f"/subjects/{case.subject}/versions", body)["id"] == first["id"]
+
+
+DECIMAL = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
+
+
+@pytest.mark.parametrize("field, reason", [
+    ({"type": {**DECIMAL, "precision": "10"}}, "whole numbers without quotes"),
+    ({"type": ["null", {**DECIMAL, "scale": 11}]}, "the scale from 0 to the precision"),
+    ({"type": {"type": "array", "items": {**DECIMAL, "type": "fixed", "name": "F", "size": 2}}}, "what the type holds"),
+    ({"type": {"type": "int", "logicalType": "timestamp-millis"}}, "does not define it for this type"),
+    ({"type": {"type": "long", "logicalType": "timestamp_millis"}}, "none with that name"),
+    ({"type": "int", "logicalType": "date"}, "belongs inside"),
+    ({"type": DECIMAL}, None),
+    ({"type": {"type": "fixed", "name": "F", "size": 16, "logicalType": "uuid"}}, None),
+])
+def test_a_logical_type_without_effect_gets_a_warning(case, shared, field, reason):
+    path = case.file("a.avsc", record(ID, {"name": "amount", **field}))
+    runs = [shared.run("schema", command, case.subject, path) for command in ("register", "check")]
+    runs.append(shared.run("produce", case.topic, "--value-subject", case.subject, text=""))
+
+    for done in runs:
+        assert done.returncode == 0, done.stderr
+        warnings = [line for line in done.stderr.splitlines() if "Field 'amount': the logical type" in line]
+        assert [reason in line for line in warnings] == ([True] if reason else [])
+
+
+@pytest.mark.parametrize("name", SCHEMAS)
+@pytest.mark.parametrize("shape, options", [("%s", []), ('{"value": "%s"}', ["--input", "json"]), ('{"value": %s}', ["--input", "json"])])
+def test_an_error_in_a_line_names_no_other_line(case, name, shape, options):
+    case.register(name, SCHEMAS[name], *(["--type", "json"] if name.endswith(".json") else []))
+    lines = ['{"id": 1, "note": ""}', '{"id": 2, "note": x}']
+    text = "".join(shape % (line.replace('"', '\\"') if '"%s"' in shape else line) + "\n" for line in lines)
+
+    said = case.produce(text, "--value-subject", case.subject, *options, status=1)
+    cause = next(line for line in said.splitlines() if "a value is expected" in line)
+    assert cause.startswith("cairn: line 2: ") and "line 1" not in cause and "at column" in cause
+
+
 def test_wrong_files_and_options_are_explained(case, shared):
     def refusal(name, content, *options, status=1):
         return shared.cairn("schema", "register", case.subject, case.file(name, content), *options, status=status)

@@ -82,7 +82,7 @@ Test(avro_schema, has_the_full_name_of_a_named_type)
 Test(avro_schema, says_what_is_wrong_and_where)
 {
     static const struct two_texts cases[] = {
-        {"{'type':", "Invalid JSON in line 1"},
+        {"{'type':", "Invalid JSON at column 9"},
         {"[null]", "write 'null' in quotes"},
         {"{'type':['int']}", "needs a string 'type'"},
         {"{'type':'map'}", "The map needs 'values'."},

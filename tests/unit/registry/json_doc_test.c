@@ -83,10 +83,10 @@ Test(json_doc, skips_comments_only_if_they_are_allowed)
 {
     cr_expect_str_eq(commented("\xef\xbb\xbf/* \"1 */[1,// 2\r\n\"/* // */\"/***/]// end"),
                      "[1,\"/* // */\"]");
-    cr_expect_str_eq(commented("[1/**/2]"), "Invalid JSON in line 1: ']' expected.");
-    cr_expect_str_eq(commented("/*\n\n*/ [,]"), "Invalid JSON in line 3: unexpected token.");
-    cr_expect_str_eq(commented("1 /*/"), "Invalid JSON in line 1: a comment does not end.");
-    cr_expect_str_eq(strict("[\n// a\n]"), "Invalid JSON in line 2: comments are not allowed.");
+    cr_expect_str_eq(commented("[1/**/2]"), "Invalid JSON at column 7: ',' or ']' is expected.");
+    cr_expect_str_eq(commented("/*\n\n*/ [,]"), "Invalid JSON in line 3 at column 5: a value is expected.");
+    cr_expect_str_eq(commented("1 /*/"), "Invalid JSON at column 3: a comment does not end.");
+    cr_expect_str_eq(strict("[\n// a\n]"), "Invalid JSON in line 2 at column 1: comments are not allowed.");
 }
 
 Test(json_doc, refuses_what_is_not_json)
@@ -97,7 +97,34 @@ Test(json_doc, refuses_what_is_not_json)
                                         "true1", "\"\xff\"", "\"\n\"", "\"\\ud800\"", NULL};
 
     for (size_t i = 0; i < countof(TEXTS); i++)
-        cr_expect(!strncmp(strict(TEXTS[i]), "Invalid JSON in line 1: ", 24), "text %zu", i);
+        cr_expect(!strncmp(strict(TEXTS[i]), "Invalid JSON ", 13), "text %zu", i);
+}
+
+Test(json_doc, names_a_line_only_if_the_text_has_several)
+{
+    cr_expect_str_eq(strict("[\"\xc3\xa9\", x]"), "Invalid JSON at column 7: a value is expected.");
+    cr_expect_str_eq(strict("[x,\n1]"), "Invalid JSON in line 1 at column 2: a value is expected.");
+    cr_expect_str_eq(strict("[1,\r\n2,\r x]"), "Invalid JSON in line 2 at column 5: a value is expected.");
+    cr_expect_str_eq(strict("{\"a\": "), "Invalid JSON at column 7: the text ends too early.");
+}
+
+Test(json_doc, merges_or_refuses_repeated_names_in_objects_of_any_size)
+{
+    for (int count = 1; count < 40; count++) {
+        struct buf twice = {0}, once = {0};
+        for (int i = 0; i < 3 * count; i++)
+            buf_printf(&twice, "%c\"m%d\":%d", i ? ',' : '{', count - i % count, i);
+        for (int i = 0; i < count; i++)
+            buf_printf(&once, "%c\"m%d\":%d", i ? ',' : '{', count - i, 2 * count + i);
+        buf_put_u8(&twice, '}');
+        buf_put_u8(&once, '}');
+
+        const char *given = text_take(&twice), *merged = text_take(&once);
+        cr_expect_str_eq(strict(given), merged);
+        cr_expect_str_eq(reprint(merged, DOC_UNIQUE_NAMES, DOC_AS_WRITTEN), merged);
+        cr_expect(strstr(reprint(given, DOC_UNIQUE_NAMES, DOC_AS_WRITTEN), "a member's name is repeated"));
+        cr_expect_not_null(doc_get(parse(given), "m1"));
+    }
 }
 
 static const char *repeated(const char *first, const char *second, int count)
@@ -117,7 +144,7 @@ Test(json_doc, limits_the_depth_and_the_number_of_values)
     const char *deepest = repeated("[", "]", DOC_DEPTH_MAX - 1);
     cr_expect_str_eq(strict(deepest), deepest);
     cr_expect_str_eq(strict(repeated("[", "]", DOC_DEPTH_MAX)),
-                     "The JSON is nested more than 400 levels deep in line 1.");
+                     "The JSON is nested more than 400 levels deep.");
 
     cr_expect_str_eq(strict(repeated("1,", "", JSON_VALUES_MAX)), "The JSON has more than 250000 values.");
     cr_expect_str_eq(strict(repeated("\"\",", "", JSON_VALUES_MAX)), "The JSON has more than 250000 values.");

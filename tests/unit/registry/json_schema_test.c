@@ -190,7 +190,7 @@ Test(json_schema, resolves_a_name_among_the_references_of_its_own_document_first
         &(struct schema_reference){STR("n.json"), &(struct schema_source){SCHEMA_JSON, STR("{"), NULL, 0}};
     source.reference_count = 1;
     cr_expect(
-        strstr(source_error(&source, ERR_INVALID), "In the reference \"n.json\": Invalid JSON in line 1"));
+        strstr(source_error(&source, ERR_INVALID), "In the reference \"n.json\": Invalid JSON at column"));
 }
 
 Test(json_schema, validates_each_keyword)
@@ -254,7 +254,7 @@ Test(json_schema, decodes_without_validating)
     cr_expect_str_eq(text_take(&out), quoted("{'b':1.10,'a':1e400}").data);
 
     cr_expect_eq(schema_decode(schema, STR("{} x"), &out, &why), ERR_INVALID);
-    cr_expect_str_eq(text_take(&why), "Invalid JSON in line 1: end of file expected.");
+    cr_expect_str_eq(text_take(&why), "Invalid JSON at column 4: more text follows the value.");
     cr_expect_eq(schema_decode(schema, (struct str){"", SCHEMA_DECODED_MAX + 1}, &out, &why), ERR_LIMIT);
     cr_expect_str_eq(text_take(&why), "The record has 16777217 bytes, and the limit is 16777216.");
     schema_free(schema);

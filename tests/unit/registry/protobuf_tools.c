@@ -116,8 +116,8 @@ const char *protobuf_decode(const struct schema *schema, const char *hex)
 const char *protobuf_encode(const struct schema *schema, const char *message, const char *json)
 {
     struct buf payload = {0}, hex = {0}, why = {0};
-    enum err err =
-        schema_encode(schema, &(struct schema_input){str_of(json), str_of(message)}, &payload, &why);
+    enum err err = schema_encode(
+        schema, &(struct schema_input){.json = str_of(json), .message = str_of(message)}, &payload, &why);
     for (size_t i = 0; i < payload.size; i++)
         buf_printf(&hex, "%02x", payload.data[i]);
 

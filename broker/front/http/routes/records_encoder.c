@@ -1,8 +1,6 @@
 /* records_encoder.c - see records_encoder.h. */
 #include "broker/front/http/routes/records_encoder.h"
 
-#include <jansson.h>
-
 enum { KEY, VALUE, FIELDS };
 enum {
     ENCODED_BYTES_MAX = 16 * 1024 * 1024
@@ -24,7 +22,8 @@ static enum schema_outcome encode_field(struct records_encoder *encoder, const s
         return SCHEMA_ABSENT;
 
     struct schema_result *result = &encoder->job.result;
-    const struct schema_input input = {{(const char *)bytes->data, bytes->size}, field->message};
+    const struct schema_input input = {.json = {(const char *)bytes->data, bytes->size},
+                                       .message = field->message};
     enum schema_outcome outcome = schema_cache_encode(encoder->job.cache, &field->choice, &input, result);
     if (outcome != SCHEMA_DONE)
         return outcome;
@@ -87,7 +86,6 @@ bool records_encoder_step(struct rest_call *call, struct records_encoder *encode
 static void destroy(struct schema_job *job)
 {
     struct records_encoder *encoder = container_of(job, struct records_encoder, job);
-    json_decref(encoder->body);
     vec_free(&encoder->records);
     arena_free(&encoder->arena);
     mem_free(encoder);
@@ -115,7 +113,6 @@ struct records_encoder *records_encoder_new(struct rest_call *call)
     struct records_encoder *encoder = mem_alloc(sizeof *encoder);
     *encoder = (struct records_encoder){
         .job = {.work = encode_records, .destroy = destroy, .needs = SCHEMA_JOB_NEEDS_SCHEMAS},
-        .body = json_incref(call->body),
         .fields = {key, value},
     };
 

@@ -15,7 +15,7 @@
 struct records_encoder {
     struct schema_job job; /* First. */
 
-    /* The owner adds the records, which point into the arena and into the call's body. */
+    /* The owner adds the records, which point into the arena. */
     struct arena arena;
     VEC(struct encoder_record {
         struct record_data data;
@@ -24,7 +24,6 @@ struct records_encoder {
     records;
 
     /* Private. */
-    struct json_t *body;
     struct encoder_field {
         struct schema_choice choice; /* Its subject is empty if the field is not encoded. */
         struct str message;

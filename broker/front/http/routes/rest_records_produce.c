@@ -1,60 +1,73 @@
 /*
  * rest_records_produce.c - producing records over HTTP; see openapi/records.json.
  *
- * The records of each partition are one batch, which is written whole or not at all. Produce is sent once,
- * since a retry could write them twice. So it first waits until each leader responds to ListOffsets: a new
+ * The records of each partition are one batch if the topic takes one of that size, and else several. A batch
+ * is written whole or not at all, and is sent only when the one before it is written. Produce is sent once,
+ * since a retry could write records twice. So it first waits until each leader responds to ListOffsets: a new
  * topic or a failover is then a short delay, and not an error.
  */
+#include "broker/base/metadata/settings.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/records_encoder.h"
 #include "broker/front/http/routes/records_offsets.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/front/operations/record_json.h"
+#include "common/minmax.h"
 #include "common/murmur2.h"
 #include "messages.h"
 #include "protocol/list_offsets.h"
 #include "protocol/record_batch.h"
 
-#include <jansson.h>
-
 enum { RECORDS_MAX = 10000, LEADER_WAIT_MS = 5000, RETRY_PAUSE_MS = 50, ACKS_MS = 10000 };
 
 #define INVALID(call, ...) rest_fail(call, 400, "INVALID_REQUEST", __VA_ARGS__)
 
-struct outgoing { /* One partition's batch. */
-    int32_t partition;
+struct outgoing {          /* A batch. */
+    struct outgoing *next; /* The next one of its partition. */
     struct batch_writer writer;
     struct buf batch;
-    struct rest_answer *answer;
-    int16_t error;
-    struct str message;
+    bool is_written;
     int64_t base_offset;
+};
+
+struct target { /* A partition that gets records. */
+    int32_t partition, leader;
+    struct outgoing *first, *last;
+    struct outgoing *due; /* The first batch that is not written. */
+    struct rest_answer *answer;
+    int16_t error; /* It applies to the batch that is due and to all later ones. */
+    struct str message;
 };
 
 struct production {
     struct records_encoder *encoder; /* NULL: no subject is named. */
-    struct offset_lookup *probes;    /* There is one for each batch. */
+    struct offset_lookup *probes;    /* There is one for each target. */
     struct offset_batch *pending_probes;
-    VEC(struct outgoing *) batches;
+    VEC(struct target *) targets;
     struct map by_partition;
     VEC(struct placed {
+        const struct target *target;
         const struct outgoing *batch;
         int32_t delta;
     })
     records;
     int32_t default_partition; /* -1: none. */
     int32_t keyless_partition;
+    int64_t batch_size_max;
     int64_t deadline_ms;
 };
 
 static void production_free(struct rest_call *call)
 {
     struct production *production = call->state;
-    for (size_t i = 0; i < production->batches.count; i++) {
-        buf_free(&production->batches.items[i]->writer.records);
-        buf_free(&production->batches.items[i]->batch);
+    for (size_t i = 0; i < production->targets.count; i++) {
+        for (struct outgoing *batch = production->targets.items[i]->first; batch; batch = batch->next) {
+            buf_free(&batch->writer.records);
+            buf_free(&batch->batch);
+        }
     }
-    vec_free(&production->batches);
+
+    vec_free(&production->targets);
     vec_free(&production->records);
     map_free(&production->by_partition);
     if (production->encoder)
@@ -63,18 +76,52 @@ static void production_free(struct rest_call *call)
 
 /* ---- the body ---- */
 
-static struct outgoing *batch_for(struct rest_call *call, int32_t partition)
+static struct target *target_for(struct rest_call *call, int32_t partition)
 {
     struct production *production = call->state;
-    struct outgoing *batch = map_get_int(&production->by_partition, partition);
-    if (batch)
-        return batch;
-    batch = arena_zalloc(&call->arena, sizeof *batch);
-    batch->partition = partition;
-    batch->error = KE_LEADER_NOT_AVAILABLE;
-    map_put_int(&production->by_partition, partition, batch);
-    vec_push(&production->batches, batch);
-    return batch;
+    struct target *target = map_get_int(&production->by_partition, partition);
+    if (target)
+        return target;
+
+    target = arena_zalloc(&call->arena, sizeof *target);
+    target->partition = partition;
+    target->first = target->last = target->due = arena_zalloc(&call->arena, sizeof *target->first);
+    map_put_int(&production->by_partition, partition, target);
+    vec_push(&production->targets, target);
+    return target;
+}
+
+static int64_t size_of(const struct outgoing *batch)
+{
+    return BATCH_HEADER + (int64_t)batch->writer.records.size;
+}
+
+static void add_to_last_batch(struct rest_call *call, struct target *target, const struct record_data *record)
+{
+    const struct production *production = call->state;
+    struct outgoing *batch = target->last;
+    struct batch_writer before = batch->writer;
+    batch_add(&batch->writer, record);
+    if (size_of(batch) <= production->batch_size_max || target->error)
+        return;
+
+    if (before.count == 0) {
+        target->error = KE_MESSAGE_TOO_LARGE;
+        target->message = arena_printf(&call->arena,
+                                       "record %zu takes %lld bytes, but the topic's max.message.bytes or "
+                                       "segment.bytes is %lld; nothing "
+                                       "was written to partition %d",
+                                       production->records.count + 1, (long long)size_of(batch),
+                                       (long long)production->batch_size_max, target->partition);
+        return;
+    }
+
+    /* The record is taken back, and begins the next batch. */
+    batch->writer.records.size = before.records.size;
+    before.records = batch->writer.records;
+    batch->writer = before;
+    target->last = batch->next = arena_zalloc(&call->arena, sizeof *batch);
+    add_to_last_batch(call, target, record);
 }
 
 static void place_record(struct rest_call *call, const struct topic *topic, const struct record_data *record,
@@ -89,16 +136,18 @@ static void place_record(struct rest_call *call, const struct topic *topic, cons
     if (partition < 0)
         partition = record->key.size >= 0 ? murmur2_partition(record->key, topic->partition_count)
                                           : production->keyless_partition;
-    struct outgoing *batch = batch_for(call, partition);
-    vec_push(&production->records, ((struct placed){batch, batch->writer.count}));
-    batch_add(&batch->writer, record);
+
+    struct target *target = target_for(call, partition);
+    add_to_last_batch(call, target, record);
+    vec_push(&production->records, ((struct placed){target, target->last, target->last->writer.count - 1}));
 }
 
-static void add_record(struct rest_call *call, const struct topic *topic, json_t *given)
+static void add_record(struct rest_call *call, const struct topic *topic, const struct doc *given,
+                       struct arena *arena)
 {
     struct production *production = call->state;
     struct records_encoder *encoder = production->encoder;
-    struct record_json reader = {.arena = encoder ? &encoder->arena : &call->arena,
+    struct record_json reader = {.arena = arena,
                                  .record = {.timestamp = replicas_stamp(call->admin->replicas)},
                                  .partition = production->default_partition};
     if (!record_json_read(&reader, given))
@@ -110,59 +159,74 @@ static void add_record(struct rest_call *call, const struct topic *topic, json_t
         place_record(call, topic, &reader.record, reader.partition);
 }
 
-static void read_records(struct rest_call *call, const struct topic *topic)
+static void read_records(struct rest_call *call, const struct topic *topic, struct arena *arena)
 {
-    json_t *list = json_object_get(call->body, "records");
-    if (!list) {
-        add_record(call, topic, call->body);
+    const struct doc *body = rest_read_doc(call, arena), *list = doc_get(body, "records");
+    if (body && !list)
+        add_record(call, topic, body, arena);
+    if (!list)
         return;
-    }
-    rest_allow_members(call, call->body, "records");
-    if (json_array_size(list) < 1 || json_array_size(list) > RECORDS_MAX)
+
+    if (body->count > 1)
+        INVALID(call, "unknown member \"%.100s\"; the members are: records",
+                body->items[list == body->items].name.data);
+    if (list->kind != DOC_ARRAY || list->count < 1 || list->count > RECORDS_MAX)
         INVALID(call, "records must be a list of 1 to %d records", RECORDS_MAX);
-    for (size_t i = 0; i < json_array_size(list) && !call->ended; i++)
-        add_record(call, topic, json_array_get(list, i));
+    for (uint32_t i = 0; i < list->count && !call->ended; i++)
+        add_record(call, topic, &list->items[i], arena);
 }
 
 /* ---- the response ---- */
 
-static void take_response(struct outgoing *batch)
+static void take_response(struct rest_call *call, struct target *target)
 {
-    const struct produce_response *response = batch->answer->response;
-    batch->error = response ? KE_UNKNOWN_SERVER_ERROR : records_error_of(batch->answer);
+    const struct produce_response *response = target->answer->response;
+    target->error = response ? KE_UNKNOWN_SERVER_ERROR : records_error_of(target->answer);
+    target->answer = NULL;
     if (!response)
-        batch->message = STR("the leader did not respond; the records may have been written");
+        target->message = STR("the leader did not respond; the records may have been written");
+
+    /* The next batch waits until a throttle has ended, as a producer's would. */
+    if (response)
+        call->timeout_ms =
+            max_of(call->timeout_ms, REST_TIMEOUT_MS + 2 * (int64_t)response->throttle_time_ms);
+
     for (int32_t i = 0; response && response->topics.count && i < response->topics.items[0].partitions.count;
          i++) {
         const struct produce_response_partition *result = &response->topics.items[0].partitions.items[i];
-        if (result->index != batch->partition)
+        if (result->index != target->partition)
             continue;
-        batch->error = result->error_code;
-        batch->message = result->error_message;
-        batch->base_offset = result->base_offset;
+        target->error = result->error_code;
+        target->message = arena_str(&call->arena, result->error_message);
+        target->due->base_offset = result->base_offset;
     }
+
+    target->due->is_written = !target->error;
+    if (!target->error)
+        target->due = target->due->next;
 }
 
 static void put_place(struct json_out *out, const struct placed *record)
 {
-    json_out_int(out, "partition", record->batch->partition);
-    json_out_count(out, "offset", record->batch->error ? -1 : record->batch->base_offset + record->delta);
+    const struct outgoing *batch = record->batch;
+    json_out_int(out, "partition", record->target->partition);
+    json_out_count(out, "offset", batch->is_written ? batch->base_offset + record->delta : -1);
 }
 
-static void on_produced(struct rest_call *call)
+static void reply(struct rest_call *call)
 {
     const struct production *production = call->state;
     struct json_out *out = &call->out;
-    size_t failed = 0;
-    for (size_t i = 0; i < production->batches.count; i++) {
-        if (production->batches.items[i]->answer)
-            take_response(production->batches.items[i]);
-        failed += production->batches.items[i]->error != KE_NONE;
+    bool has_written = false, has_failed = false;
+    for (size_t i = 0; i < production->targets.count; i++) {
+        has_written |= production->targets.items[i]->first->is_written;
+        has_failed |= production->targets.items[i]->error != KE_NONE;
     }
-    if (failed == production->batches.count) {
-        rest_fails_with(call, production->batches.items[0]->error, production->batches.items[0]->message);
+    if (!has_written) {
+        rest_fails_with(call, production->targets.items[0]->error, production->targets.items[0]->message);
         return;
     }
+
     json_out_object(out, NULL);
     put_place(out, &production->records.items[0]);
     json_out_array(out, "records");
@@ -170,13 +234,13 @@ static void on_produced(struct rest_call *call)
         const struct placed *record = &production->records.items[i];
         json_out_object(out, NULL);
         put_place(out, record);
-        if (record->batch->error)
-            json_out_text(out, "error", kafka_error_name(record->batch->error));
+        if (!record->batch->is_written)
+            json_out_text(out, "error", kafka_error_name(record->target->error));
         json_out_end(out);
     }
     json_out_end(out);
     json_out_end(out);
-    rest_reply(call, failed ? 207 : 200);
+    rest_reply(call, has_failed ? 207 : 200);
 }
 
 /* ---- the requests ---- */
@@ -193,29 +257,61 @@ static const struct topic *find_topic(struct rest_call *call)
     return topic;
 }
 
-/* All batches for the leader of batch number `first`. */
-static void send_batches(struct rest_call *call, const struct topic *topic, size_t first)
+static bool has_unsent_batch(const struct target *target)
+{
+    return target->due && !target->error && !target->answer;
+}
+
+/* Sends the batches that are due for the leader of target number `first`. */
+static void send_to_leader(struct rest_call *call, size_t first)
 {
     const struct production *production = call->state;
-    struct outgoing *const *batches = production->batches.items;
-    int32_t leader = records_leader(topic, batches[first]->partition);
+    struct target *const *targets = production->targets.items;
+    int32_t leader = targets[first]->leader;
     VEC(struct produce_request_partition) partitions = {0};
-    for (size_t i = first; i < production->batches.count; i++)
-        if (records_leader(topic, batches[i]->partition) == leader) {
-            batch_finish(&batches[i]->writer, &(struct batch_meta)BATCH_META_NONE, &batches[i]->batch);
-            struct records records = {.data = batches[i]->batch.data,
-                                      .size = (int32_t)batches[i]->batch.size};
-            vec_push(&partitions, ((struct produce_request_partition){batches[i]->partition, records}));
+    for (size_t i = first; i < production->targets.count; i++)
+        if (targets[i]->leader == leader && has_unsent_batch(targets[i])) {
+            struct outgoing *due = targets[i]->due;
+            batch_finish(&due->writer, &(struct batch_meta)BATCH_META_NONE, &due->batch);
+            struct records records = {.data = due->batch.data, .size = (int32_t)due->batch.size};
+            vec_push(&partitions, ((struct produce_request_partition){targets[i]->partition, records}));
         }
+
     struct produce_request_topic records = {.name = call->params[0],
                                             .partitions = {partitions.items, (int32_t)partitions.count}};
     const struct produce_request request = {
         .transactional_id = STR_NULL, .acks = -1, .timeout_ms = ACKS_MS, .topics = {&records, 1}};
     struct rest_answer *answer = rest_ask(call, leader, API_PRODUCE, 12, &request);
-    for (size_t i = first; i < production->batches.count; i++)
-        if (records_leader(topic, batches[i]->partition) == leader)
-            batches[i]->answer = answer;
+    for (size_t i = first; i < production->targets.count; i++)
+        if (targets[i]->leader == leader && has_unsent_batch(targets[i]))
+            targets[i]->answer = answer;
     vec_free(&partitions);
+}
+
+/*
+ * A partition's later batches go to the same broker as its first. So nothing ends the call with an error of
+ * its own after records have been written.
+ */
+static void send_batches(struct rest_call *call)
+{
+    const struct production *production = call->state;
+    for (size_t i = 0; i < production->targets.count; i++)
+        if (production->targets.items[i]->answer)
+            take_response(call, production->targets.items[i]);
+    rest_forget_answers(call);
+
+    bool has_sent = false;
+    for (size_t i = 0; i < production->targets.count; i++) {
+        if (has_unsent_batch(production->targets.items[i])) {
+            send_to_leader(call, i);
+            has_sent = true;
+        }
+    }
+
+    if (has_sent)
+        rest_then(call, send_batches);
+    else
+        reply(call);
 }
 
 static void probe_leaders(struct rest_call *call);
@@ -226,7 +322,7 @@ static void on_probed(struct rest_call *call)
     const struct topic *topic = find_topic(call);
     bool are_ready = true;
     records_offsets_take(&production->pending_probes);
-    for (size_t i = 0; i < production->batches.count; i++) {
+    for (size_t i = 0; i < production->targets.count; i++) {
         const struct offset_lookup *probe = &production->probes[i];
         are_ready &=
             !probe->error || probe->error == KE_TOPIC_AUTHORIZATION_FAILED; /* Describe may be denied. */
@@ -239,29 +335,30 @@ static void on_probed(struct rest_call *call)
         return;
     }
     call->timeout_ms = REST_TIMEOUT_MS;
-    for (size_t i = 0; i < production->batches.count; i++)
-        rest_require_quota(call, records_leader(topic, production->batches.items[i]->partition));
-    for (size_t i = 0; i < production->batches.count; i++) {
-        struct outgoing *batch = production->batches.items[i];
-        if (records_leader(topic, batch->partition) < 0)
-            batch->message = arena_printf(
-                &call->arena, "partition %d has no leader; nothing was written to it", batch->partition);
-        else if (!batch->answer)
-            send_batches(call, topic, i);
+    for (size_t i = 0; i < production->targets.count; i++) {
+        struct target *target = production->targets.items[i];
+        target->leader = records_leader(topic, target->partition);
+        rest_require_quota(call, target->leader);
+        if (target->leader < 0 && !target->error) {
+            target->error = KE_LEADER_NOT_AVAILABLE;
+            target->message = arena_printf(
+                &call->arena, "partition %d has no leader; nothing was written to it", target->partition);
+        }
     }
-    rest_then(call, on_produced);
+    if (!call->ended)
+        send_batches(call);
 }
 
 static void probe_leaders(struct rest_call *call)
 {
     struct production *production = call->state;
     const struct topic *topic = find_topic(call);
-    struct offset_query query = {.count = production->batches.count, .timestamp = OFFSET_EARLIEST};
+    struct offset_query query = {.count = production->targets.count, .timestamp = OFFSET_EARLIEST};
     if (!topic)
         return;
     query.items = production->probes = arena_alloc(&call->answers, query.count * sizeof *query.items);
     for (size_t i = 0; i < query.count; i++)
-        query.items[i] = records_lookup(call, topic, production->batches.items[i]->partition);
+        query.items[i] = records_lookup(call, topic, production->targets.items[i]->partition);
     call->timeout_ms = LEADER_WAIT_MS;
     records_offsets_ask(call, &query, &call->answers, &production->pending_probes);
     rest_then(call, on_probed);
@@ -289,6 +386,9 @@ static const struct topic *prepare(struct rest_call *call)
     if (!topic || call->ended)
         return NULL;
 
+    const struct settings *settings = &call->admin->view->settings;
+    production->batch_size_max = min_of(topic_setting_int(settings, call->params[0], "max.message.bytes"),
+                                        topic_setting_int(settings, call->params[0], "segment.bytes"));
     production->deadline_ms = env_now(env) + LEADER_WAIT_MS;
     production->keyless_partition = random_partition(env, topic);
     return topic;
@@ -322,8 +422,9 @@ static void produce_records(struct rest_call *call)
     if (!topic)
         return;
 
-    read_records(call, topic);
-    rest_drop_body(call);
+    struct arena body = {0};
+    read_records(call, topic, production->encoder ? &production->encoder->arena : &body);
+    arena_free(&body);
     if (production->encoder)
         encode_records(call);
     else
@@ -331,6 +432,6 @@ static void produce_records(struct rest_call *call)
 }
 
 const struct rest_route rest_produce_routes[] = {
-    {"POST", "/v1/topics/{topic}/records", produce_records},
+    {"POST", REST_RECORDS_PATH, produce_records},
     {NULL, NULL, NULL},
 };

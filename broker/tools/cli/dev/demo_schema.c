@@ -106,7 +106,7 @@ void demo_schema_free(struct demo_schema *schema)
 
 struct str demo_schema_encode(struct demo_schema *schema, struct str json)
 {
-    const struct schema_input input = {json, STR("")};
+    const struct schema_input input = {.json = json};
     enum schema_outcome outcome;
     while ((outcome = schema_cache_encode(schema->cache, &schema->choice, &input, &schema->result)) ==
            SCHEMA_WANTED) {
