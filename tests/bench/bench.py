@@ -8,6 +8,7 @@ and the report says where the time went.
     W=P1,L1     some workloads only        PAIRS=3     how often each is measured
     PEER=none   Cairn alone                build/bench/ has results.csv and report.html
     W=growth    what partitions, connections, readers and old records cost, from few to many (growth.py)
+    W=breadth   each command, HTTP route and request at ten times its input, and beside unrelated things (breadth/)
     W=stall     creating and deleting 10,000 topics and 30,000 partitions beside a producer (stall.py)
     W=mirror    a mirror beside MirrorMaker 2, both copying from Apache Kafka (mirror.py)
     W=tiered    reading, uploading, memory and 100,000 segments with tiered storage (tiered.py)
@@ -59,6 +60,7 @@ import stall  # noqa: E402
 import tail  # noqa: E402
 import tiered  # noqa: E402
 import undelete  # noqa: E402
+from breadth import run as breadth  # noqa: E402
 from report import CACHING_MODE, MODE, write_report  # noqa: E402
 from support.cluster import ROOT, Cluster  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
@@ -171,6 +173,7 @@ def main():
     tables["import"] = importing.main
     tables["tables"] = iceberg.main
     tables["durable"] = durable.main
+    tables["breadth"] = breadth.main
     tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main, queues=queues.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()

@@ -64,11 +64,12 @@ BENCH_TOOLS_tables := build/release/load
 BENCH_TOOLS_queues := build/interop/classes/done build/interop/franz/done build/interop/python/done
 BENCH_TOOLS_heal := build/release/load build/release/planning
 BENCH_TOOLS_large := build/release/large
+BENCH_TOOLS_breadth := $(or $(CAIRN),build/release/cairn)
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
 	build/release/load build/release/crowd $(if $(filter none limits registry,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=durable, scaling, apps, latency, append, heal, tail, large, backup, undelete, tables or queues; ROWS=help)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or print one table (W=durable, scaling, apps, latency, append, heal, tail, large, breadth, backup, undelete, tables or queues; ROWS=help)
 	@deploy/deps.sh bench
 	@deploy/progress.sh $(MAKE) $(if $(CAIRN),,build/release/cairn) $(or $(BENCH_TOOLS_$(W)),$(BENCH_TOOLS))
 	@/usr/bin/python3 tests/bench/bench.py

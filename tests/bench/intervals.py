@@ -27,6 +27,7 @@ from scaling_run import thread_times
 from support.cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 
 CLIENTS, BASELINE = (os.path.join(ROOT, "build", "release", name) for name in ("clients", "baseline"))
+OPTIONS_HELP = __doc__.partition("\n\n")[2]
 INTERVAL_S_MAX = 1
 SETTLE_S = 1.5  # New partitions keep the background threads busy for about a second.
 
@@ -52,10 +53,10 @@ def loops_label(count):
     return "1 loop" if count == 1 else f"{count} loops"
 
 
-def select_rows(rows, about):
+def select_rows(rows, about, options=OPTIONS_HELP):
     pattern = os.environ.get("ROWS", "")
     if pattern == "help":
-        print(about, __doc__.partition("\n\n")[2], *rows, sep="\n")
+        print(about, options, *rows, sep="\n")
         sys.exit(0)
 
     return matching_rows(rows, pattern)

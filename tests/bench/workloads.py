@@ -25,6 +25,11 @@ QUEUE = {"queue.buffering.max.kbytes": 1000000}
 FLOWING = {"retention_bytes": 256 << 20, "segment_bytes": 64 << 20}
 
 
+def process_cpu_s(pid):
+    # The clock of another process, as clock_getcpuclockid() names it: /proc counts in hundredths of a second.
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Meter:
     """Processor time and memory of all brokers."""
 
@@ -33,8 +38,7 @@ class Meter:
         self.cluster, self.begin, self.start_cpu = cluster, time.monotonic(), self.cpu_s()
 
     def cpu_s(self):
-        # The clock of another process, as clock_getcpuclockid() names it: /proc counts in hundredths of a second.
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids)
+        return sum(map(process_cpu_s, self.pids))
 
     def used_cpu_s(self):
         self.cluster.window = (self.begin, time.monotonic())  # What a profile is to be about.

@@ -11,7 +11,8 @@ from typing import NamedTuple
 from support.cluster import GUARD_S, ROOT
 from support.wire_numbers import uvarint
 
-NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "int64": ">q", "uuid": "16s"}
+NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "int64": ">q", "float64": ">d",
+           "uuid": "16s"}
 
 
 class Field(NamedTuple):
