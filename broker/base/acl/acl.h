@@ -75,6 +75,7 @@ struct acl_set { /* All for one pattern. Never changes while somebody else holds
     char *name;
     VEC(struct acl) list;
     struct acl_digest digest;
+    struct acl_index *index; /* See set.h. Without one, the list is scanned. */
 };
 
 typedef VEC(const struct acl_set *) acl_sets;
@@ -86,16 +87,22 @@ struct acls {
         int32_t sets; /* So many prefixes have this size. */
     })
     lengths[ACL_RESOURCES];
+    struct map principals; /* See principals.h. */
     int64_t count;
 };
 
-void acls_copy(struct acls *to, const struct acls *from); /* Costs a pointer for each pattern. */
+void acls_copy(struct acls *to,
+               const struct acls *from); /* Costs a pointer for each pattern and principal. */
 void acls_free(struct acls *acls);
 bool acls_has(const struct acls *acls, const struct acl *acl);
 void acls_add(struct acls *acls, const struct acl *acl);    /* One that is not there yet. */
 void acls_remove(struct acls *acls, const struct acl *acl); /* One that is there. */
 /* Texts are borrowed until the next change. */
 void acls_each(const struct acls *acls, void (*each)(void *context, const struct acl *acl), void *context);
+/* The same for those that fit a filter, set by set. It visits only the resource or principal that is named.
+ */
+void acls_each_fitting(const struct acls *acls, const struct acl *filter,
+                       void (*each)(void *context, const struct acl *acl), void *context);
 /* The sets that are about this resource. The list is to be freed. */
 acl_sets acls_covering(const struct acls *acls, enum acl_resource resource, struct str name);
 bool acl_fits(const struct acl *filter, const struct acl *acl);

@@ -1,6 +1,8 @@
 /* acls.c - the bindings of a cluster, by what they are about; see acl.h. */
 #include "broker/base/acl/acl.h"
 
+#include "broker/base/acl/principals.h"
+#include "broker/base/acl/set.h"
 #include "common/check.h"
 #include "common/siphash.h"
 
@@ -24,57 +26,6 @@ void acl_digest_toggle(struct acl_digest *digest, const struct acl *acl)
     digest->words[1] ^= one.words[1];
 }
 
-/* ---- one set ---- */
-
-/* One piece of memory holds the texts of a binding; `principal` begins it. */
-static struct acl keep(const struct acl_set *set, const struct acl *acl)
-{
-    struct acl kept = *acl;
-    char *text = mem_alloc((size_t)acl->principal.size + (size_t)acl->host.size + 1);
-    memcpy(text, acl->principal.data, (size_t)acl->principal.size);
-    memcpy(text + acl->principal.size, acl->host.data, (size_t)acl->host.size);
-    kept.name.data = set->name;
-    kept.principal.data = text;
-    kept.host.data = text + acl->principal.size;
-    return kept;
-}
-
-static void forget(const struct acl *kept)
-{
-    mem_free((char *)(uintptr_t)kept->principal.data);
-}
-
-static struct acl_set *set_new(struct str name)
-{
-    struct acl_set *set = mem_zalloc(sizeof *set);
-    set->refs = 1;
-    set->name = mem_copy_text(name.data, (size_t)name.size);
-    return set;
-}
-
-static void set_unref(struct acl_set *set)
-{
-    if (!set || --set->refs > 0)
-        return;
-    for (size_t i = 0; i < set->list.count; i++)
-        forget(&set->list.items[i]);
-    vec_free(&set->list);
-    mem_free(set->name);
-    mem_free(set);
-}
-
-static size_t set_find(const struct acl_set *set, const struct acl *acl)
-{
-    size_t i = 0;
-    for (; i < set->list.count; i++) {
-        const struct acl *one = &set->list.items[i];
-        if (one->operation == acl->operation && one->permission == acl->permission &&
-            str_eq(one->principal, acl->principal) && str_eq(one->host, acl->host))
-            break;
-    }
-    return i;
-}
-
 /* ---- all of them ---- */
 
 static struct map *table_of(const struct acls *acls, const struct acl *acl)
@@ -89,12 +40,8 @@ static struct acl_set *own_set(struct map *table, struct acl_set *set)
 {
     if (set->refs == 1)
         return set;
-    struct str name = str_of(set->name);
-    struct acl_set *copy = set_new(name);
-    copy->digest = set->digest;
-    for (size_t i = 0; i < set->list.count; i++)
-        vec_push(&copy->list, keep(copy, &set->list.items[i]));
-    set_unref(map_put_str(table, name, copy));
+    struct acl_set *copy = acl_set_copy(set);
+    acl_set_unref(map_put_str(table, str_of(copy->name), copy));
     return copy;
 }
 
@@ -117,7 +64,7 @@ static void note_length(struct acls *acls, const struct acl *acl, int32_t more)
 bool acls_has(const struct acls *acls, const struct acl *acl)
 {
     const struct acl_set *set = map_get_str(table_of(acls, acl), acl->name);
-    return set && set_find(set, acl) < set->list.count;
+    return set && acl_set_has(set, acl);
 }
 
 void acls_add(struct acls *acls, const struct acl *acl)
@@ -125,14 +72,12 @@ void acls_add(struct acls *acls, const struct acl *acl)
     struct map *table = table_of(acls, acl);
     struct acl_set *set = map_get_str(table, acl->name);
     if (!set) {
-        set = set_new(acl->name);
+        set = acl_set_new(acl->name);
         map_put_str(table, acl->name, set);
         note_length(acls, acl, 1);
     }
-    set = own_set(table, set);
-    verify(set_find(set, acl) == set->list.count);
-    vec_push(&set->list, keep(set, acl));
-    acl_digest_toggle(&set->digest, acl);
+    acl_set_add(own_set(table, set), acl);
+    acl_principals_count(&acls->principals, acl, 1);
     acls->count++;
 }
 
@@ -142,23 +87,21 @@ void acls_remove(struct acls *acls, const struct acl *acl)
     struct acl_set *set = map_get_str(table, acl->name);
     verify(set != NULL);
     set = own_set(table, set);
-    size_t at = set_find(set, acl);
-    verify(at < set->list.count);
-    struct acl gone = set->list.items[at];
-    vec_remove(&set->list, at);
-    acl_digest_toggle(&set->digest, &gone);
+    acl_principals_count(&acls->principals, acl, -1);
     acls->count--;
-    if (set->list.count == 0) {
-        note_length(acls, acl, -1);
-        map_remove_str(table, acl->name);
-        set_unref(set);
+    if (set->list.count > 1) {
+        acl_set_remove(set, acl);
+        return;
     }
-    forget(&gone);
+    verify(acl_set_has(set, acl));
+    note_length(acls, acl, -1);
+    acl_set_unref(map_remove_str(table, acl->name));
 }
 
 void acls_copy(struct acls *to, const struct acls *from)
 {
     *to = (struct acls){.count = from->count};
+    acl_principals_copy(&to->principals, &from->principals);
     for (size_t r = 0; r < ACL_RESOURCES; r++) {
         for (size_t p = 0; p < ACL_PATTERNS; p++) {
             struct acl_set *set;
@@ -174,11 +117,12 @@ void acls_copy(struct acls *to, const struct acls *from)
 
 void acls_free(struct acls *acls)
 {
+    acl_principals_free(&acls->principals);
     for (size_t r = 0; r < ACL_RESOURCES; r++) {
         for (size_t p = 0; p < ACL_PATTERNS; p++) {
             struct acl_set *set;
             for (size_t at = 0; map_next(&acls->sets[r][p], &at, &set);)
-                set_unref(set);
+                acl_set_unref(set);
             map_free(&acls->sets[r][p]);
         }
         vec_free(&acls->lengths[r]);
@@ -203,17 +147,22 @@ static void push_set(acl_sets *sets, const struct map *table, struct str name)
         vec_push(sets, set);
 }
 
+static void push_prefixes(acl_sets *sets, const struct acls *acls, enum acl_resource resource,
+                          struct str name)
+{
+    for (size_t i = 0; i < acls->lengths[resource].count; i++) {
+        int32_t size = acls->lengths[resource].items[i].size;
+        if (size <= name.size)
+            push_set(sets, &acls->sets[resource][ACL_PREFIXED], (struct str){name.data, size});
+    }
+}
+
 acl_sets acls_covering(const struct acls *acls, enum acl_resource resource, struct str name)
 {
     acl_sets sets = {0};
     push_set(&sets, &acls->sets[resource][ACL_LITERAL], name);
     push_set(&sets, &acls->sets[resource][ACL_LITERAL], STR("*"));
-
-    for (size_t i = 0; i < acls->lengths[resource].count; i++) {
-        int32_t size = acls->lengths[resource].items[i].size;
-        if (size <= name.size)
-            push_set(&sets, &acls->sets[resource][ACL_PREFIXED], (struct str){name.data, size});
-    }
+    push_prefixes(&sets, acls, resource, name);
     return sets;
 }
 
@@ -229,14 +178,80 @@ static bool name_fits(const struct acl *filter, const struct acl *acl)
            memcmp(filter->name.data, acl->name.data, (size_t)acl->name.size) == 0;
 }
 
+static bool table_fits(const struct acl *filter, int resource, int pattern)
+{
+    return (filter->resource == ACL_ANY || filter->resource == resource) &&
+           (filter->pattern == ACL_ANY || filter->pattern == ACL_MATCH || filter->pattern == pattern);
+}
+
 bool acl_fits(const struct acl *filter, const struct acl *acl)
 {
-    return (filter->resource == ACL_ANY || filter->resource == acl->resource) &&
-           (filter->pattern == ACL_ANY || filter->pattern == ACL_MATCH || filter->pattern == acl->pattern) &&
+    return table_fits(filter, acl->resource, acl->pattern) &&
            (filter->operation == ACL_ANY || filter->operation == acl->operation) &&
            (filter->permission == ACL_ANY || filter->permission == acl->permission) &&
            (filter->principal.size < 0 || str_eq(filter->principal, acl->principal)) &&
            (filter->host.size < 0 || str_eq(filter->host, acl->host)) && name_fits(filter, acl);
+}
+
+/* Adds the sets of one table on which a principal has ACLs, each once. */
+static void push_sets_of(acl_sets *sets, const struct acls *acls, struct str principal_name, int resource,
+                         int pattern)
+{
+    const struct acl_principal *principal = map_get_str(&acls->principals, principal_name);
+    struct map seen = {0};
+    struct str name;
+    void *count;
+
+    for (size_t i = 0; principal && i < principal->rights.count; i++) {
+        const struct acl_right *right = &principal->rights.items[i];
+        if (right->resource != resource || right->pattern != pattern)
+            continue;
+        for (size_t at = 0; map_next_key(&right->names, &at, &name, &count);)
+            if (!map_put_str(&seen, name, &seen))
+                push_set(sets, &acls->sets[resource][pattern], name);
+    }
+    map_free(&seen);
+}
+
+/* Adds the sets of one table in which something may fit the filter, each once. */
+static void push_candidates(acl_sets *sets, const struct acls *acls, const struct acl *filter, int resource,
+                            int pattern)
+{
+    const struct map *table = &acls->sets[resource][pattern];
+    bool has_name = filter->name.size >= 0, matches = has_name && filter->pattern == ACL_MATCH;
+    const struct acl_set *set;
+
+    if (matches && pattern == ACL_PREFIXED) {
+        push_prefixes(sets, acls, (enum acl_resource)resource, filter->name);
+    } else if (has_name) {
+        push_set(sets, table, filter->name);
+        if (matches && !str_is(filter->name, "*"))
+            push_set(sets, table, STR("*"));
+    } else if (filter->principal.size >= 0) {
+        push_sets_of(sets, acls, acl_principal_name(filter->principal), resource, pattern);
+    } else {
+        for (size_t at = 0; map_next(table, &at, &set);)
+            vec_push(sets, set);
+    }
+}
+
+void acls_each_fitting(const struct acls *acls, const struct acl *filter,
+                       void (*each)(void *context, const struct acl *acl), void *context)
+{
+    acl_sets sets = {0};
+    for (int resource = ACL_TOPIC; resource < ACL_RESOURCES; resource++)
+        for (int pattern = ACL_LITERAL; pattern < ACL_PATTERNS; pattern++)
+            if (acls->sets[resource][pattern].count && table_fits(filter, resource, pattern))
+                push_candidates(&sets, acls, filter, resource, pattern);
+
+    struct str name = acl_principal_name(filter->principal);
+    for (size_t i = 0; i < sets.count; i++) {
+        struct acl_search search = acl_set_search(sets.items[i], name, filter->host);
+        for (const struct acl *acl; (acl = acl_search_next(&search));)
+            if (acl_fits(filter, acl))
+                each(context, acl);
+    }
+    vec_free(&sets);
 }
 
 const char *acl_fault(const struct acl *acl)

@@ -1,6 +1,9 @@
 /* decide.c - may he? See acl.h. */
 #include "broker/base/acl/acl.h"
 
+#include "broker/base/acl/principals.h"
+#include "broker/base/acl/set.h"
+
 #define STANDARD "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 #define USER_TYPE "User:"
 enum { USER_TYPE_SIZE = sizeof USER_TYPE - 1 };
@@ -59,6 +62,15 @@ void acl_rules_free(struct acl_rules *rules)
 
 /* ---- bindings ---- */
 
+/* Steps through the names of the principals whose ACLs count for the caller. `at` begins at 0. */
+static bool next_principal(const struct acl_who *who, int *at, struct str *name)
+{
+    enum { PRINCIPALS = 2 };
+
+    *name = *at == 0 ? who->user : STR("*");
+    return (*at)++ < PRINCIPALS;
+}
+
 bool acl_is_about(const struct acl *acl, const struct acl_who *who)
 {
     const char *name = acl->principal.data + USER_TYPE_SIZE;
@@ -86,17 +98,41 @@ struct verdict {
     bool allowed, denied;
 };
 
+static void weigh(const struct acl_who *who, enum acl_operation operation, const struct acl *acl,
+                  struct verdict *verdict)
+{
+    if (!acl_covers(acl, operation) || !acl_is_about(acl, who))
+        return;
+    verdict->denied |= acl->permission == ACL_DENY;
+    verdict->allowed |= acl->permission == ACL_ALLOW;
+}
+
+static void consult_index(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
+                          struct verdict *verdict)
+{
+    const struct str hosts[] = {who->host, STR("*")}; /* The second search also yields the subnets. */
+    struct str name;
+
+    for (int at = 0; next_principal(who, &at, &name);)
+        for (size_t i = 0; i < countof(hosts); i++) {
+            struct acl_search search = acl_set_search(set, name, hosts[i]);
+            for (const struct acl *acl; !verdict->denied && (acl = acl_search_next(&search));)
+                weigh(who, operation, acl, verdict);
+        }
+}
+
 static void consult_set(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
                         struct verdict *verdict)
 {
-    verdict->found |= set != NULL;
-    for (size_t i = 0; set && i < set->list.count && !verdict->denied; i++) {
-        const struct acl *acl = &set->list.items[i];
-        if (!acl_covers(acl, operation) || !acl_is_about(acl, who))
-            continue;
-        verdict->denied |= acl->permission == ACL_DENY;
-        verdict->allowed |= acl->permission == ACL_ALLOW;
-    }
+    if (!set)
+        return;
+
+    verdict->found = true;
+    if (set->index)
+        consult_index(who, operation, set, verdict);
+    else
+        for (size_t i = 0; i < set->list.count && !verdict->denied; i++)
+            weigh(who, operation, &set->list.items[i], verdict);
 }
 
 static void consult(const struct acl_who *who, enum acl_operation operation, const struct map *sets,
@@ -151,19 +187,57 @@ bool acl_may_by(const struct acl_who *who, enum acl_operation operation, const a
     return !verdict.denied && (verdict.found ? verdict.allowed : open);
 }
 
+/* Does one of the patterns that are the keys of `names` allow it, with no DENY that covers that pattern? */
+static bool allows_any(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource,
+                       const struct map *names, bool are_literal)
+{
+    struct str name;
+    void *unused;
+
+    for (size_t at = 0; map_next_key(names, &at, &name, &unused);) {
+        struct verdict verdict = judge(who, operation, resource, name, are_literal);
+        if (verdict.allowed && !verdict.denied)
+            return true;
+    }
+    return false;
+}
+
+static bool own_acls_allow_any(const struct acl_who *who, enum acl_operation operation,
+                               enum acl_resource resource, struct str name)
+{
+    const struct acl_principal *principal = map_get_str(&who->acls->principals, name);
+
+    for (size_t i = 0; principal && i < principal->rights.count; i++) {
+        const struct acl_right *right = &principal->rights.items[i];
+        struct acl acl = {.operation = right->operation, .permission = right->permission};
+        bool is_relevant =
+            right->resource == (int)resource && acl.permission == ACL_ALLOW && acl_covers(&acl, operation);
+        if (is_relevant && allows_any(who, operation, resource, &right->names, right->pattern == ACL_LITERAL))
+            return true;
+    }
+    return false;
+}
+
 bool acl_may_somewhere(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource)
 {
     if (acl_may(who, operation, resource, STR("hardcode"))) /* Any name will do; this one is Kafka's. */
         return true;
-    for (int pattern = ACL_LITERAL; pattern <= ACL_PREFIXED && who->rules->known; pattern++) {
-        const struct acl_set *set;
-        for (size_t at = 0; map_next(&who->acls->sets[resource][pattern], &at, &set);) {
-            struct verdict verdict =
-                judge(who, operation, resource, str_of(set->name), pattern == ACL_LITERAL);
-            if (verdict.allowed && !verdict.denied)
-                return true;
-        }
-    }
+
+    /* With an ALLOW on *, any pattern that is not denied will do, also one that only others have ACLs on. */
+    const struct map *sets = who->acls->sets[resource];
+    struct verdict wildcard = {0};
+    consult(who, operation, &sets[ACL_LITERAL], STR("*"), &wildcard);
+    if (!who->rules->known || wildcard.denied)
+        return false;
+    if (wildcard.allowed)
+        return allows_any(who, operation, resource, &sets[ACL_LITERAL], true) ||
+               allows_any(who, operation, resource, &sets[ACL_PREFIXED], false);
+
+    /* A DENY that covers an ALLOW's own pattern covers all narrower ones, so those need no look. */
+    struct str name;
+    for (int at = 0; next_principal(who, &at, &name);)
+        if (own_acls_allow_any(who, operation, resource, name))
+            return true;
     return false;
 }
 

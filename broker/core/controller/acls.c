@@ -58,15 +58,15 @@ struct search {
 static void note(void *context, const struct acl *acl)
 {
     struct search *search = context;
-    if (acl_fits(&search->filter, acl)) /* It goes before the answer is written. */
-        vec_push(&search->found, ((matching){.error_message = STR_NULL,
-                                             .resource_type = acl->resource,
-                                             .resource_name = arena_str(search->arena, acl->name),
-                                             .pattern_type = acl->pattern,
-                                             .principal = arena_str(search->arena, acl->principal),
-                                             .host = arena_str(search->arena, acl->host),
-                                             .operation = acl->operation,
-                                             .permission_type = acl->permission}));
+    /* The texts are copied, since the ACL goes before the response is written. */
+    vec_push(&search->found, ((matching){.error_message = STR_NULL,
+                                         .resource_type = acl->resource,
+                                         .resource_name = arena_str(search->arena, acl->name),
+                                         .pattern_type = acl->pattern,
+                                         .principal = arena_str(search->arena, acl->principal),
+                                         .host = arena_str(search->arena, acl->host),
+                                         .operation = acl->operation,
+                                         .permission_type = acl->permission}));
 }
 
 static void search(const struct controller *controller, const struct delete_acls_request_filter *asked,
@@ -86,7 +86,7 @@ static void search(const struct controller *controller, const struct delete_acls
         result->error_message = str_of(fault);
         return;
     }
-    acls_each(&controller->image->acls, note, &search);
+    acls_each_fitting(&controller->image->acls, &search.filter, note, &search);
     wire_array(arena, &result->matching_acls, delete_acls_response_matching_acl, (int32_t)search.found.count);
     if (search.found.count)
         memcpy(result->matching_acls.items, search.found.items, search.found.count * sizeof(matching));

@@ -15,8 +15,6 @@ struct listing {
 static void list_acl(void *context, const struct acl *acl)
 {
     struct listing *listing = context;
-    if (!acl_fits(&listing->filter, acl))
-        return;
     const resource_out *last = listing->resources.count ? &vec_last(&listing->resources) : NULL;
     if (!last || last->resource_type != acl->resource || last->pattern_type != acl->pattern ||
         !str_eq(last->resource_name, acl->name))
@@ -45,7 +43,7 @@ void handle_describe_acls(struct security_api *api, struct request *request)
         request_reply(request, response);
         return;
     }
-    acls_each(&api->view->image->acls, list_acl, &listing);
+    acls_each_fitting(&api->view->image->acls, &listing.filter, list_acl, &listing);
     acl_out *next = listing.acls.items;
     for (size_t i = 0; i < listing.resources.count; i++) {
         listing.resources.items[i].acls.items = next;

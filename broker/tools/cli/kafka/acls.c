@@ -39,47 +39,50 @@ static const struct flag flags[] = {
 struct about {
     struct acl resource; /* Only what it is. */
     VEC(struct acl) entries;
+    struct map digests; /* Of the entries. */
 };
 
 struct abouts {
     VEC(struct about) list;
+    struct map places; /* Type, pattern and name -> position in `list`, plus one. */
 };
 
 static struct about *find(struct abouts *all, const struct acl *resource)
 {
-    for (size_t i = 0; i < all->list.count; i++) {
-        struct about *about = &all->list.items[i];
-        if (about->resource.resource == resource->resource && about->resource.pattern == resource->pattern &&
-            str_eq(about->resource.name, resource->name))
-            return about;
+    struct buf key = {0};
+    buf_printf(&key, "%d %d %.*s", resource->resource, resource->pattern, STR_ARG(resource->name));
+    uintptr_t place = (uintptr_t)map_get_str(&all->places, buf_text(&key));
+    if (!place) {
+        vec_push(&all->list, (struct about){.resource = *resource});
+        place = all->list.count;
+        map_put_str(&all->places, buf_text(&key), (void *)place);
     }
-    struct about *about = vec_add(&all->list);
-    about->resource = *resource;
-    return about;
+
+    buf_free(&key);
+    return &all->list.items[place - 1];
 }
 
 static bool has(const struct about *about, const struct acl *entry)
 {
-    for (size_t i = 0; i < about->entries.count; i++) {
-        const struct acl *one = &about->entries.items[i];
-        if (one->operation == entry->operation && one->permission == entry->permission &&
-            str_eq(one->principal, entry->principal) && str_eq(one->host, entry->host))
-            return true;
-    }
-    return false;
+    struct acl_digest digest = acl_digest_of(entry);
+    return map_get(&about->digests, &digest, sizeof digest) != NULL;
 }
 
 static void put(struct about *about, const struct acl *entry)
 {
-    if (!has(about, entry))
+    struct acl_digest digest = acl_digest_of(entry);
+    if (!map_put(&about->digests, &digest, sizeof digest, about))
         vec_push(&about->entries, *entry);
 }
 
 static void free_all(struct abouts *all)
 {
-    for (size_t i = 0; i < all->list.count; i++)
+    for (size_t i = 0; i < all->list.count; i++) {
         vec_free(&all->list.items[i].entries);
+        map_free(&all->list.items[i].digests);
+    }
     vec_free(&all->list);
+    map_free(&all->places);
 }
 
 /* ---- how they look ---- */
@@ -222,6 +225,7 @@ static void read_acls(const struct opts *opts, struct abouts *all)
         all->list.items[kept++] = about;
     }
     all->list.count = kept;
+    map_free(&all->places); /* The positions have changed. */
 }
 
 /* ---- asking ---- */
