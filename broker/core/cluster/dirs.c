@@ -46,12 +46,74 @@ void dirs_on_failure(struct log_dirs *log_dirs, struct log_dir *dir, enum err er
                   "dir=%s error=\"%s\"", dir->path, err_text(err));
 }
 
+/* ---- spellings of a path ---- */
+
+static void drop_last_name(struct buf *out)
+{
+    while (out->size > 0 && out->data[--out->size] != '/') {
+    }
+}
+
+static void put_names(struct str path, bool resolves_dots, struct buf *out)
+{
+    while (path.size > 0) {
+        const char *slash = memchr(path.data, '/', (size_t)path.size);
+        struct str name = {path.data, slash ? (int32_t)(slash - path.data) : path.size};
+        path = str_after(path, name.size + (slash != NULL));
+
+        if (resolves_dots && str_is(name, "..")) {
+            drop_last_name(out);
+        } else if (name.size > 0 && !(resolves_dots && str_is(name, "."))) {
+            buf_put_u8(out, '/');
+            buf_put_str(out, name);
+        }
+    }
+}
+
+static struct str spell(const struct log_dirs *log_dirs, struct str path, bool resolves_dots, struct buf *out)
+{
+    bool is_relative = path.size <= 0 || path.data[0] != '/';
+    out->size = 0;
+    if (is_relative && !log_dirs->working_dir)
+        return path;
+
+    if (is_relative)
+        put_names(str_of(log_dirs->working_dir), resolves_dots, out);
+    put_names(path, resolves_dots, out);
+    return out->size ? buf_text(out) : STR("/");
+}
+
+struct str dirs_absolute_path(const struct log_dirs *log_dirs, const struct log_dir *dir, struct arena *arena)
+{
+    struct buf text = {0};
+    struct str path = arena_str(arena, spell(log_dirs, str_of(dir->path), false, &text));
+    buf_free(&text);
+    return path;
+}
+
+static struct log_dir *find_spelled(const struct log_dirs *log_dirs, struct str path, bool resolves_dots)
+{
+    struct buf wanted = {0}, own = {0};
+    struct log_dir *found = NULL;
+    path = spell(log_dirs, path, resolves_dots, &wanted);
+
+    for (size_t i = 0; i < log_dirs->dirs.count && !found; i++)
+        if (str_eq(path, spell(log_dirs, str_of(log_dirs->dirs.items[i]->path), resolves_dots, &own)))
+            found = log_dirs->dirs.items[i];
+
+    buf_free(&wanted);
+    buf_free(&own);
+    return found;
+}
+
 struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path)
 {
-    for (size_t i = 0; i < log_dirs->dirs.count; i++)
-        if (str_is(path, log_dirs->dirs.items[i]->path))
-            return log_dirs->dirs.items[i];
-    return NULL;
+    if (str_empty(path))
+        return NULL;
+
+    /* After a link, `..` can make two directories look alike, so the closer spelling comes first. */
+    struct log_dir *dir = find_spelled(log_dirs, path, false);
+    return dir ? dir : find_spelled(log_dirs, path, true);
 }
 
 /* ---- opening and closing ---- */
@@ -114,4 +176,5 @@ void dirs_close(struct log_dirs *log_dirs)
     if (log_dirs->metadata_apart)
         log_dir_close(log_dirs->metadata_dir);
     vec_free(&log_dirs->dirs);
+    mem_free(log_dirs->working_dir);
 }

@@ -8,6 +8,7 @@
 #define BROKER_CLUSTER_DIRS_H
 
 #include "broker/core/cluster/view.h"
+#include "common/arena.h"
 #include "storage/log_dir.h"
 #include "storage/plog.h"
 
@@ -19,6 +20,7 @@ struct log_dirs {
         *metadata_dir; /* One of them, or one of its own. Its quorum_id is this voter's identity. */
     uint64_t restored_generation; /* See restored.h; 0: they are not from a restore. */
     bool metadata_apart;
+    char *working_dir; /* Owned. Relative paths start there. The process sets it; NULL: it is not known. */
 };
 
 /* `runtime` and `view` must be set. On an error `why` says what an operator has to change. */
@@ -30,7 +32,11 @@ bool dirs_any_left(const struct log_dirs *log_dirs);
 void dirs_metadata_failed(struct log_dirs *log_dirs, const char *path,
                           enum err err); /* The node ends: it could break its word. */
 void dirs_on_failure(struct log_dirs *log_dirs, struct log_dir *dir, enum err err);
-struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path); /* NULL: none. */
+/* The data directory with this path, in any spelling that needs no link to be followed. NULL: none. */
+struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path);
+/* Its path as Kafka reports it: absolute, without doubled or trailing slashes, but with `.` and `..`. */
+struct str dirs_absolute_path(const struct log_dirs *log_dirs, const struct log_dir *dir,
+                              struct arena *arena);
 
 void dirs_check(const struct log_dirs *log_dirs); /* Its invariants; see node_check(). */
 

@@ -28,7 +28,7 @@ static bool is_cordoned(const struct registration *registration, const struct lo
                          ? NULL
                          : broker_setting(&registration->view->settings, "cordoned.log.dirs");
     while (list_next(&at, &item))
-        if (str_is(item, "*") || str_is(item, dir->path))
+        if (str_is(item, "*") || dirs_named(registration->log_dirs, item) == dir)
             return true;
     return false;
 }

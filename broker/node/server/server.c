@@ -422,6 +422,13 @@ static void watch(struct process *process)
     look_for_descriptors(process);
 }
 
+/* NULL: it has been removed, or its path is too long. */
+static char *working_dir(void)
+{
+    char path[PATH_MAX];
+    return getcwd(path, sizeof path) ? mem_copy_text(path, strlen(path)) : NULL;
+}
+
 int cli_server(int argc, char **argv)
 {
     struct config config = {0};
@@ -458,6 +465,7 @@ int cli_server(int argc, char **argv)
         fprintf(stderr, "cairn: %.*s\n", (int)why.size, why.data ? (char *)why.data : err_text(err));
         server_exit(1); /* Half a node is left to the kernel. */
     }
+    process.node->log_dirs.working_dir = working_dir();
     if (process.node->server.budget.most == BUDGET_NONE)
         process.node->server.budget.most = shell_memory_size("") / 4;
     process.node->server.admission.most_apart = process.client_fds / 4;

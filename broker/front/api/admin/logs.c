@@ -11,7 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Partitions that are here and were asked for. */
+enum {
+    WANTED_DIRS_MAX = 10000
+}; /* Beyond so many, the directory of an unknown partition is not remembered. */
+
+/* Partitions that are here and were asked for, each once. */
 static void find_wanted(struct admin_api *api, const struct describe_log_dirs_request *asked,
                         struct map *wanted)
 {
@@ -54,18 +58,18 @@ static struct describe_log_dirs_response_partition describe_log(const struct fou
 static void describe_dir(struct admin_api *api, const struct log_dir *dir, const struct map *wanted,
                          struct arena *arena, struct describe_log_dirs_response_result *result)
 {
-    struct found *list = arena_alloc(arena, (api->replicas->partitions.count + 1) * sizeof *list);
+    struct found *list = arena_alloc(arena, (wanted->count + 1) * sizeof *list);
     struct partition *partition;
     int32_t count = 0, topics = 0;
-    result->log_dir = str_of(dir->path);
-    result->is_cordoned = dir->cordoned;
+    result->log_dir = dirs_absolute_path(api->log_dirs, dir, arena);
     if (dir->failed) {
         result->error_code = KE_KAFKA_STORAGE_ERROR;
         return;
     }
-    for (size_t at = 0; map_next(&api->replicas->partitions, &at, &partition);) {
+    result->is_cordoned = dir->cordoned;
+    for (size_t at = 0; map_next(wanted, &at, &partition);) {
         const struct plog *log = partition->dir == dir ? partition->log : partition_moving_to(partition, dir);
-        if (log && !partition->is_deleted && (!wanted || map_get_int(wanted, (intptr_t)partition)))
+        if (log && !partition->is_deleted)
             list[count++] = (struct found){partition, log};
     }
     qsort(list, (size_t)count, sizeof *list, by_topic);
@@ -102,8 +106,9 @@ void handle_describe_log_dirs(struct admin_api *api, struct request *request)
     wire_array(&request->arena, &response->results, describe_log_dirs_response_result,
                (int32_t)api->log_dirs->dirs.count);
     for (size_t i = 0; i < api->log_dirs->dirs.count; i++)
-        describe_dir(api, api->log_dirs->dirs.items[i], asked->topics.count < 0 ? NULL : &wanted,
-                     &request->arena, &response->results.items[i]);
+        describe_dir(api, api->log_dirs->dirs.items[i],
+                     asked->topics.count < 0 ? &api->replicas->partitions : &wanted, &request->arena,
+                     &response->results.items[i]);
     map_free(&wanted);
     /* Only on request: some clients fail on a tagged field that they do not know. */
     if (asked->check_store && remote_problem(api->remote))
@@ -113,22 +118,34 @@ void handle_describe_log_dirs(struct admin_api *api, struct request *request)
     request_reply(request, response);
 }
 
-static int16_t alter_dir(struct admin_api *api, struct map *seen, struct str path, struct str topic_name,
+/* As in Kafka, a replica of a partition that is created later begins in that directory. */
+static void remember_dir(struct admin_api *api, struct log_dir *dir, struct str topic, int32_t index)
+{
+    char name[SEGMENT_PATH_MAX];
+    if (topic_name_fault(topic) || index < 0 || api->replicas->wanted_dirs.count >= WANTED_DIRS_MAX)
+        return;
+
+    snprintf(name, sizeof name, "%.*s-%d", STR_ARG(topic), index);
+    replicas_want_dir(api->replicas, name, dir);
+}
+
+static int16_t alter_dir(struct admin_api *api, struct map *seen, struct log_dir *dir, struct str topic_name,
                          int32_t index)
 {
     char name[SEGMENT_PATH_MAX];
     const struct topic *topic = image_topic(api->view->image, topic_name);
-    struct log_dir *dir = dirs_named(api->log_dirs, path);
     if (!dir)
         return KE_LOG_DIR_NOT_FOUND;
+    if (dir->failed)
+        return KE_KAFKA_STORAGE_ERROR;
     struct partition *partition = topic ? replicas_find(api->replicas, topic->id, index) : NULL;
     bool calls_off = partition && partition->move && partition->dir == dir;
     if (dir->cordoned && !calls_off)
         return KE_INVALID_REPLICA_ASSIGNMENT;
-    if (dir->failed)
-        return KE_KAFKA_STORAGE_ERROR;
-    if (!topic_partition(topic, index))
+    if (!topic_partition(topic, index)) {
+        remember_dir(api, dir, topic_name, index);
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
+    }
     if (topic_partition_again(seen, topic, index))
         return KE_INVALID_REQUEST;
     snprintf(name, sizeof name, "%s-%d", topic->name, index);
@@ -152,7 +169,8 @@ void handle_alter_replica_log_dirs(struct admin_api *api, struct request *reques
     wire_array(arena, &response->results, alter_replica_log_dirs_response_result, count);
     count = 0;
     int16_t refused = check_access(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    for (int32_t d = 0; d < asked->dirs.count; d++)
+    for (int32_t d = 0; d < asked->dirs.count; d++) {
+        struct log_dir *dir = dirs_named(api->log_dirs, asked->dirs.items[d].path);
         for (int32_t t = 0; t < asked->dirs.items[d].topics.count; t++) {
             const struct alter_replica_log_dirs_request_topic *topic = &asked->dirs.items[d].topics.items[t];
             struct alter_replica_log_dirs_response_result *result = &response->results.items[count++];
@@ -161,10 +179,10 @@ void handle_alter_replica_log_dirs(struct admin_api *api, struct request *reques
                        topic->partitions.count);
             for (int32_t p = 0; p < topic->partitions.count; p++)
                 result->partitions.items[p] = (struct alter_replica_log_dirs_response_partition){
-                    topic->partitions.items[p], refused ? refused
-                                                        : alter_dir(api, &seen, asked->dirs.items[d].path,
-                                                                    topic->name, topic->partitions.items[p])};
+                    topic->partitions.items[p],
+                    refused ? refused : alter_dir(api, &seen, dir, topic->name, topic->partitions.items[p])};
         }
+    }
     map_free(&seen);
     request_reply(request, response);
 }
