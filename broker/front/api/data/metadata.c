@@ -366,10 +366,20 @@ static struct str *wanted_names(const struct metadata_api *api,
     return names;
 }
 
+/* Kafka names the last leader of a partition that has none. That replica became eligible last. */
+static struct id_list last_known_elr(const struct meta_partition *partition)
+{
+    const struct id_list *eligible = &partition->eligible;
+    if (partition->isr.count > 0 || partition->last_eligible.count > 0 || eligible->count == 0)
+        return partition->last_eligible;
+    return (struct id_list){1, {eligible->ids[eligible->count - 1]}};
+}
+
 static void describe_partition(const struct metadata_api *api, const struct meta_partition *partition,
                                struct arena *arena, struct describe_topic_partitions_response_partition *to)
 {
     struct id_list offline = offline_replicas(api, partition);
+    struct id_list last_known = last_known_elr(partition);
     to->partition_index = partition->index;
     to->leader_id = partition->leader;
     to->leader_epoch = partition->leader_epoch;
@@ -377,7 +387,7 @@ static void describe_partition(const struct metadata_api *api, const struct meta
     put_ids(arena, &partition->isr, &to->isr_nodes.items, &to->isr_nodes.count);
     put_ids(arena, &partition->eligible, &to->eligible_leader_replicas.items,
             &to->eligible_leader_replicas.count);
-    put_ids(arena, &partition->last_eligible, &to->last_known_elr.items, &to->last_known_elr.count);
+    put_ids(arena, &last_known, &to->last_known_elr.items, &to->last_known_elr.count);
     put_ids(arena, &offline, &to->offline_replicas.items, &to->offline_replicas.count);
 }
 
