@@ -219,6 +219,14 @@ const struct metadata_response *admin_topics(struct admin *admin)
     return response;
 }
 
+const struct metadata_response_topic *admin_find_topic(const struct metadata_response *all, struct str name)
+{
+    struct metadata_response_topic sought = {.name = name};
+    if (all->topics.count <= 0)
+        return NULL;
+    return bsearch(&sought, all->topics.items, (size_t)all->topics.count, sizeof sought, compare_topics);
+}
+
 /* [a-z&&[^p]] and [a[b]] are sets of sets to Java. Here they would mean other topics. */
 static bool has_set_operation(const char *text)
 {

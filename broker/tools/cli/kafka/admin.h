@@ -65,6 +65,8 @@ struct names admin_groups(struct admin *admin);
 
 /* All topics, sorted by name. */
 const struct metadata_response *admin_topics(struct admin *admin);
+/* One of what admin_topics() has returned; NULL: there is none of this name. */
+const struct metadata_response_topic *admin_find_topic(const struct metadata_response *all, struct str name);
 struct pattern *admin_pattern(const struct opts *opts, const char *text); /* The caller frees it. */
 /* Those topics, sorted, whose whole name `pattern` matches, as Kafka reads it: "a,b.*". NULL: all. */
 struct names admin_select(struct admin *admin, const struct metadata_response *from, const char *pattern,

@@ -49,17 +49,17 @@ static void add_topics(struct places *places, struct admin *admin, const struct 
         opts_fail(admin->opts,
                   "--partitions expects a comma separated list of numeric partition ids, but received: %s",
                   partitions);
-    for (int32_t t = 0; t < all->topics.count; t++)
-        for (int32_t p = 0;
-             names_have(&topics, all->topics.items[t].name) && p < all->topics.items[t].partitions.count;
-             p++) {
-            int32_t index = all->topics.items[t].partitions.items[p].partition_index;
+    for (int32_t t = 0; t < topics.count; t++) {
+        const struct metadata_response_topic *topic = admin_find_topic(all, topics.items[t]);
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            int32_t index = topic->partitions.items[p].partition_index;
             bool wanted = !partitions || !*partitions;
             for (const char *at = partitions; !wanted && at && *at; at += strcspn(at, ","), at += *at == ',')
                 wanted = opts_id(admin->opts, at, strcspn(at, ",")) == index;
             if (wanted)
-                places_add(places, all->topics.items[t].name, index);
+                places_add(places, topic->name, index);
         }
+    }
 }
 
 /* One of "topic", "topic:3", "topic:1-3", "topic:-3", ":3": the part behind the colon. */
@@ -86,15 +86,15 @@ static void add_ranges(struct places *places, struct admin *admin, const struct 
         struct names topics =
             admin_select(admin, all, name ? arena_str(&admin->arena, (struct str){rule, name}).data : NULL,
                          !opts_has(admin->opts, "exclude-internal-topics"));
-        for (int32_t t = 0; t < all->topics.count; t++)
-            for (int32_t p = 0;
-                 names_have(&topics, all->topics.items[t].name) && p < all->topics.items[t].partitions.count;
-                 p++) {
-                int32_t index = all->topics.items[t].partitions.items[p].partition_index;
-                if (is_within(admin->opts, colon ? colon + 1 : "", index) &&
-                    !places_find(places, all->topics.items[t].name, index))
-                    places_add(places, all->topics.items[t].name, index);
+        for (int32_t t = 0; t < topics.count; t++) {
+            const struct metadata_response_topic *topic = admin_find_topic(all, topics.items[t]);
+            for (int32_t p = 0; p < topic->partitions.count; p++) {
+                int32_t index = topic->partitions.items[p].partition_index;
+                bool is_wanted = is_within(admin->opts, colon ? colon + 1 : "", index);
+                if (is_wanted && (at == rules || !places_find(places, topic->name, index)))
+                    places_add(places, topic->name, index);
             }
+        }
         at += size;
     }
 }

@@ -3,6 +3,8 @@
 
 #include "broker/core/controller/controller.h"
 #include "broker/tools/cli/kafka/tools.h"
+#include "common/minmax.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -33,7 +35,7 @@ static const struct flag flags[] = {
 
 /* ---- files ---- */
 
-static int by_place(const void *a, const void *b)
+int moves_compare(const void *a, const void *b)
 {
     const struct move *first = a, *second = b;
     int order = str_cmp(first->topic, second->topic);
@@ -71,7 +73,7 @@ static void read_moves(struct admin *admin, struct moves *moves)
         vec_push(&moves->items, read_move(admin, &list, i));
     json_decref(list.items);
     if (moves->items.count)
-        qsort(moves->items.items, moves->items.count, sizeof *moves->items.items, by_place);
+        qsort(moves->items.items, moves->items.count, sizeof *moves->items.items, moves_compare);
 }
 
 /* What no cluster could do. */
@@ -83,7 +85,7 @@ static void check_moves(const struct admin *admin, const struct moves *moves)
         const struct move *move = &moves->items.items[i];
         if (!move->count)
             opts_fail(admin->opts, "Partition replica list cannot be empty");
-        if (i && by_place(move - 1, move) == 0)
+        if (i && moves_compare(move - 1, move) == 0)
             opts_fail(admin->opts, "Partition reassignment contains duplicate topic partitions: %.*s-%d",
                       STR_ARG(move->topic), move->partition);
         for (int32_t a = 0; a < move->count; a++)
@@ -104,20 +106,34 @@ static void check_moves(const struct admin *admin, const struct moves *moves)
 
 int32_t *moves_current(const struct metadata_response *all, const struct move *move, int32_t *count)
 {
+    const struct metadata_response_topic *topic = admin_find_topic(all, move->topic);
+    int32_t size = topic ? topic->partitions.count : 0;
     *count = -1;
-    for (int32_t t = 0; t < all->topics.count; t++)
-        for (int32_t p = 0;
-             str_eq(all->topics.items[t].name, move->topic) && p < all->topics.items[t].partitions.count;
-             p++) {
-            const struct metadata_response_partition *partition = &all->topics.items[t].partitions.items[p];
-            if (partition->partition_index != move->partition)
-                continue;
+
+    /* A broker may list the partitions in any order, but mostly each is at its own index. */
+    for (int32_t i = 0; move->partition >= 0 && i < size; i++) {
+        const struct metadata_response_partition *partition =
+            &topic->partitions.items[(move->partition % size + i) % size];
+        if (partition->partition_index == move->partition) {
             *count = partition->replica_nodes.count;
             return partition->replica_nodes.items;
         }
+    }
     return NULL;
 }
 
+static int compare_active_topics(const void *a, const void *b)
+{
+    const struct list_partition_reassignments_response_topic *one = a, *other = b;
+    return str_cmp(one->name, other->name);
+}
+
+static int compare_active_moves(const void *a, const void *b)
+{
+    return compare_ints(((const active_move *)a)->partition_index, ((const active_move *)b)->partition_index);
+}
+
+/* Sorted by topic and partition. */
 static const struct list_partition_reassignments_response *ask_active(struct admin *admin)
 {
     struct list_partition_reassignments_request *request =
@@ -127,19 +143,25 @@ static const struct list_partition_reassignments_response *ask_active(struct adm
         admin_ask(admin, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, request);
     if (response->error_code)
         opts_refuse(admin->opts, response->error_code, response->error_message);
+
+    sort_array(&response->topics, compare_active_topics);
+    for (int32_t t = 0; t < response->topics.count; t++)
+        sort_array(&response->topics.items[t].partitions, compare_active_moves);
     return response;
 }
 
 const active_move *moves_active(const struct list_partition_reassignments_response *active,
                                 const struct move *move)
 {
-    for (int32_t t = 0; t < active->topics.count; t++)
-        for (int32_t p = 0; str_eq(active->topics.items[t].name, move->topic) &&
-                            p < active->topics.items[t].partitions.count;
-             p++)
-            if (active->topics.items[t].partitions.items[p].partition_index == move->partition)
-                return &active->topics.items[t].partitions.items[p];
-    return NULL;
+    const struct list_partition_reassignments_response_topic named = {.name = move->topic}, *topic;
+    const active_move numbered = {.partition_index = move->partition};
+
+    topic = sort_find(&named, active->topics.items, (size_t)max_of(active->topics.count, 0), sizeof named,
+                      compare_active_topics);
+    if (!topic || topic->partitions.count <= 0)
+        return NULL;
+    return sort_find(&numbered, topic->partitions.items, (size_t)topic->partitions.count, sizeof numbered,
+                     compare_active_moves);
 }
 
 static void print_ids(const char *before, const int32_t *ids, int32_t count, const char *after)
@@ -165,7 +187,7 @@ static void list(struct admin *admin)
                      ((struct move){.topic = active->topics.items[t].name, .partition = index}));
         }
     if (moves.items.count)
-        qsort(moves.items.items, moves.items.count, sizeof *moves.items.items, by_place);
+        qsort(moves.items.items, moves.items.count, sizeof *moves.items.items, moves_compare);
     for (size_t i = 0; i < moves.items.count; i++) {
         const active_move *move = moves_active(active, &moves.items.items[i]);
         printf("%.*s-%d: ", STR_ARG(moves.items.items[i].topic), move->partition_index);
@@ -380,22 +402,18 @@ static void generate(struct admin *admin)
         struct str name = json_text(&admin->arena, json_object_get(json_array_get(list.items, i), "topic"));
         if (name.size < 0)
             places_json_fail(admin, &list, i, "Each topic needs its name: {\"topic\": \"NAME\"}");
-        bool found = false;
-        for (int32_t t = 0; t < all->topics.count; t++)
-            if (str_eq(all->topics.items[t].name, name)) {
-                found = true;
-                propose(admin, &all->topics.items[t], brokers, count, &now, &then);
-            }
-        if (!found)
+        const struct metadata_response_topic *topic = admin_find_topic(all, name);
+        if (!topic)
             opts_fail(
                 admin->opts,
                 "org.apache.kafka.common.errors.UnknownTopicOrPartitionException: Topic %.*s not found.",
                 STR_ARG(name));
+        propose(admin, topic, brokers, count, &now, &then);
     }
     json_decref(list.items);
     if (now.items.count) {
-        qsort(now.items.items, now.items.count, sizeof *now.items.items, by_place);
-        qsort(then.items.items, then.items.count, sizeof *then.items.items, by_place);
+        qsort(now.items.items, now.items.count, sizeof *now.items.items, moves_compare);
+        qsort(then.items.items, then.items.count, sizeof *then.items.items, moves_compare);
     }
     puts("Current partition replica assignment");
     moves_dirs_print(admin, &now, true);

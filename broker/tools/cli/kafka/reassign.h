@@ -21,7 +21,9 @@ struct moves {
 typedef struct list_partition_reassignments_response_partition active_move;
 
 /* reassign.c */
+int moves_compare(const void *a, const void *b); /* By topic and partition. */
 int32_t *moves_current(const struct metadata_response *all, const struct move *move, int32_t *count);
+/* `active` must be sorted by topic and partition. */
 const active_move *moves_active(const struct list_partition_reassignments_response *active,
                                 const struct move *move); /* NULL: it does not move. */
 

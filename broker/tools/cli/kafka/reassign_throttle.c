@@ -93,11 +93,7 @@ static void collect(struct admin *admin, struct copies *copies, const struct mov
                                       .partition = other->partition_index,
                                       .replicas = other->adding_replicas.items,
                                       .count = other->adding_replicas.count};
-            bool known = false;
-            for (size_t i = 0; i < moves->items.count; i++)
-                known |= copies->items.items[i].partition == move.partition &&
-                         str_eq(copies->items.items[i].topic, move.topic);
-            if (!known)
+            if (!sort_find(&move, moves->items.items, moves->items.count, sizeof move, moves_compare))
                 add_copy(admin, copies, &move, all, other);
         }
 }

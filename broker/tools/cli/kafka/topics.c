@@ -152,10 +152,8 @@ static struct names select_topics(struct admin *admin, const struct metadata_res
 
 static int32_t partitions_of(const struct metadata_response *all, struct str name)
 {
-    for (int32_t i = 0; i < all->topics.count; i++)
-        if (str_eq(all->topics.items[i].name, name))
-            return all->topics.items[i].partitions.count;
-    return 0;
+    const struct metadata_response_topic *topic = admin_find_topic(all, name);
+    return topic ? topic->partitions.count : 0;
 }
 
 static void alter(struct admin *admin)
